@@ -181,6 +181,18 @@ it('builds on a revocation that another copy published', async () => {
   expect(listMembers()).toEqual(['coordinator', 'operator']);
 });
 
+it.each(['fleet maintain --once', 'fleet renew operator', 'fleet hand-over'])(
+  'upholds a revocation in a restored directory during %s',
+  async (line) => {
+    fs.cpSync(fleet.directory.path, fleet.at('restored'), { recursive: true });
+    await fleet.json('fleet renew a');
+    await fleet.json('fleet roster --revoke a', 'restored');
+    const { status, out, err } = await fleet.run(line, 'restored');
+    expect({ status, text: out + err }).toEqual({ status: 0, text: expect.stringContaining('a stays revoked') });
+    expect(listMembers()).toEqual(['coordinator', 'operator']);
+  },
+);
+
 describe('with a malicious coordinator', () => {
   it('lets a revocation proceed while an upload stalls', async () => {
     relay(askToEnrol(readToken('b'), otherKey));
@@ -218,6 +230,8 @@ describe('with a malicious coordinator', () => {
   });
 
   it('does not restore a deleted party from a replayed roster', async () => {
+    // A revocation covers the first and the last serial number, so replay a roster from between them.
+    await fleet.json('fleet renew a');
     const old = view;
     await fleet.json('fleet renew a');
     await fleet.json('routers revoke a');

@@ -116,13 +116,13 @@ it("merges another copy's documents correctly after a crash at any write", async
     }
     isKilled = false;
     try {
-      mergePublished(killed, published);
+      mergePublished(killed, published, jest.fn());
     } catch (error) {
       expect(String(error)).toContain('killed');
       isKilled = true;
     }
     const after = new FleetDirectory(copy);
-    mergePublished(after, published);
+    mergePublished(after, published, jest.fn());
     const revoked = after.record().revoked_serials;
     expect({ writes, others: revoked.includes(serialOf(after, 'router-3')) }).toEqual({ writes, others: false });
     expect({ writes, own: revoked.includes(serialOf(after, 'router-2')) }).toEqual({ writes, own: true });

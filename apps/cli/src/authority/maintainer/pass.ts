@@ -12,7 +12,7 @@ import { warnAboutMembership } from '../membership/membership';
 import { decodeRequest, type RelayedRequest } from '../directory/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
-import { isBehind, listDropped, mergePublished } from '../publishing/published-fleet';
+import { isBehind, listDropped, mergePublished, mergeRevokedParties } from '../publishing/published-fleet';
 import { approveRequests } from './admissions';
 import { fetchLatestResults, type LatestResults } from './deferrals';
 import { completeRoster, confirmsDocuments, readStatement, renewDocuments, renewStatement } from '../signing/renewals';
@@ -92,7 +92,7 @@ function updateDirectory(
   const published = areSameDocuments(own.documents, state.documents)
     ? own
     : unlessRefused(() => verifyFleet(directory.publicKey(), state.documents));
-  if (published) adoptLaterDocuments(directory, own, published);
+  if (published) adoptLaterDocuments(directory, own, published, report);
   checkColluders(directory.policy());
   const signedAtMs = readStatement(directory)?.issued_at_ms;
   // Requests are verified against the roster, so it must first include every revocation.
@@ -106,11 +106,14 @@ function updateDirectory(
 }
 
 /** Builds on what another copy of the directory has published. A replayed roster must not restore a removed party. */
-function adoptLaterDocuments(directory: FleetDirectory, own: FleetView, published: FleetView): void {
+function adoptLaterDocuments(directory: FleetDirectory, own: FleetView, published: FleetView, report: Reporter): void {
   if (published.roster.version >= own.roster.version) {
-    if (isBehind(directory, published)) mergePublished(directory, published);
+    if (isBehind(directory, published)) mergePublished(directory, published, report.warn);
     return;
   }
+  // The policy comes first, because signing a roster can change its minimums.
+  if (published.policy.version > own.policy.version) directory.writeDocument('policy', published.documents.policy);
+  mergeRevokedParties(directory, published, report.warn);
   const revoked = new Set(directory.record().revoked_serials);
   const unrevoked = [...published.certificates.values()]
     .filter(({ serial }) => published.revoked.has(serial) && !revoked.has(serial))
@@ -121,7 +124,6 @@ function adoptLaterDocuments(directory: FleetDirectory, own: FleetView, publishe
       `the coordinator's older roster disagrees with ${directory.path} about ${disputed.join(', ')}; if you ` +
         'admitted or revoked them in another copy of the directory, merge the two with secagg fleet renew',
     );
-  if (published.policy.version > own.policy.version) directory.writeDocument('policy', published.documents.policy);
 }
 
 function findUnpublished(

@@ -1,6 +1,7 @@
 /**
  * Verifies and approves enrolment requests. The authority verifies every request itself, regardless of who relayed it.
  */
+import { existsSync } from 'node:fs';
 import { formatSuggestion } from '@secagg/host';
 import {
   type Authority,
@@ -12,12 +13,21 @@ import {
   verifyEnrolment,
   verifyFleet,
 } from '@secagg/protocol';
-import { type Enrolment, enrolmentMessage, type Invitation, type PartyId, SecaggError } from '@secagg/schema';
+import {
+  type Certificate,
+  type Enrolment,
+  enrolmentMessage,
+  type Invitation,
+  type PartyId,
+  SecaggError,
+} from '@secagg/schema';
 import { predates } from '@secagg/protocol/internal';
 import { certify, changePolicy } from '../signing/documents';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory, readCertificate } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { getInvitationState } from './invitations';
+import { completeRevocations } from './revocations';
+import { readRevocations } from '../directory/revocation-history';
 import { type RelayedRequest } from '../directory/offline-transfer';
 
 export interface PendingEnrolment extends VerifiedEnrolment {
@@ -50,8 +60,7 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
       }
       const verified = verifyEnrolment(view, request, directory.now());
       checkUnused(directory, verified);
-      if (verified.invitation && getInvitationState(directory.record(), verified.invitation) === 'cancelled')
-        throw new SecaggError('revoked', 'its invitation was cancelled or replaced');
+      checkUnrevoked(directory, view, verified);
       waiting.push({ ...verified, id: verified.enrolment.id });
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
@@ -69,6 +78,29 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
 /** Returns true if the roster contains the requested certificate and it has not been revoked. */
 export const isCertified = (view: FleetView, enrolment: Enrolment): boolean =>
   isEnrolled(view, enrolment) && !view.revoked.has(view.certificates.get(enrolment.id)?.serial ?? 0);
+
+/** Applies the revocations that the roster does not show. */
+function checkUnrevoked(
+  directory: FleetDirectory,
+  view: FleetView,
+  { enrolment: { id }, invitation }: VerifiedEnrolment,
+): void {
+  const record = directory.record();
+  if (!invitation) {
+    // After an interrupted command, the roster can still admit a revoked party.
+    const listed = view.certificates.get(id) as Certificate;
+    const file = directory.at('parties', id, 'certificate.cbor');
+    const stored = existsSync(file) ? readCertificate(file).certificate : listed;
+    const { serial } = stored.not_before_ms < listed.not_before_ms ? listed : stored;
+    if (record.revoked_serials.includes(serial)) throw new SecaggError('revoked', 'its certificate was revoked');
+    return;
+  }
+  const state = getInvitationState(record, invitation);
+  if (state === 'cancelled') throw new SecaggError('revoked', 'its invitation was cancelled or replaced');
+  // A revocation cannot cancel the invitations of another copy, or those that a restored directory has forgotten.
+  if (!state && invitation.issued_at_ms < (readRevocations(directory.path).revoked.get(id)?.ordered_at_ms ?? 0))
+    throw new SecaggError('revoked', 'it was revoked after its invitation was issued; invite it again');
+}
 
 /** Rejects a used invitation, because a coordinator could replay the request of a party that has since been revoked. */
 function checkUnused(directory: FleetDirectory, { enrolment, invitation }: VerifiedEnrolment): void {
@@ -116,6 +148,7 @@ export function selectRequests(
 /** Issues the certificates. The caller must then sign a roster that includes them. */
 export function issueAll(directory: FleetDirectory, waiting: readonly PendingEnrolment[], days: number): void {
   const authority = directory.authority();
+  if (directory.record().revoked_serials.length > 0) completeRevocations(directory);
   joinClusters(directory, authority, waiting);
   for (const { id, enrolment, invitation } of waiting) {
     const before = () => directory.certificates().find(({ certificate }) => certificate.id === id)?.certificate;

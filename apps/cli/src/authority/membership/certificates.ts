@@ -5,6 +5,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { certify, changePolicy, listUnrevoked, signNextRoster } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
+import { completeRevocations } from './revocations';
 
 interface IssueOptions {
   readonly dir: FleetDirectory;
@@ -39,6 +40,7 @@ export function certifyParty(id: string, { dir: directory, roles, days, ...given
     if (listUnrevoked(directory).some((certificate) => certificate.id === id))
       throw new CommandError(`${id} already has a certificate; revoke it first: secagg fleet roster --revoke ${id}`);
     const authority = directory.authority();
+    completeRevocations(directory);
     const { organisation = authority.fleet } = given;
     const key = given.publicKey ? { publicKey: given.publicKey, secretKey: undefined } : directory.partyKey(id);
     const subject = { id, roles, publicKey: key.publicKey, organisation };

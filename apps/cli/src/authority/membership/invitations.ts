@@ -16,6 +16,7 @@ import { ignoreSecretsInGit } from '../../files';
 import { type FleetDirectory, type FleetRecord, type InvitationRecord } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
 import { UsageError } from '../../output';
+import { completeRevocations } from './revocations';
 import { describePredecessor } from '../directory/spending-history';
 import {
   INVITATION_FILE,
@@ -71,6 +72,8 @@ export function issueInvitations(
     },
   }));
   const tokens = invited.map(({ token }) => token);
+  // A new invitation would hide that an earlier release has cancelled all of the party's others.
+  if (!options.isReadOnly && directory.findRecord()) completeRevocations(directory);
   if (preapprove) {
     writeInvitations(directory, tokens);
     directory.cancelInvitations(invitees.map(({ id }) => id));

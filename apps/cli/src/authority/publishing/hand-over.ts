@@ -11,7 +11,7 @@ import { changePolicy, signNextRoster } from '../signing/documents';
 import { writeSigned } from '../directory/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
-import { catchUp, published, publishDirectory } from './publish';
+import { catchUp, published, publishDirectory, withMergeWarnings } from './publish';
 
 /** Re-signs all documents. The roster is signed last, because it shows that the hand-over is complete. */
 function signAll(directory: FleetDirectory): void {
@@ -26,20 +26,30 @@ function signAll(directory: FleetDirectory): void {
   signNextRoster(directory);
 }
 
-/**
- * The caller must hold the directory's lock.
- * @param out a file that receives the documents instead of the coordinator
- */
-export async function handOver(directory: FleetDirectory, coordinator?: string, out?: string) {
-  const url = out === undefined ? coordinatorUrl(coordinator, directory) : undefined;
-  if (url !== undefined) await catchUp(directory, url);
+/** Returns the new public key in hexadecimal. */
+function replaceKey(directory: FleetDirectory): string {
   const { roster } = directory.documents();
   // If the roster is not signed by the current key, the previous hand-over was interrupted and is resumed.
   const isComplete = isSignedBy(rosterMessage, directory.record().fleet, roster, directory.publicKey());
   if (isComplete || directory.isHandingOver()) directory.handOver();
   signAll(directory);
-  const authority = hex(directory.publicKey());
-  if (url !== undefined) return published({ authority, ...(await publishDirectory(directory, [url])) });
-  writeSigned(out as string, directory, directory.document('freshness-key'));
-  return { authority, file: out, next: `secagg fleet publish --signed ${shellQuote(out as string)}` };
+  return hex(directory.publicKey());
+}
+
+/**
+ * The caller must hold the directory's lock.
+ * @param out a file that receives the documents instead of the coordinator
+ */
+export async function handOver(directory: FleetDirectory, coordinator?: string, out?: string) {
+  if (out === undefined) {
+    const url = coordinatorUrl(coordinator, directory);
+    const done = await withMergeWarnings(async (warn) => {
+      await catchUp(directory, url, warn);
+      return { authority: replaceKey(directory), ...(await publishDirectory(directory, [url])) };
+    });
+    return published(done);
+  }
+  const authority = replaceKey(directory);
+  writeSigned(out, directory, directory.document('freshness-key'));
+  return { authority, file: out, next: `secagg fleet publish --signed ${shellQuote(out)}` };
 }

@@ -4,8 +4,9 @@ import { type FleetDocuments, type FleetView } from '@secagg/protocol';
 import { type FreshnessProof, rosterMessage, SecaggError } from '@secagg/schema';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
-import { CommandResult, CommandError, UsageError } from '../../output';
+import { addWarnings, CommandResult, CommandError, UsageError } from '../../output';
 import { isBehind, fetchPublishedFleet, mergePublished } from './published-fleet';
+import { type Warn } from './merge-parties';
 import { withClient, readToken } from '../../services';
 
 /** Maps each URL to `taken` or an error message. */
@@ -68,10 +69,22 @@ export async function publishDirectory(directory: FleetDirectory, urls: readonly
 /**
  * Imports changes published from another copy of the fleet directory, so that the next roster does not drop any party.
  */
-export async function catchUp(directory: FleetDirectory, url: string): Promise<FleetView | undefined> {
+export async function catchUp(directory: FleetDirectory, url: string, warn: Warn): Promise<FleetView | undefined> {
   const found = await fetchPublishedFleet(directory, url);
-  if (found) mergePublished(directory, found);
+  if (found) mergePublished(directory, found, warn);
   return found;
+}
+
+/** Collects the warnings of a command's merges. If the command fails, they are appended to its error. */
+export async function withMergeWarnings<Result extends object>(run: (warn: Warn) => Promise<Result>): Promise<Result> {
+  const warnings = new Set<string>();
+  try {
+    const result = await run((text) => void warnings.add(text));
+    return addWarnings(result, [...warnings]);
+  } catch (error) {
+    if (error instanceof Error) for (const warning of warnings) error.message += `\nwarning: ${warning}`;
+    throw error;
+  }
 }
 
 const MAX_ATTEMPTS = 3;
@@ -87,13 +100,14 @@ export function signAndPublish<Summary extends object>(
   sign: (published: FleetView | undefined) => Summary,
 ): Promise<CommandResult<Summary & Publication>> {
   const url = coordinatorUrl(coordinator, directory);
-  return directory.withLock(async () => {
+  const attempt = async (warn: Warn): Promise<Summary & Publication> => {
     for (let tries = 1; ; tries++) {
-      const signed = sign(await catchUp(directory, url));
+      const signed = sign(await catchUp(directory, url, warn));
       const done = await publishDirectory(directory, [url]);
       const rival =
         listFailures(done.published).length > 0 && tries < MAX_ATTEMPTS && (await fetchPublishedFleet(directory, url));
-      if (!rival || !isBehind(directory, rival)) return published({ ...signed, ...done });
+      if (!rival || !isBehind(directory, rival)) return { ...signed, ...done };
     }
-  });
+  };
+  return directory.withLock(async () => published(await withMergeWarnings(attempt)));
 }

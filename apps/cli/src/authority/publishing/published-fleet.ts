@@ -4,10 +4,15 @@
  */
 import { existsSync } from 'node:fs';
 import { type FleetView, sameBytes, sameDocument, verifyFleet } from '@secagg/protocol';
-import { type Certificate, certificateMessage, policyMessage, rosterMessage, SecaggError } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
-import { certify } from '../signing/documents';
-import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
+import { certificateMessage, policyMessage, rosterMessage, SecaggError, type Signed } from '@secagg/schema';
+import { listUnrevoked } from '../signing/documents';
+import { completeRoster, renewRoster } from '../signing/renewals';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { readRevocations } from '../directory/revocation-history';
+import { recordRoster } from '../directory/spending-history';
+import { completeRevocations, readParties } from '../membership/revocations';
+import { mergeParties, type Warn } from './merge-parties';
+import { completeSerialMove } from './serial-collisions';
 import { CommandError } from '../../output';
 import { withCoordinator } from '../../services';
 
@@ -50,22 +55,37 @@ export function listDropped(directory: FleetDirectory, { certificates, revoked }
 
 /**
  * Merges the published documents into the fleet directory. A local certificate is reissued if another party has
- * received its serial number.
+ * received its serial number. If the published roster admits a revoked party, the next roster is signed in its place.
  * @throws CommandError if there is a conflict that the operator must resolve
  */
-export function mergePublished(directory: FleetDirectory, published: FleetView): void {
+export function mergePublished(directory: FleetDirectory, published: FleetView, warn: Warn): void {
   adoptAuthorityKey(directory, published.authorityKey);
   completeSerialMove(directory);
   const local = directory.documents();
   const { policy, roster } = published.documents;
-  if (sameDocument(local.policy, policy) && sameDocument(local.roster, roster)) return;
-
-  const localRoster = directory.onRoster();
-  skipPublishedSerials(directory, published);
-  importCertificates(directory, published, localRoster);
-  reissueTakenSerials(directory, published, localRoster);
-  directory.revoke([...published.revoked]);
+  if (!sameDocument(local.policy, policy) || !sameDocument(local.roster, roster)) {
+    mergeParties(directory, published, warn);
+    directory.revoke([...published.revoked]);
+  }
   mergeDocuments(directory, published);
+}
+
+/** Merges only the later certificates that an older roster has for revoked parties, and signs a roster with them. */
+export function mergeRevokedParties(directory: FleetDirectory, published: FleetView, warn: Warn): void {
+  completeRevocations(directory);
+  const { revoked: revocations } = readRevocations(directory.path);
+  const parties = readParties(directory);
+  const members = new Set(listUnrevoked(directory).map(({ id }) => id));
+  const ids = [...published.certificates.values()].flatMap(({ id, not_before_ms: fromMs }) => {
+    const revocation = revocations.get(id);
+    if (!revocation || members.has(id)) return [];
+    const local = parties.get(id);
+    const isLater = local ? fromMs > local.not_before_ms : revocation.keys.length === 0;
+    return isLater ? id : [];
+  });
+  if (ids.length === 0) return;
+  mergeParties(directory, published, warn, ids);
+  completeRoster(directory);
 }
 
 /** Follows a hand-over. A directory that has the replaced secret key could no longer sign, so it cannot follow. */
@@ -79,82 +99,33 @@ function adoptAuthorityKey(directory: FleetDirectory, authorityKey: Uint8Array):
   directory.writeAuthorityKey(authorityKey);
 }
 
-/** Advances the directory's counter beyond every serial number that the published roster lists or revokes. */
-function skipPublishedSerials(directory: FleetDirectory, { certificates, revoked }: FleetView): void {
-  const record = directory.record();
-  const serials = [...certificates.values()].map(({ serial }) => serial);
-  const highestSerial = Math.max(0, ...serials, ...revoked);
-  directory.writeRecord({ ...record, next_serial: Math.max(record.next_serial, highestSerial + 1) });
+/** Returns true if the roster admits a certificate that the directory revokes, or an earlier one of a revoked party. */
+function admitsRevoked(directory: FleetDirectory, signed: Signed): boolean {
+  const { certificates, revoked_serials: serials } = rosterMessage.decode(signed.body);
+  const excluded = new Set(serials);
+  const revoked = new Set(directory.record().revoked_serials);
+  const stored = new Map(directory.certificates().map(({ certificate: { id, serial } }) => [id, serial]));
+  return certificates
+    .map(({ body }) => certificateMessage.decode(body))
+    .some(({ id, serial }) => !excluded.has(serial) && (revoked.has(serial) || revoked.has(stored.get(id) ?? serial)));
 }
 
-/** Stores each published certificate whose party is new, or that is more recent than the party's local one. */
-function importCertificates(
-  directory: FleetDirectory,
-  published: FleetView,
-  localRoster: readonly Certificate[],
-): void {
-  const localCertificates = new Map(directory.certificates().map(({ certificate }) => [certificate.id, certificate]));
-  for (const [id, signed] of published.signedCertificates) {
-    const certificate = published.certificates.get(id) as Certificate;
-    const local = localCertificates.get(id);
-    const isMoreRecent = local !== undefined && certificate.not_before_ms > local.not_before_ms;
-    // Do not recreate a party directory that was removed. Signing the next roster reports it as missing.
-    const isNewParty = local === undefined && !localRoster.some((listed) => listed.id === id);
-    if (isMoreRecent || isNewParty) directory.writeParty(id, signed, published.authorityKey);
-  }
-}
-
-/** Reissues each local certificate whose serial number another copy of the directory has used for something else. */
-function reissueTakenSerials(
-  directory: FleetDirectory,
-  published: FleetView,
-  localRoster: readonly Certificate[],
-): void {
-  const holders = new Map([...published.certificates.values()].map(({ serial, id }) => [serial, id]));
-  const isTaken = ({ serial, id }: Certificate): boolean => {
-    if (holders.has(serial)) return holders.get(serial) !== id;
-    // The other copy can have revoked this certificate only if a roster has listed it.
-    return published.revoked.has(serial) && !localRoster.some((listed) => listed.serial === serial);
-  };
-  for (const { certificate } of directory.certificates()) if (isTaken(certificate)) reissue(directory, certificate);
-}
-
-/**
- * Reissues a certificate with a new serial number. A revoked certificate stays revoked, even if the command is
- * interrupted.
- */
-function reissue(directory: FleetDirectory, certificate: Certificate): void {
-  const { id, roles, organisation, public_key: publicKey, not_after_ms: endMs, serial: from } = certificate;
-  const record = directory.record();
-  const to = record.next_serial;
-  if (record.revoked_serials.includes(from))
-    directory.writeRecord({
-      ...record,
-      revoked_serials: normaliseSerials([...record.revoked_serials, to]),
-      moved_serial: { from, to },
-    });
-  certify(
-    directory,
-    directory.authority(),
-    { id, roles, organisation, publicKey },
-    Math.max(0, endMs - directory.now()) / DAY_MS,
-  );
-  completeSerialMove(directory);
-}
-
-function completeSerialMove(directory: FleetDirectory): void {
-  const { moved_serial: moved, ...record } = directory.record();
-  if (!moved) return;
-  const isIssued = directory.certificates().some(({ certificate }) => certificate.serial === moved.to);
-  const revoked = record.revoked_serials.filter((serial) => !isIssued || serial !== moved.from);
-  directory.writeRecord({ ...record, revoked_serials: revoked });
+/** A roster that admits a revoked party is never stored, because the next freshness statement would confirm it. */
+function mergeRoster(directory: FleetDirectory, published: FleetView): void {
+  const local = directory.documents().roster;
+  const latest = isSuperseded(directory, published, 'roster') ? published.documents.roster : local;
+  const canSign = existsSync(directory.at('authority.key')) && !directory.isHandingOver();
+  if (canSign && admitsRevoked(directory, latest)) {
+    if (latest !== local) recordRoster(directory.path, local, latest);
+    renewRoster(directory, published.roster.version);
+  } else if (latest !== local) directory.writeDocument('roster', latest);
 }
 
 function mergeDocuments(directory: FleetDirectory, published: FleetView): void {
   const { policy, documents } = published;
   const isPolicyRival = directory.policy().version === policy.version && isSuperseded(directory, published, 'policy');
-  for (const name of ['policy', 'roster'] as const)
-    if (isSuperseded(directory, published, name)) directory.writeDocument(name, documents[name]);
+  if (isSuperseded(directory, published, 'policy')) directory.writeDocument('policy', documents.policy);
+  mergeRoster(directory, published);
   if (isPolicyRival)
     throw new CommandError(
       `a different version ${policy.version} of the policy was published from another copy of ` +

@@ -21,7 +21,9 @@ import {
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
+import { readRevocations } from '../directory/revocation-history';
 import { CommandError } from '../../output';
+import { completeRevocations, recordRevocations, revokeWitnesses } from '../membership/revocations';
 import { derivePairMinimum, needsHigherCap, readExpectedRounds } from './pair-minimum';
 import { applyMinimums, listCountedRouters } from './period-minimum';
 
@@ -69,17 +71,25 @@ export function listUnrevoked(directory: FleetDirectory): Certificate[] {
 /**
  * Signs the next roster and its freshness statement. The roster contains all certificates issued so far and revokes
  * those of the parties in `revoke`, whose invitations are also cancelled.
+ * @param publishedVersion the version of another copy's roster that this one must replace
  * @throws CommandError if a party would be dropped from the roster without being revoked
  */
-export function signNextRoster(directory: FleetDirectory, revoke: readonly string[] = [], days = 365) {
+export function signNextRoster(
+  directory: FleetDirectory,
+  revoke: readonly string[] = [],
+  days = 365,
+  publishedVersion = 0,
+) {
   const issued = directory.certificates();
   const before = directory.document('roster');
   const certificates = issued.map(({ certificate }) => certificate);
   const newlyRevoked = findSerials(directory, certificates, revoke);
+  completeRevocations(directory);
+  revokeWitnesses(directory, certificates);
   const serials = normaliseSerials([...directory.record().revoked_serials, ...newlyRevoked]);
   const now = directory.now();
   checkNoneDropped(directory, certificates, serials, now);
-  const version = before ? rosterMessage.decode(before.body).version + 1 : 1;
+  const version = Math.max(before ? rosterMessage.decode(before.body).version : 0, publishedVersion) + 1;
   const roster = signRoster(directory.authority(), {
     version,
     issuedAtMs: now,
@@ -91,6 +101,7 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   // Persist the revocations first, so that a crash cannot lose them.
   directory.cancelInvitations(revoke);
   directory.revoke(serials);
+  recordRevocations(directory, revoke);
   // The first roster of `fleet init --nodes` precedes the invitations.
   if (before) updateMinimums(directory);
   const file = directory.writeDocument('roster', roster);
@@ -104,19 +115,23 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
 }
 
 /**
- * Returns the serial numbers of the parties' certificates, in the directory and on its roster. An invited party may have
- * none.
+ * Returns the serial numbers of the parties' certificates, in the directory, on its roster and before their first
+ * renewal. An invited party may have none.
  * @throws CommandError if a party is unknown
  */
 function findSerials(directory: FleetDirectory, issued: readonly Certificate[], ids: readonly string[]): number[] {
   const onRoster = directory.onRoster();
   const rosterIds = onRoster.map(({ id }) => id);
+  const { renewed } = readRevocations(directory.path);
+  const holders = new Map(issued.map(({ serial, id }) => [serial, id]));
   const invitedIds = new Set(Object.values(directory.record().invitations ?? {}).map(({ id }) => id));
   return ids.flatMap((id) => {
     const certificates = [...issued, ...onRoster].filter((certificate) => certificate.id === id);
     if (certificates.length === 0 && !invitedIds.has(id))
       throw new CommandError(`${id} has no certificate${formatSuggestion(id, rosterIds)}`);
-    return certificates.map(({ serial }) => serial);
+    const serials = [...certificates.map(({ serial }) => serial), ...(renewed.get(id) ?? []).slice(0, 1)];
+    // A merge may have given one of these numbers to another party.
+    return serials.filter((serial) => (holders.get(serial) ?? id) === id);
   });
 }
 

@@ -22,9 +22,10 @@ const STATEMENTS_PER_LIFETIME = 7;
 
 const readRoster = (directory: FleetDirectory): Roster => rosterMessage.decode(directory.documents().roster.body);
 
-function renewRoster(directory: FleetDirectory): void {
+/** @param publishedVersion the version of another copy's roster that the next one must replace */
+export function renewRoster(directory: FleetDirectory, publishedVersion?: number): void {
   const { issued_at_ms: fromMs, not_after_ms: endMs } = readRoster(directory);
-  signNextRoster(directory, [], (endMs - fromMs) / DAY_MS);
+  signNextRoster(directory, [], (endMs - fromMs) / DAY_MS, publishedVersion);
 }
 
 /** Signs a roster if a certificate or a revocation is missing from the current one, as after an interrupted command. */

@@ -1,0 +1,130 @@
+/** Records which parties are revoked, and decides whether another copy of the directory has admitted one again. */
+import { randomInt } from 'node:crypto';
+import { type FleetView, hex, sameBytes } from '@secagg/protocol';
+import { BACKDATED_MS } from '@secagg/protocol/internal';
+import { type Certificate, freshnessKeyMessage, rosterMessage } from '@secagg/schema';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { addRevoked, readRevocations, type Revocation, updateRevocations } from '../directory/revocation-history';
+
+/** A reserved witness is at least this far ahead of the counter, so that another copy is unlikely to use it. */
+const WITNESS_DISTANCE = 100_000;
+
+const drawWitness = (directory: FleetDirectory): number =>
+  directory.record().next_serial + randomInt(WITNESS_DISTANCE, 2 * WITNESS_DISTANCE);
+
+/** Returns each party's certificate. The roster supplies it if the party's directory was removed. */
+export function readParties(directory: FleetDirectory): Map<string, Certificate> {
+  const issued = directory.certificates().map(({ certificate }) => certificate);
+  return new Map([...directory.onRoster(), ...issued].map((certificate) => [certificate.id, certificate]));
+}
+
+export function readOnlineKeySerial(directory: FleetDirectory): number | undefined {
+  const delegation = directory.document('freshness-key');
+  return delegation && freshnessKeyMessage.decode(delegation.body).serial;
+}
+
+/**
+ * Completes the revocations that an earlier release or an interrupted command recorded only by serial number, or only
+ * by name. Call it before a revoked certificate or the roster is replaced.
+ */
+export function completeRevocations(directory: FleetDirectory): void {
+  const { revoked_serials: serials, invitations = {} } = directory.record();
+  const revoked = new Set(serials);
+  const parties = readParties(directory);
+  const signed = directory.document('roster');
+  const roster = signed && rosterMessage.decode(signed.body);
+  const invited = new Set(Object.values(invitations).flatMap(({ id, state }) => (state === 'cancelled' ? [] : id)));
+  updateRevocations(directory.path, (history) => {
+    for (const certificate of parties.values()) {
+      const { id, serial } = certificate;
+      const revocation = history.revoked.get(id);
+      const isRecorded = revocation?.serials.includes(serial) && revocation.keys.includes(hex(certificate.public_key));
+      if (isRecorded && !revoked.has(serial) && revocation?.witness === serial) directory.revoke([serial]);
+      if (isRecorded || !revoked.has(serial)) continue;
+      addRevoked(
+        history,
+        certificate,
+        roster?.revoked_serials.includes(serial) ? roster.issued_at_ms : directory.now(),
+      );
+    }
+    for (const { id } of Object.values(invitations))
+      if (!invited.has(id) && !parties.has(id) && !history.revoked.has(id))
+        history.revoked.set(id, { latest_ms: directory.now(), serials: [], keys: [] });
+  });
+}
+
+/**
+ * Records an operator's revocations. A party without a certificate has no serial number that could be its witness, so
+ * one is reserved for {@link revokeWitnesses}.
+ */
+export function recordRevocations(directory: FleetDirectory, ids: readonly string[]): void {
+  if (ids.length === 0) return;
+  const parties = readParties(directory);
+  const revoked = new Set(directory.record().revoked_serials);
+  const nowMs = directory.now();
+  updateRevocations(directory.path, (history) => {
+    for (const id of ids) {
+      const certificate = parties.get(id);
+      const origin = history.renewed.get(id)?.find((serial) => revoked.has(serial));
+      if (certificate) addRevoked(history, certificate, nowMs);
+      const before = history.revoked.get(id) ?? { latest_ms: nowMs, serials: [], keys: [] };
+      const witness = before.witness ?? drawWitness(directory);
+      const latestMs = Math.max(before.latest_ms, nowMs);
+      history.revoked.set(id, {
+        ...before,
+        ...(origin && { origin, serials: [...before.serials, origin] }),
+        witness,
+        latest_ms: latestMs,
+        ordered_at_ms: nowMs,
+      });
+    }
+  });
+}
+
+/**
+ * Revokes the reserved witness of each party that has been admitted again. If a roster revoked it earlier, other copies
+ * would repeat the number without learning whose invitation was cancelled.
+ */
+export function revokeWitnesses(directory: FleetDirectory, issued: readonly Certificate[]): void {
+  const { revoked: revocations } = readRevocations(directory.path);
+  const revoked = new Set(directory.record().revoked_serials);
+  const inUse = new Set([readOnlineKeySerial(directory), ...issued.map(({ serial }) => serial)]);
+  for (const { id, serial } of issued) {
+    const revocation = revocations.get(id);
+    if (!revocation || revocation.keys.length > 0 || revoked.has(serial)) continue;
+    const reserved = revocation.witness;
+    if (reserved !== undefined && revoked.has(reserved)) continue;
+    const witness = reserved === undefined || inUse.has(reserved) ? drawWitness(directory) : reserved;
+    updateRevocations(directory.path, (history) =>
+      history.revoked.set(id, { ...revocation, witness, serials: [witness] }),
+    );
+    const record = directory.record();
+    directory.writeRecord({ ...record, next_serial: Math.max(record.next_serial, witness + 1) });
+    directory.revoke([witness]);
+  }
+}
+
+/**
+ * Returns true if a published certificate stems from an admission after the revocation. No single condition shows that;
+ * see docs/design/adr/0252-revocations-by-name.md.
+ * @param admitted the party's unrevoked certificate in this directory, whose key an operator has accepted
+ */
+export function followsRevocation(
+  { id, not_before_ms: fromMs, public_key: key }: Certificate,
+  published: FleetView,
+  { latest_ms: latestMs, witness, origin, keys }: Revocation,
+  admitted: Certificate | undefined,
+  nowMs: number,
+): boolean {
+  const issuedAtMs = fromMs + BACKDATED_MS;
+  // A date in the future shows that the two clocks cannot order the events.
+  const isInFuture = !admitted && issuedAtMs > nowMs + published.policy.clock_tolerance_ms;
+  const isLater = issuedAtMs > latestMs && !isInFuture;
+  const isInformed =
+    witness !== undefined &&
+    published.revoked.has(witness) &&
+    published.revoked.has(origin ?? witness) &&
+    ![...published.certificates.values()].some((other) => other.serial === witness && other.id !== id);
+  const isKeyAllowed = !keys.includes(hex(key)) || (admitted !== undefined && sameBytes(admitted.public_key, key));
+  return isLater && isInformed && isKeyAllowed;
+}
