@@ -10,7 +10,7 @@ import { UnsafeDraw } from '@secagg/test-support/random';
 import { listUnrevoked } from '../src/authority/signing/documents';
 import { type Applicant, AuthorityCopy } from './support/authority-copy';
 
-const SEQUENCES = Number(process.env.N ?? 6);
+const SEQUENCES = 8;
 const STEPS = 50;
 const NAMES = ['lima', 'oslo'];
 const ACTIONS = [

@@ -63,7 +63,7 @@ export function mergePublished(directory: FleetDirectory, published: FleetView, 
   completeSerialMove(directory);
   const local = directory.documents();
   const { policy, roster } = published.documents;
-  if (!sameDocument(local.policy, policy) || !sameDocument(local.roster, roster)) {
+  if (!sameDocument(local.policy, policy) || !sameDocument(local.roster, roster) || admitsRevoked(directory, roster)) {
     mergeParties(directory, published, warn);
     directory.revoke([...published.revoked]);
   }
