@@ -26,7 +26,7 @@ import { certify, changePolicy } from '../signing/documents';
 import { type FleetDirectory, readCertificate } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { getInvitationState } from './invitations';
-import { completeRevocations } from './revocations';
+import { completeRevocations } from '../directory/revocations';
 import { readRevocations } from '../directory/revocation-history';
 import { type RelayedRequest } from '../directory/offline-transfer';
 

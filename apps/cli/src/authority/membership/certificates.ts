@@ -5,7 +5,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { certify, changePolicy, listUnrevoked, signNextRoster } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
-import { completeRevocations } from './revocations';
+import { completeRevocations } from '../directory/revocations';
 
 interface IssueOptions {
   readonly dir: FleetDirectory;

@@ -16,7 +16,7 @@ import { ignoreSecretsInGit } from '../../files';
 import { type FleetDirectory, type FleetRecord, type InvitationRecord } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
 import { UsageError } from '../../output';
-import { completeRevocations } from './revocations';
+import { completeRevocations } from '../directory/revocations';
 import { describePredecessor } from '../directory/spending-history';
 import {
   INVITATION_FILE,

@@ -13,7 +13,7 @@ import {
   type RevocationHistory,
   updateRevocations,
 } from '../directory/revocation-history';
-import { completeRevocations, followsRevocation, readOnlineKeySerial, readParties } from '../membership/revocations';
+import { completeRevocations, followsRevocation, readOnlineKeySerial, readParties } from '../directory/revocations';
 import { completeSerialMove, reissue, reissueTakenSerials, skipPublishedSerials } from './serial-collisions';
 
 export type Warn = (text: string) => void;

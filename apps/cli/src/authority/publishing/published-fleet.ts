@@ -10,7 +10,7 @@ import { completeRoster, renewRoster } from '../signing/renewals';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { readRevocations } from '../directory/revocation-history';
 import { recordRoster } from '../directory/spending-history';
-import { completeRevocations, readParties } from '../membership/revocations';
+import { completeRevocations, readParties } from '../directory/revocations';
 import { mergeParties, type Warn } from './merge-parties';
 import { completeSerialMove } from './serial-collisions';
 import { CommandError } from '../../output';

@@ -23,7 +23,7 @@ import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
 import { readRevocations } from '../directory/revocation-history';
 import { CommandError } from '../../output';
-import { completeRevocations, recordRevocations, revokeWitnesses } from '../membership/revocations';
+import { completeRevocations, recordRevocations, revokeWitnesses } from '../directory/revocations';
 import { derivePairMinimum, needsHigherCap, readExpectedRounds } from './pair-minimum';
 import { applyMinimums, listCountedRouters } from './period-minimum';
 

@@ -3,8 +3,8 @@ import { randomInt } from 'node:crypto';
 import { type FleetView, hex, sameBytes } from '@secagg/protocol';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type Certificate, freshnessKeyMessage, rosterMessage } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { addRevoked, readRevocations, type Revocation, updateRevocations } from '../directory/revocation-history';
+import { type FleetDirectory } from './fleet-directory';
+import { addRevoked, readRevocations, type Revocation, updateRevocations } from './revocation-history';
 
 /** A reserved witness is at least this far ahead of the counter, so that another copy is unlikely to use it. */
 const WITNESS_DISTANCE = 100_000;
