@@ -74,3 +74,56 @@ it('limits the draws of a key whatever end users it names', async () => {
   await store.report(Array.from({ length: 120 }, (_, i) => ({ ...createPayload(i), end_user: `user-${i}` })));
   expect(await store.jobs.describe()).toMatchObject({ drawn: 50, aboveCallerLimit: 70 });
 });
+
+describe.each([
+  ['the default format', 'metadata.user_api_key_hash', true],
+  ['the second format', 'litellm.api_key.hash', false],
+])('spans in %s', (_, keyAttribute, repeatsCallId) => {
+  // An id of this length would link any two reports if it were a response id.
+  const CALL_ID = '11111111-2222-4333-8444-555555555555';
+  const logFailure = (key: string, change: object = {}): object =>
+    attempt(0, 500, { id: CALL_ID, litellm_call_id: CALL_ID, metadata: { user_api_key_hash: key }, ...change });
+
+  async function reportSpan(position: number, status: number, key?: string): Promise<void> {
+    const values = {
+      'gen_ai.operation.name': 'chat',
+      'gen_ai.request.model': 'usual',
+      'litellm.call_id': CALL_ID,
+      ...(key !== undefined && { [keyAttribute]: key }),
+      ...(status !== 200 && { 'error.code': String(status), ...(repeatsCallId && { 'gen_ai.response.id': CALL_ID }) }),
+    };
+    const startMs = 1000 * failure.startTime + 100 * position;
+    const span = {
+      traceId: String(position).repeat(32),
+      spanId: String(position).repeat(16),
+      startTimeUnixNano: `${startMs}000000`,
+      endTimeUnixNano: `${startMs + 50}000000`,
+      attributes: Object.entries(values).map(([name, stringValue]) => ({ key: name, value: { stringValue } })),
+    };
+    await store.report({ resourceSpans: [{ scopeSpans: [{ spans: [span] }] }] }, 'traces');
+  }
+
+  it.each([
+    ['a key', ['a', 'a', 'a']],
+    ['no key', [undefined, '', 'None']],
+  ])('counts one failure for the attempts of a call with %s', async (_name, keys) => {
+    for (const [i, status] of [500, 500, 200].entries()) await reportSpan(i + 1, status, keys[i]);
+    expect(await count()).toEqual({ samples: 1, successes: 0 });
+  });
+
+  it('separates the simultaneous failures of callers who share an id', async () => {
+    await reportSpan(1, 500, 'a');
+    await reportSpan(2, 500, 'b');
+    expect(await count([logFailure('c')])).toEqual({ samples: 3, successes: 0 });
+  });
+
+  it('links a span to a logged attempt of its call', async () => {
+    await reportSpan(1, 200, 'a');
+    expect(await count([logFailure('a')])).toEqual({ samples: 1, successes: 0 });
+  });
+
+  it('excludes every attempt of a call that the hook routed', async () => {
+    for (const [i, status] of [500, 500, 200].entries()) await reportSpan(i + 1, status, 'a');
+    expect((await count([logFailure('a', { secagg: { ranking_id: 'private' } })])).samples).toBe(0);
+  });
+});

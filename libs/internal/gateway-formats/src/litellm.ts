@@ -1,5 +1,6 @@
 /** Maps LiteLLM's StandardLoggingPayload, or the reduced row that deploy/litellm sends, to an observation. */
 import { SecaggError } from '@secagg/schema';
+import { readPayloadCaller } from './caller';
 import { classifyError, type ReportedError } from './error-kinds';
 import {
   isUnfinished,
@@ -24,7 +25,7 @@ import { findInternalCall } from './internal-calls';
 import { type Names } from './names';
 import { isCallType, isInteraction, isPassThrough, nameUnknownOperation } from './operations';
 import { findFinishStatus } from './provider-codes';
-import { type CallTimes, idsOfLitellm, type Row } from './rows';
+import { type CallTimes, idsOfLitellm, isCallId, type Row } from './rows';
 import { type FormatSettings } from './settings';
 import { epochSeconds } from './timestamps';
 import { readPayloadCost } from './token-usage';
@@ -62,16 +63,17 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }
   const callId = toRequestId(payload.litellm_call_id) ?? toRequestId(payload.call_id);
   const id = toRequestId(payload.id) ?? callId;
   const times = readTimes(payload);
-  const keyHash = toRequesterId(metadata?.user_api_key_hash);
+  const keyHash = toRequesterId(readPayloadCaller(payload));
   const call = readCall({
     name: readName(payload, names),
     success,
     times,
-    requester: toRequesterId(payload.end_user) ?? keyHash,
+    requester: toRequesterId(payload.end_user) ?? toRequesterId(metadata?.user_api_key_hash),
     // LiteLLM reports no meaningful cost for a failed call.
     given: { cost_usd: isAnswered ? readCost(payload, tokens) : undefined, tokens },
   });
-  const ids = id === undefined ? undefined : idsOfLitellm(id, times, callId, readReturnedIds(hook));
+  const owner = isCallId(id, callId, !isAnswered) ? keyHash : undefined;
+  const ids = id === undefined ? undefined : idsOfLitellm(id, times, callId, readReturnedIds(hook), owner);
   const attempt = callId === undefined ? undefined : { callId, ...times };
   const unknownReasons = listUnknownReasons(listFinishReasons(payload.response));
   return {

@@ -68,7 +68,7 @@ export const NAMES = {
   ],
   tokens: ['gen_ai.usage.total_tokens', 'llm.usage.total_tokens', 'llm.token_count.total', 'ai.usage.totalTokens'],
   requester: ['litellm.end_user.id', 'metadata.user_api_key_end_user_id'],
-  key: ['metadata.user_api_key_hash'],
+  key: ['metadata.user_api_key_hash', 'litellm.api_key.hash'],
 } as const;
 
 /** The Vercel AI SDK and Langfuse put a prefix before the attributes that the application sets. */

@@ -1,10 +1,10 @@
 /** Maps spans of model calls, and the log records that score them, to rows. Prompts and answers are not stored. */
 import { SecaggError } from '@secagg/schema';
 import { readSpanCaller } from '../caller';
-import { asList, asObject, asText, type JsonObject, readCall, toRequesterId } from '../fields';
+import { asList, asObject, asText, type JsonObject, readCall, toRequesterId, toRequestId } from '../fields';
 import { type Names } from '../names';
 import { listSubstitutes } from '../nested-spans';
-import { idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId, type SpanPlace } from '../rows';
+import { idsOfSpan, isCallId, type Row, type SkippedRow, type SkipReason, type SpanId, type SpanPlace } from '../rows';
 import { readRequestedModel, readSpanModels } from '../served-model';
 import { type FormatSettings } from '../settings';
 import { NAMES, SCOPE_ATTRIBUTE, withMetadataPrefixes } from './conventions';
@@ -107,19 +107,28 @@ function observationRow(
     // Exporters report a cost of 0 if they do not know the price.
     given: { quality, cost_usd: cost === 0 && tokens ? undefined : cost, tokens },
   });
-  const attempt = rules.readAttempt?.(span, attributes, times);
+  // LiteLLM's tracer can have any name, and LiteLLM also writes its attributes to the spans of other tracers.
+  const callId = toRequestId(attributes.get('litellm.call_id'));
+  const attempt = callId === undefined ? rules.readAttempt?.(span, attributes, times) : { callId, ...times };
   const call = {
     caller: readSpanCaller(span),
     usage: readSpanUsage(attributes),
     hasSeveralChoices: hasSeveralChoices(attributes),
   };
+  const keyHash = toRequesterId(call.caller);
+  const isError = !success && hasError(span, attributes);
+  const loggedAs = response ?? (isError ? callId : undefined);
+  const owner = isCallId(toRequestId(loggedAs), callId, isError) ? keyHash : undefined;
   const { servedModel, answeringModel } = readSpanModels(attributes, names.aliases);
   return {
     kind: 'observation',
     observation,
-    ids: place && idsOfSpan({ trace: place.trace, span: place.span, parent: place.parent, response }, times),
+    ids:
+      place &&
+      idsOfSpan({ trace: place.trace, span: place.span, parent: place.parent, response, loggedAs, owner }, times),
     nesting: place && { place, evidence },
     attempt,
+    keyHash: callId === undefined ? undefined : keyHash,
     call,
     servedModel,
     answeringModel,
