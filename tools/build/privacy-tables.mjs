@@ -53,15 +53,24 @@ async function listDefaults() {
   ];
 }
 
-const listExceptions = () => [
-  ['Exception', 'ε', 'How to avoid it'],
+const listCommonExceptions = () => [
+  ['Exception', 'ε', 'What you can do'],
   [
-    "The attacker wants to learn a request's model or task. Changing those removes the request from one pair and adds it to another.",
+    'A client retries a request itself, as many SDKs do by default. Your gateway sees separate requests, and k copies cost up to k² times the rho.',
+    `${getRoundEpsilon(2 ** 2)} for two copies, and ${getRoundEpsilon(3 ** 2)} for three`,
+    "Switch off the client's retries, and retry in a gateway whose attempts [the node links](../reference/privacy.md#what-is-protected).",
+  ],
+  [
+    "The attacker wants to learn a request's model or task. Changing those removes the request from one pair and adds it to another. An outcome can change the model too: if a provider refuses a prompt and your gateway falls back, the node [skips the refusal](../reference/outcomes.md#the-definition) and counts the other model.",
     getRoundEpsilon(FACTORS.changedPair),
     'Choose a lower ε.',
   ],
+];
+
+const listOtherExceptions = () => [
+  ['Exception', 'ε', 'How to avoid it'],
   [
-    'A request counts twice.',
+    'The node counts a request twice, because it cannot link two reports.',
     getRoundEpsilon(FACTORS.countedTwice),
     'Report each call from one source, and give each observation an `id`. Omit the retries that the node [cannot link](../reference/privacy.md#what-is-protected). Never put a request in two signals.',
   ],
@@ -86,7 +95,7 @@ const listExceptions = () => [
     'Put the ranking id in every report of a routed request, and follow the notes in `secagg status`.',
   ],
   [
-    'A request changes how another report is linked or scored, for example because they share an id, or because one id more than `maxRememberedRequests` arrives.',
+    'A request changes how another report is linked or scored, for example if they share an id, or if a duplicate or a ranking id arrives exactly `maxRememberedRequests` reports late.',
     '[Not covered](../reference/privacy.md#with-quotas)',
     "Use unique ids, and send a call's reports promptly.",
   ],
@@ -150,7 +159,8 @@ function listStoreLimit() {
   ];
 }
 
-export const formatPrivacyGuideTables = async () => [await listDefaults(), listExceptions()].map(formatTable);
+export const formatPrivacyGuideTables = async () =>
+  [await listDefaults(), listCommonExceptions(), listOtherExceptions()].map(formatTable);
 
 export const formatPrivacyReferenceTables = async () =>
   [listBoundsWithQuotas(), await listBoundsWithoutQuotas(), listStoreLimit()].map(formatTable);
