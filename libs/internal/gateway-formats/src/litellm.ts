@@ -72,7 +72,9 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }
     // LiteLLM reports no meaningful cost for a failed call.
     given: { cost_usd: isAnswered ? readCost(payload, tokens) : undefined, tokens },
   });
-  const owner = isCallId(id, callId, !isAnswered) ? keyHash : undefined;
+  // Other senders of this format may omit the call id, or use a response id for it.
+  const lacksResponseId = isLoggedByLitellm(payload) ? isCallId(id, callId, !isAnswered) : !isAnswered && id === callId;
+  const owner = lacksResponseId ? keyHash : undefined;
   const ids = id === undefined ? undefined : idsOfLitellm(id, times, callId, readReturnedIds(hook), owner);
   const attempt = callId === undefined ? undefined : { callId, ...times };
   const unknownReasons = listUnknownReasons(listFinishReasons(payload.response));
@@ -107,6 +109,8 @@ const readReturnedIds = (hook: JsonObject | undefined): string[] =>
     .slice(0, MAX_RETURNED_IDS)
     .flatMap((id) => toRequestId(id) ?? []);
 
+const isLoggedByLitellm = (payload: JsonObject): boolean => 'status_fields' in payload;
+
 const invalid = (path: string, what: string) =>
   new SecaggError('invalid', path === '' ? `payload: ${what}` : `payload ${path}: ${what}`, { path });
 
@@ -127,8 +131,7 @@ function isTextCall(payload: JsonObject): boolean {
 function logsAllInteractions(payload: JsonObject): boolean {
   const hook = asObject(payload.secagg);
   if (hook) return hook.logs_interactions === true;
-  const isLoggedByLitellm = 'status_fields' in payload;
-  return !isLoggedByLitellm || 'request_model_access_groups' in payload;
+  return !isLoggedByLitellm(payload) || 'request_model_access_groups' in payload;
 }
 
 /** Returns the unknown call type of a skipped row that has a model and output tokens. */
