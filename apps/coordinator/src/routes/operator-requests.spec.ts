@@ -20,6 +20,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { ReplayCutoff } from '../access/replay-cutoff';
 import { verifyOperatorRequest } from './operator-requests';
 
 const now = Date.UTC(2026, 0, 1);
@@ -101,13 +102,65 @@ describe('verifyOperatorRequest', () => {
     ['a request for another action', requestBy('operator', { action: 'start-round', cluster }), 'invalid'],
     ['an unknown party', requestBy('operator', { operator: 'nobody' }), 'unknown_party'],
   ])('handles %s: %s', (_name, signed, code) => {
-    expect(getErrorCode(() => verifyOperatorRequest(state, signed, 'start-epoch', now))).toBe(code);
+    expect(getErrorCode(() => verifyOperatorRequest(state, signed, 'start-epoch', now, new ReplayCutoff()))).toBe(code);
   });
 
   it("returns a nonce that outlasts the request's validity", () => {
     const nonce = random(16);
-    const verified = verifyOperatorRequest(state, requestBy('operator', { nonce }), 'start-epoch', now);
+    const verified = verifyOperatorRequest(
+      state,
+      requestBy('operator', { nonce }),
+      'start-epoch',
+      now,
+      new ReplayCutoff(),
+    );
     expect(verified.nonce).toMatchObject({ operator: 'operator', nonce });
     expect(verified.nonce.expiresAtMs).toBeGreaterThanOrEqual(now + 60_000);
+  });
+});
+
+describe('after a recovery', () => {
+  const DAY_MS = 86_400_000;
+  const recovered = emptyCoordinator(view);
+  let elapsedMs: number;
+  let cutoff: ReplayCutoff;
+  beforeEach(() => {
+    elapsedMs = 0;
+    cutoff = new ReplayCutoff(() => elapsedMs);
+  });
+
+  function recover(clockErrorMs: number): void {
+    recovered.numbering.restoredAtMs = now + elapsedMs + clockErrorMs;
+    cutoff.observe(recovered);
+  }
+
+  function verify(issuedAtMs: number, clockErrorMs = 0): void {
+    const signed = requestBy('operator', { issued_at_ms: issuedAtMs });
+    verifyOperatorRequest(recovered, signed, 'start-epoch', now + elapsedMs + clockErrorMs, cutoff);
+  }
+
+  it('accepts a new request immediately if the clock was correct', () => {
+    recover(0);
+    expect(() => verify(now + 1)).not.toThrow();
+  });
+
+  it.each([0, 30_000, 3 * DAY_MS])('never accepts an earlier request if the clock was %d ms ahead', (aheadMs) => {
+    recover(aheadMs);
+    for (elapsedMs of [0, 30_000, 60_001, 120_000, 3 * DAY_MS])
+      for (const errorMs of [-60_000, -1, 0, 60_000, aheadMs])
+        expect(getErrorCode(() => verify(now, errorMs))).toBe('expired');
+  });
+
+  it('accepts new requests after the wait that it states', () => {
+    recover(3 * DAY_MS);
+    expect(() => verify(now)).toThrow('sign a new one in 61 s');
+    for (elapsedMs of [61_000, 3 * DAY_MS - 1, 4 * DAY_MS]) expect(() => verify(now + elapsedMs)).not.toThrow();
+  });
+
+  it('rejects the requests that a second recovery has lost', () => {
+    recover(3 * DAY_MS);
+    elapsedMs = DAY_MS;
+    recovered.numbering.restoredAtMs = now + elapsedMs;
+    expect(() => verify(now + elapsedMs)).toThrow('may be a replay');
   });
 });

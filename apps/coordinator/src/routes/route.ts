@@ -2,6 +2,7 @@ import { type Condition } from '@secagg/conditions';
 import { type Logins } from '@secagg/http';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type ReadAccess } from '../access/read-access';
+import { type ReplayCutoff } from '../access/replay-cutoff';
 import { type Config } from '../config';
 import { type Contacts } from '../fleet/contacts';
 import { type MemberLiveness } from '../fleet/member-liveness';
@@ -45,6 +46,7 @@ export interface RouteParts {
   readonly refreshGauges: () => void;
   readonly logins: Logins;
   readonly access: ReadAccess;
+  readonly replayCutoff: ReplayCutoff;
   /** The directory that contains the built dashboard. */
   readonly page: URL | undefined;
 }

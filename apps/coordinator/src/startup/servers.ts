@@ -2,6 +2,7 @@
 import { createLoginReader } from '@secagg/host';
 import { type HttpServers, httpServers, Logins } from '@secagg/http';
 import { ReadAccess } from '../access/read-access';
+import { ReplayCutoff } from '../access/replay-cutoff';
 import { formatSetting } from '../config';
 import { HARD_CAP_BYTES } from '../rounds/contributions';
 import { createOperations } from '../routes';
@@ -39,6 +40,7 @@ export function createServers(
     reload: configuration.reread,
     logins,
     access: new ReadAccess(runtime, logins, presence.contacts.clocks),
+    replayCutoff: createReplayCutoff(shared),
     page: new URL('./dashboard/', import.meta.url),
   });
   return httpServers(operations, config, {
@@ -55,6 +57,14 @@ export function createServers(
     onRejected: (cause) => rounds.misbehaviour.recordRejection(cause),
     largestBodyBytes: HARD_CAP_BYTES,
   });
+}
+
+function createReplayCutoff({ runtime: { journal } }: SharedParts): ReplayCutoff {
+  const cutoff = new ReplayCutoff();
+  cutoff.observe(journal.state);
+  // Check at every event, because a state that is rebuilt after a failover emits no event for its recovery.
+  journal.onEvent(() => cutoff.observe(journal.state));
+  return cutoff;
 }
 
 function createLogins({ config, runtime }: SharedParts): Logins {
