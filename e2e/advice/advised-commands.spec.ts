@@ -6,11 +6,13 @@ import { COORDINATOR_SCENARIOS } from './coordinator-scenarios';
 import { type DeclaredCommand, findCommands, listDeclaredCommands } from './declared-commands';
 import { DOCTOR_SCENARIOS } from './doctor-scenarios';
 import { NODE_SCENARIOS } from './node-scenarios';
+import { RECOVERY_SCENARIOS } from './recovery-scenarios';
 
 const SCENARIOS: readonly Scenario[] = [
   ...COORDINATOR_SCENARIOS,
   ...EARLIER_FLEET_SCENARIOS,
   ...NODE_SCENARIOS,
+  ...RECOVERY_SCENARIOS,
   ...DOCTOR_SCENARIOS,
 ];
 

@@ -2,7 +2,7 @@
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { auditAfterPresence, auditPresence } from './auditor/audit-round';
 export { findQuotaConflict, listNoiseByKey } from './cohorts/cohort-sums';
-export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
+export { findPendingSetup, listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { createDecayAllocation, type DecayAllocation } from './core/coordinator/ledger';
 export { hasSkipped, isSkippedEpoch, listUsedNumbers, resumeAfterRollback } from './core/coordinator/numbering';
 export { isAsLong, type PairTraffic, type Traffic, wouldOpen } from './core/coordinator/pair-traffic';

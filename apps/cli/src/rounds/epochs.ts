@@ -26,6 +26,7 @@ export async function startEpoch(client: CoordinatorClient, operator: string | u
     if (now && now.epoch > before) return now;
   }
   throw new CommandError(
-    `the epoch was started, but not all members signed within ${waitS} s; check that the candidates are ` + 'running',
+    `the epoch was started, but not all members signed within ${waitS} s; check that the candidates are ` +
+      'running, and start it again if the roster has changed since',
   );
 }

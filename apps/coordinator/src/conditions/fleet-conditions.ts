@@ -101,6 +101,8 @@ interface RejectedSeats {
   /** Empty if the caller may not see the names. */
   readonly names: readonly string[];
   readonly hasCommittee: boolean;
+  /** Whether no committee has formed since the coordinator was restored, or lost its database. */
+  readonly isRecovering: boolean;
 }
 
 export const seatsRejected = defineCondition({
@@ -113,14 +115,20 @@ export const seatsRejected = defineCondition({
       : `${count} committee candidates are running but reject their seats`) +
     formatList(names) +
     (hasCommittee ? '' : '; there is no committee, so no round can start'),
-  remedies: () => [
-    {
-      actor: 'node_owner',
-      text:
-        "apply the remedy in each candidate's own status, which names the cause; the coordinator offers the seats " +
-        'again automatically',
-    },
-  ],
+  remedies: ({ isRecovering }) => {
+    const text =
+      "apply the remedy in each candidate's own status, which names the cause; the coordinator offers the seats " +
+      'again automatically';
+    if (!isRecovering) return [{ actor: 'node_owner', text }];
+    return [
+      {
+        actor: 'authority',
+        text: 'publish the current policy and roster, because the recovered coordinator may have earlier ones',
+        command: ['fleet', 'publish'],
+      },
+      { actor: 'node_owner', text: `if that does not help, ${text}` },
+    ];
+  },
 });
 
 interface FailingMembers {

@@ -7,11 +7,10 @@ import {
   type CoordinatorState,
   type EpochState,
   isOfNow,
-  newestEpoch,
   startEpoch,
   verifyEpoch,
 } from '@secagg/protocol';
-import { isSkippedEpoch, proposeWithEmptySeat } from '@secagg/protocol/internal';
+import { findPendingSetup, isSkippedEpoch, proposeWithEmptySeat } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from './member-liveness';
@@ -162,13 +161,3 @@ function getSetupStep(setup: EpochState, canLeaveSeatEmpty: boolean): SetupProgr
 
 const hasEmptySeat = ({ epoch, view }: CoordinatorState): boolean =>
   epoch !== undefined && epoch.size < view.policy.committee.size;
-
-/** Returns the latest setup if it is incomplete and can still complete. */
-function findPendingSetup(state: CoordinatorState, nowMs: number): EpochState | undefined {
-  const pending = state.epochs.get(newestEpoch(state));
-  if (!pending || pending.verified || isSkippedEpoch(state, pending.terms.epoch)) return undefined;
-  const { policy, roster } = state.view;
-  // Members accept seats only under the latest documents.
-  const isLatest = pending.terms.policy_version === policy.version && pending.terms.roster_version === roster.version;
-  return isLatest && isOfNow(state.view, pending.terms, nowMs) ? pending : undefined;
-}

@@ -30,6 +30,8 @@ export interface FleetFacts {
   readonly absentCandidates?: readonly string[];
   /** The committee candidates that are polling for work, but reject their seats. */
   readonly rejectingCandidates?: readonly string[];
+  /** Whether no committee has formed since the latest recovery. */
+  readonly isRecovering?: boolean;
   readonly freshness: FreshnessStatus;
   readonly nowMs: number;
 }
@@ -51,9 +53,12 @@ export function checkFleet(facts: FleetFacts, withNames: boolean): Condition[] {
 const selectCertified = (candidates: readonly string[], { view, nowMs }: FleetFacts): string[] =>
   candidates.filter((id) => unlessRefused(() => certificateOf(view, id, 'committee', nowMs)));
 
-function checkRejectedSeats({ epoch, rejectingCandidates: names = [] }: FleetFacts, withNames: boolean): Condition[] {
+function checkRejectedSeats(facts: FleetFacts, withNames: boolean): Condition[] {
+  const { epoch, rejectingCandidates: names = [], isRecovering = false } = facts;
   if (names.length === 0) return [];
-  return [seatsRejected({ count: names.length, names: withNames ? names : [], hasCommittee: epoch !== null })];
+  return [
+    seatsRejected({ count: names.length, names: withNames ? names : [], hasCommittee: epoch !== null, isRecovering }),
+  ];
 }
 
 function checkCommittee(facts: FleetFacts, withNames: boolean): Condition[] {

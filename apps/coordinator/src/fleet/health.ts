@@ -6,7 +6,7 @@ import { type Condition, getVerdict } from '@secagg/conditions';
 import { type Overview } from '@secagg/coordinator-api';
 import { quorum } from '@secagg/crypto';
 import { type CoordinatorState, epochInForce, freshnessOf, pastRounds, waitingEnrolments } from '@secagg/protocol';
-import { countRouters } from '@secagg/protocol/internal';
+import { countRouters, isSkippedEpoch } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
@@ -67,6 +67,7 @@ export function assessHealth(state: CoordinatorState, sources: Sources, query: H
     approvals: waitingEnrolments(state, nowMs).map(({ enrolment }) => enrolment.id),
     absentCandidates: candidates.filter((id) => !sources.memberLiveness.get(id, nowMs).isAnswering),
     rejectingCandidates: sources.memberLiveness.listRejectingCandidates(state, nowMs),
+    isRecovering: state.numbering.restoredAtMs !== undefined && isSkippedEpoch(state, state.epoch?.body.epoch ?? 0),
     freshness: freshnessOf(state, nowMs),
   };
   // A wrong clock comes first, because it also makes documents and epochs appear expired.

@@ -69,6 +69,18 @@ it('shares a rejected seat with other replicas, until the candidate takes one', 
   expect(other.listRejectingCandidates(coordinator.state, start)).toEqual([]);
 });
 
+it('ignores a rejection in an abandoned setup if the committee is full', () => {
+  const fleet = new LocalFleet({ routers: 4, committee: { size: 4, threshold: 2 }, random: randomBytes, nowMs: start });
+  fleet.startEpoch(start);
+  const { state } = fleet.coordinator;
+  const liveness = new MemberLiveness(start);
+  liveness.recordPoll('router-0', start);
+  liveness.recordRejectedSeat('router-0', fleet.coordinator.commit(startEpoch(state, MINUTE_MS, start)).epoch);
+  expect(liveness.listRejectingCandidates(state, start)).toEqual(['router-0']);
+  const view = { ...state.view, roster: { ...state.view.roster, version: state.view.roster.version + 1 } };
+  expect(liveness.listRejectingCandidates({ ...state, view }, start)).toEqual([]);
+});
+
 it('reports when a member last polled and whether it is responsive', () => {
   const liveness = new MemberLiveness(start);
   liveness.recordPoll('router-0', start + MINUTE_MS);

@@ -1,7 +1,7 @@
 /** Tracks when each committee member last polled for work. In a fleet that anyone can read, this is only a hint. */
 import { type CommitteeFigures } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, serveTogether } from '@secagg/protocol';
-import { listEligibleCandidates, minCommitteeSize } from '@secagg/protocol/internal';
+import { findPendingSetup, listEligibleCandidates, minCommitteeSize } from '@secagg/protocol/internal';
 import { type MemberIndex } from '@secagg/schema';
 import { waitOfPhase } from '../rounds/live-rounds';
 
@@ -44,11 +44,14 @@ export class MemberLiveness {
   /** Returns the candidates that are polling, and have taken no seat since they rejected one. */
   listRejectingCandidates(state: CoordinatorState, nowMs: number): string[] {
     const { epoch: active, epochs } = state;
+    const { size } = state.view.policy.committee;
+    // A rejection does not matter if its setup was abandoned and the committee is full.
+    if (epochInForce(state, nowMs)?.size === size && !findPendingSetup(state, nowMs)) return [];
     return listEligibleCandidates(state, nowMs).filter((id) => {
       const rejected = this.rejectedSeats.get(id);
       if (rejected === undefined || !epochs.has(rejected) || !this.isAnswering(id, nowMs)) return false;
       // A full committee has formed without this candidate.
-      if (active && active.body.epoch >= rejected && active.size === state.view.policy.committee.size) return false;
+      if (active && active.body.epoch >= rejected && active.size === size) return false;
       return ![...epochs].some(([number, { seats }]) => number >= rejected && seats.has(id));
     });
   }

@@ -76,6 +76,12 @@ describe('when running candidates reject their seats', () => {
       ['seats_rejected', 'due'],
     ]));
 
+  it('advises publishing the documents only during a recovery', () => {
+    const facts = fleet({ epoch: null, rejectingCandidates: ['router-0'] });
+    expect(listFleetActions(facts, true)[0].command).toBeNull();
+    expect(listFleetActions({ ...facts, isRecovering: true }, true)[0].command).toBe('secagg fleet publish');
+  });
+
   it('names them only to a caller that may see the parties', () => {
     const facts = fleet({ epoch: null, rejectingCandidates: ['router-0'] });
     expect(listFleetActions(facts, true)[0].detail).toContain('router-0');

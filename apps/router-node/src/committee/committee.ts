@@ -39,6 +39,7 @@ import { AuditCache } from './audit-cache';
 import { EpochManager, type Item, seat, sign } from './epochs';
 import { type Member, memberState } from './member';
 import { OpenedRounds, type UnverifiedRound } from './opened-rounds';
+import { SeatOffers } from './seat-offers';
 import { SeenWork } from '../fleet/unsigned-responses';
 import { runAudit } from '../fleet/audit';
 import { ANSWER_STEP_MS, getStepMs } from '../connection/step-deadlines';
@@ -53,8 +54,7 @@ export class Committee {
   private readonly seen = new SeenWork();
   /** Rejections that have been logged as warnings. The coordinator repeats a rejected item while it waits for it. */
   private readonly loggedRejections = new Set<string>();
-  /** The latest request for a seat, if this member rejected it. */
-  private rejectedSeat: RejectedSeat | undefined;
+  private readonly offers = new SeatOffers();
 
   constructor(private readonly member: Member) {
     this.rounds = new OpenedRounds(member);
@@ -64,7 +64,8 @@ export class Committee {
 
   /** Returns the seat that this member last rejected, unless the policy no longer names it as a candidate. */
   findRejectedSeat(): RejectedSeat | undefined {
-    const { member, rejectedSeat } = this;
+    const { member } = this;
+    const rejectedSeat = this.offers.findRejected();
     if (!rejectedSeat) return undefined;
     const { candidates } = memberState(member).view.policy.committee;
     return candidates.includes(member.context.identity.id) ? rejectedSeat : undefined;
@@ -109,10 +110,13 @@ export class Committee {
       await untilOnRoster(member, 'committee', getView, signal, () => this.eraseDue());
       const { id, pollWaitMs } = member.config;
       const { waitMs, silenceMs } = this.rounds.pollTiming.plan(pollWaitMs, member.contact.coordinatorNowMs);
+      const seen = this.seen.take();
       const reply = await member.contact.poll('work', 'work', () =>
-        member.client.work(id, { waitMs, seen: this.seen.take() }, { signal, silenceMs }),
+        member.client.work(id, { waitMs, seen }, { signal, silenceMs }),
       );
       if (!reply) {
+        // With `seen`, an empty response can also mean that the work is unchanged.
+        if (seen === undefined) this.offers.recordNoWork();
         member.tasks.recordSuccess(TASKS.committeeWork);
         return true;
       }
@@ -131,7 +135,8 @@ export class Committee {
   private async handleAll(work: Work, signal: AbortSignal): Promise<boolean> {
     const certificates = work.epoch_certificates.map((bytes) => epochCertificateMessage.decode(bytes));
     for (const certificate of certificates) this.epochs.observeCertificate(certificate);
-    if (certificates.some((certificate) => this.resolvesRejectedSeat(certificate))) this.rejectedSeat = undefined;
+    const epochs = certificates.map(({ body }) => epochMessage.decode(body));
+    this.offers.recordWork(work.items, epochs, memberState(this.member));
     let transientError: SecaggError | undefined;
     for (const item of work.items) {
       try {
@@ -153,23 +158,17 @@ export class Committee {
     return !transientError;
   }
 
-  /** Returns whether the coordinator and this member now agree on a full committee, which needs no further seat. */
-  private resolvesRejectedSeat({ body }: EpochCertificate): boolean {
-    if (!this.rejectedSeat) return false;
-    const { epoch, members } = epochMessage.decode(body);
-    const { view, highestEpoch } = memberState(this.member);
-    return epoch === highestEpoch && epoch >= this.rejectedSeat.epoch && members.length === view.policy.committee.size;
-  }
-
   private async takeSeat(item: Item<'seat'>, signal: AbortSignal): Promise<void> {
     try {
       await seat(this.member, item, signal);
-      this.rejectedSeat = undefined;
+      this.offers.recordTaken();
     } catch (error) {
       if (error instanceof SecaggError && !isTransient(error)) {
         const { epoch } = item;
-        const gap = findGap('epoch', epoch, memberState(this.member).highestEpoch, this.member.config);
-        this.rejectedSeat = { epoch, problem: error.message, code: error.code, gap };
+        const { view, highestEpoch } = memberState(this.member);
+        const gap = findGap('epoch', epoch, highestEpoch, this.member.config);
+        const isOutdated = item.policy_version < view.policy.version || item.roster_version < view.roster.version;
+        this.offers.recordRejected({ epoch, problem: error.message, code: error.code, gap, isOutdated });
       }
       throw error;
     }

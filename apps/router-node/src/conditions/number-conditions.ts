@@ -15,6 +15,8 @@ export interface RejectedSeat {
   readonly code: string;
   /** Present if the epoch's number is the cause. */
   readonly gap: NumberGap | undefined;
+  /** Whether the offer names an earlier policy or roster than the node has. */
+  readonly isOutdated: boolean;
 }
 
 /** The largest value that `secagg restore --assume-rounds` accepts. */
@@ -61,10 +63,22 @@ export const seatRejected = defineCondition<RejectedSeat>({
   summary: 'The node rejected its latest seat on the committee, or the coordinator did not accept the seat.',
   severity: 'due',
   detail: ({ epoch, problem, code }) => `this node has no seat in epoch ${epoch}: ${problem} (${code})`,
-  remedies: () => [
-    { actor: 'node_owner', text: 'correct the cause if it is on this node, and wait for the next offer of a seat' },
-    { actor: 'operator', text: "check the coordinator's clock and documents otherwise" },
-  ],
+  remedies: ({ isOutdated }) =>
+    isOutdated
+      ? [
+          {
+            actor: 'authority',
+            text: 'publish the current policy and roster, because the coordinator has earlier ones than this node',
+            command: ['fleet', 'publish'],
+          },
+        ]
+      : [
+          {
+            actor: 'node_owner',
+            text: 'correct the cause if it is on this node, and wait for the next offer of a seat',
+          },
+          { actor: 'operator', text: "check the coordinator's clock and documents otherwise" },
+        ],
 });
 
 /** Returns at most one condition for each direction, because the remedy for the largest gap covers the others. */

@@ -206,6 +206,16 @@ export function epochInForce(state: CoordinatorState, nowMs: number): VerifiedEp
   return isCurrent(view, epoch.body, nowMs) ? epoch : undefined;
 }
 
+/** Returns the latest setup if it is incomplete and the coordinator has not abandoned it. */
+export function findPendingSetup(state: CoordinatorState, nowMs: number): EpochState | undefined {
+  const pending = state.epochs.get(newestEpoch(state));
+  if (!pending || pending.verified || isSkippedEpoch(state, pending.terms.epoch)) return undefined;
+  const { policy, roster } = state.view;
+  // Members accept seats only under the latest documents.
+  const isLatest = pending.terms.policy_version === policy.version && pending.terms.roster_version === roster.version;
+  return isLatest && isCurrent(state.view, pending.terms, nowMs) ? pending : undefined;
+}
+
 /** The number of recent epochs to retain, complete or not, because they record which candidates failed to sign. */
 const RETAINED_EPOCHS = 64;
 

@@ -12,11 +12,11 @@ import {
   type Work,
   type WorkItem,
 } from '@secagg/schema';
-import { newestEpoch } from './numbering';
-import { epochInForce } from './epochs';
+import { isSkippedEpoch, newestEpoch } from './numbering';
+import { epochInForce, findPendingSetup } from './epochs';
 import { answerTurn, assignMissing, decidedRouters, isToAttest } from './open-sums';
 import { canAbort, isVotedOn } from './round-helpers';
-import { type CoordinatorContext, type CoordinatorState, type EpochState, type RoundState } from './state';
+import { type CoordinatorContext, type CoordinatorState, type RoundState } from './state';
 import { bitOf } from '../round/decision';
 import { append } from '../collections';
 
@@ -40,9 +40,7 @@ export function workFor(
   nowMs: number,
   knows: MemberKnows,
 ): Work {
-  const items: WorkItem[] = [];
-  const epoch = state.epochs.get(newestEpoch(state));
-  if (epoch && !epoch.verified) items.push(...epochWork(epoch, member));
+  const items = epochWork(state, member, nowMs);
   const activeEpoch = epochInForce(state, nowMs);
   const epochs = new Set(activeEpoch ? [activeEpoch.certificate] : []);
   for (const round of state.rounds.values()) {
@@ -63,14 +61,17 @@ function encodeCached<T extends object>(message: Message<T>, document: T): Bytes
   return encoded;
 }
 
-function epochWork(epoch: EpochState, member: PartyId): WorkItem[] {
+function epochWork(state: CoordinatorState, member: PartyId, nowMs: number): WorkItem[] {
+  const epoch = state.epochs.get(newestEpoch(state));
+  if (!epoch || epoch.verified || isSkippedEpoch(state, epoch.terms.epoch)) return [];
   const { terms } = epoch;
+  // Members can sign a proposed list under later documents, and a missing signature counts against them.
   if (epoch.body) {
     return epoch.members.includes(member) && !epoch.signatures.has(member)
       ? [{ kind: 'sign-epoch', body: epoch.body }]
       : [];
   }
-  if (!terms.candidates.includes(member) || epoch.seats.has(member)) return [];
+  if (!findPendingSetup(state, nowMs) || !terms.candidates.includes(member) || epoch.seats.has(member)) return [];
   const { candidates: _candidates, epoch: number, ...shared } = terms;
   return [{ kind: 'seat', ...shared, epoch: number as never }];
 }
