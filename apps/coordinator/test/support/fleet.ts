@@ -34,7 +34,9 @@ export interface CoordinatorFleetOptions extends PresetOptions {
   /** Additional clusters to include in the policy, with the same terms. */
   readonly otherClusters?: readonly ClusterHash[];
   /** Overrides for the fleet policy. */
-  readonly fleetPolicy?: Partial<Pick<PolicyTerms, 'misbehaviour' | 'freshness' | 'protocol_versions' | 'readers'>>;
+  readonly fleetPolicy?: Partial<
+    Pick<PolicyTerms, 'misbehaviour' | 'freshness' | 'protocol_versions' | 'readers' | 'clock_tolerance_ms'>
+  >;
   /** The issue time of the documents. Defaults to the current time. */
   readonly issuedAtMs?: number;
 }
