@@ -10,8 +10,8 @@ import './support/coordinator-checks';
 import { CoordinatorFleet } from './support/fleet';
 import { onPostgres } from './support/on-postgres';
 
-/** The subject of these specs is the embedded database: its file, its lock and its disk. */
-const EMBEDDED_ONLY = ['faults.spec.ts'];
+/** The subject of these specs is the embedded database: its file, its lock, its disk and its clock. */
+const EMBEDDED_ONLY = ['faults.spec.ts', 'replay-after-restore.spec.ts'];
 
 const systemClock = Date.now;
 

@@ -1,7 +1,6 @@
 /** A restored coordinator rejects the operator requests whose nonces it has lost, whatever its clock showed then. */
 import { type Signed } from '@secagg/schema';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
-import { kyselyOn, openPool } from '../src/replicas/connect';
 import { openSqlite } from '../src/store/sqlite';
 import { CoordinatorFleet } from './support/fleet';
 import { operatorRequest } from './support/parties';
@@ -32,8 +31,7 @@ beforeEach(async () => {
   fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 }, fleetPolicy });
   await start();
   await running.stop();
-  const { databaseUrl } = fleet;
-  const db = databaseUrl ? kyselyOn(openPool(databaseUrl, 1)) : (await openSqlite(fleet.at('data/coordinator.db'))).db;
+  const { db } = await openSqlite(fleet.at('data/coordinator.db'));
   await db.insertInto('backup_mark').values({ id: 1, made_at_ms: Date.now() }).execute();
   await db.destroy();
   lostRequest = sign();
