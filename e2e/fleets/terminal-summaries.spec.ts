@@ -41,7 +41,7 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/dominate quality.* its volume/);
   for (const text of [out, whole])
     expect(text.replace(/\s+/g, ' ')).toMatch(
-      /has quotas, so these values hold at any traffic\..* Rarer cases.* higher/,
+      /has quotas, so these values hold at any traffic\..* Other cases.* higher/,
     );
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));

@@ -106,7 +106,8 @@ function describeLimitsWithQuotas({ max_round_rho_units: round }: ClusterPolicy,
     // `readAcceptedTerms` recognises the first clause.
     'The policy has quotas, so these values hold at any traffic. They compare a request with its absence, or with ' +
       `another outcome, latency, cost or score. Its model or task has an epsilon of up to ${toEpsilon(2 * round)} per round.`,
-    'Rarer cases are higher, such as a request that counts twice, a shared comparison or a limit per requester; see ' +
+    'They assume that a request does not change when other reports arrive, for example by filling a batch. Other ' +
+      "cases are higher, such as a client's retries, a shared comparison or a limit per requester; see " +
       'docs/guide/privacy.md.',
   ];
 }
@@ -133,7 +134,7 @@ function summariseLimits(policy: ClusterPolicy, { delta, unit }: Terms): string 
   if (unit !== 'request')
     return 'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.';
   return hasQuotas(policy)
-    ? 'The fleet has quotas, so these values hold at any traffic. Rarer cases, such as a request that counts twice, are higher.'
+    ? 'The fleet has quotas, so these values hold at any traffic. Other cases, such as retries or filling a batch, are higher.'
     : `For a known request's outcome, or at a limit that busy routers usually reach, ordinary rounds have ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`;
 }
 

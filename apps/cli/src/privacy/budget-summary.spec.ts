@@ -21,7 +21,7 @@ it('states no epsilon after a round without noise', () =>
   expect(summarise({ without_noise: 3 })).not.toContain('epsilon'));
 
 it('states no second figure with quotas', () => {
-  expect(summarise({})).toContain('at most 0.50. The fleet has quotas, so these values hold at any traffic.');
+  expect(summarise({})).toContain('at most 0.50. The fleet has quotas, so these values hold at any traffic, if');
   expect(summarise({})).not.toMatch(/busy|epsilon of up to/);
 });
 

@@ -40,7 +40,12 @@ function describeBound({ protects }: Spending, bound: Bound | undefined): string
       'This service does not report the limits that apply to requests. Without quotas, a request at a limit costs ' +
         "more than the ledger charges, so a busy router's epsilons are higher (docs/reference/privacy.md).",
     ];
-  if (bound.reason === null) return bound.quotas ? ['The fleet has quotas, so these values hold at any traffic.'] : [];
+  if (bound.reason === null)
+    return bound.quotas
+      ? [
+          'The fleet has quotas, so these values hold at any traffic, if a request does not change when other reports arrive.',
+        ]
+      : [];
   const { round, budget } = bound.epsilon;
   const total = protects === 'event' ? '' : `, and ${roundUpCost(budget, 3)} if the node spends its whole budget`;
   return [`This node's requests have an epsilon of up to ${format(round)} in a round${total}.`, bound.reason];

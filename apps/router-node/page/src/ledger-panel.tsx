@@ -50,7 +50,10 @@ const Bound = ({ bound, privacy }: { bound: NonNullable<Props['bound']>; privacy
   <p class="note">
     Epsilon is at most {formatEpsilon(bound.round_epsilon)} in a round
     {privacy.protects === 'event' ? '' : `, and ${formatEpsilon(bound.budget_epsilon)} for the whole budget`}.{' '}
-    {bound.reason ?? (bound.quotas ? 'The fleet has quotas, so this holds at any traffic.' : '')}
+    {bound.reason ??
+      (bound.quotas
+        ? 'The fleet has quotas, so this holds at any traffic, if a request does not change when other reports arrive.'
+        : '')}
   </p>
 );
 
