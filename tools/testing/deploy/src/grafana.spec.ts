@@ -148,9 +148,14 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
       ['{state="withheld"}', 4],
     ],
   ],
-  'Success by model': [[['{cluster="x", model="small"}', 0.875]]],
-  'Quality by model': [[['{cluster="x", model="small"}', 0.75]]],
-  'Cost of 1M tokens by model': [[['{cluster="x", model="small"}', 500_000]]],
+  'Fleet success by model and task': [
+    [
+      ['{cluster="x", model="small", task="code"}', 1],
+      ['{cluster="x", model="small", task="chat"}', 0.5],
+    ],
+  ],
+  'Fleet quality by model and task': [[['{cluster="x", model="small", task="code"}', 0.75]]],
+  'Cost of 1M tokens by model and task': [[['{cluster="x", model="small", task="code"}', 500_000]]],
   'Median latency by model and task': [[['{cluster="x", model="small", task="code"}', 1.5]]],
   'Median speed by model and task': [
     [['{cluster="x", model="small", task="code"}', 50]],
@@ -159,7 +164,12 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
       ['{cluster="x", estimate="high", model="small", task="code"}', 56],
     ],
   ],
-  'Mean latency by model (at least)': [[['{cluster="x", model="small"}', 3]]],
+  'Mean latency by model and task (at least)': [
+    [
+      ['{cluster="x", model="small", task="code"}', 2],
+      ['{cluster="x", model="small", task="chat"}', 6],
+    ],
+  ],
   'Pairs missing from these panels': [[['{cluster="x"}', 2]]],
   'Privacy budget (epsilon)': [[['{cluster="x"}', 1.5]], [['{cluster="x"}', 4.5]]],
   'Median round duration': [[['{cluster="x"}', 2]]],
@@ -242,6 +252,12 @@ it('has an expected result for every dashboard query', () => {
       .map(([title, results]) => [title, results.length])
       .sort(),
   );
+});
+
+it("never combines the tasks of a model's estimates", () => {
+  const queries = queryPanels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
+  const estimates = queries.filter((query) => /router_(fleet|model)_(success|quality|cost|latency|speed)/.test(query));
+  expect(estimates.filter((query) => !/by \([^)]*\btask\b/.test(query))).toEqual([]);
 });
 
 it('shows the four main signals in the first row', () =>

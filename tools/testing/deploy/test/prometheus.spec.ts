@@ -39,7 +39,7 @@ const EMPTY_PANELS = [
   'Services not ready',
   'Rejections and failures per hour',
   'Unhealthy models',
-  'Quality by model',
+  'Fleet quality by model and task',
   'Median speed by model and task',
 ];
 
