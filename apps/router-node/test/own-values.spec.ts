@@ -39,7 +39,7 @@ it('serves own values before the first round', async () => {
     { model: 'm1', total_samples: 100, estimates: { success_rate: { value: 0.96 }, avg_latency: { value: 2 } } },
   ]);
   expect(await readJson('/v1/own-values/comparison?model=m1')).toMatchObject({ rounds: [], own: null });
-  expect(await readJson('/v1/own-values/success')).toEqual({ models: [] });
+  expect(await readJson('/v1/own-values/success')).toEqual({ models: [], pairs: [] });
 });
 
 describe('after a round', () => {
@@ -62,6 +62,7 @@ describe('after a round', () => {
   it("serves the success rate of the gateway's part", async () =>
     expect(await readJson('/v1/own-values/success')).toEqual({
       models: [{ model: 'm1', requests: 100, success_rate: expect.closeTo(0.96, 6) }],
+      pairs: [{ model: 'm1', task: 't1', requests: 100, success_rate: expect.closeTo(0.96, 6) }],
     }));
 
   it('shows the own latency only in private priors', async () => {

@@ -43,6 +43,7 @@ it('shows all four measures with their units and errors', () => {
     'm:chat      4800 ±62  90.0 ±1.2  0.80 ±0.04  4.5 ±0.6        12.0 ±0.4',
     'Margins and ranges are 95% intervals.',
     'Each router counts at most 10,000 requests per round, so counts can be lower than the traffic.',
+    'Values describe the counted requests, so busy routers and busy hours can weigh less than in the traffic.',
     'Cost is a mean over requests, not the bill divided by the tokens.',
     '1 model–task pair is withheld: too few requests.',
     'Add --rounds 28 to pool recent rounds, which withholds fewer values and costs no budget.',

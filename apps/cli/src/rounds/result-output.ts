@@ -15,6 +15,7 @@ import {
   LOWER_BOUND_NOTE,
   ROWS_PER_NODE,
   SPEED_NOTE,
+  WEIGHT_NOTE,
 } from '@secagg/schema/internal';
 import { ROWS_PER_LOCAL_NODE } from '../local-fleet/options';
 import { alignColumns } from '../output';
@@ -84,7 +85,7 @@ function formatPairs(served: PublishedSignal, layout: Layout): string[] {
       ...cells[i].map((cell) => formatCell(cell) + (cell?.unlimited ? LIMITED_SUFFIX : '')),
     ]),
   ]);
-  lines.push('Margins and ranges are 95% intervals.', ...describeLimits(layout));
+  lines.push('Margins and ranges are 95% intervals.', ...describeLimits(layout), WEIGHT_NOTE);
   if (served.latency_of === 'successes') lines.push('Latency covers only successful requests.');
   if (cells.flat().some((cell) => cell?.high === Infinity)) lines.push(LOWER_BOUND_NOTE);
   if (cells.flat().some((cell) => cell?.unlimited)) lines.push(LIMITED_NOTE);

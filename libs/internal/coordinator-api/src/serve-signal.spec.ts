@@ -74,6 +74,11 @@ it('pools a new pair over the rounds that list it', () => {
   });
 });
 
+it('counts the rounds of a pair that is new in the catalogue', () => {
+  const { pooled } = serve(numbers.map((round) => createRound(round, round > 5 ? ['a:t', 'm:t'] : ['m:t'])));
+  expect(pooled?.pairs).toEqual({ 'a:t': { rounds: 4 }, 'm:t': { rounds: 9 } });
+});
+
 it("describes each model's cost and latency distribution over all tasks", () => {
   const fields = buildSignedFields(createSignedLayout());
   const [profile, ...others] =

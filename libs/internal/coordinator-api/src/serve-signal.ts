@@ -9,6 +9,7 @@ import {
   type PoolableRound,
   presentResult,
   profileModels,
+  profilePairs,
   selectPoolable,
   type StoredRound,
 } from '@secagg/schema/internal';
@@ -69,6 +70,7 @@ export function serveSignal(
     ...listRounds(recent, used),
     timestamps,
     models: profileModels(rounds, header),
+    pairs: profilePairs(result, rounds, header),
     ...(Object.keys(openRounds).length > 0 && { open_rounds: openRounds }),
   };
   return { ...result, withheld: [...result.withheld], pooled };

@@ -13,7 +13,10 @@ export const modelRegressed = defineCondition<Facts>({
   severity: 'due',
   detail: ({ detail }) => detail,
   remedies: ({ actor }) => [
-    { actor, text: "confirm this on your own requests or with the model's provider; an alarm never moves traffic" },
+    {
+      actor,
+      text: "confirm this on your own requests or with the model's provider, because a change in the members' shares of the requests can also cause it; an alarm never moves traffic",
+    },
   ],
 });
 

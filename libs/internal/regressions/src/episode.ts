@@ -108,3 +108,9 @@ function coversStratum(episode: Episode, model: string, stratumName: string): bo
   // A comparison is also removed for the rival, which would otherwise appear to fall at the recovery.
   return episode.measure === 'comparison' && episode.model === stratumName;
 }
+
+/** Returns the round in which an episode last changed the mean. A new level continues the mean of its regression. */
+export function getChangedRound({ start, estimate, end }: Episode): number {
+  if (end && end.reason !== 'new_level') return end.round;
+  return (estimate?.start ?? start).round;
+}

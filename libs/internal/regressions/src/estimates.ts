@@ -1,8 +1,8 @@
 /**
  * Estimates the means that the report displays. The rule that raises alarms does not use them.
  *
- * One task in one round is often mostly noise, so tasks are added up, and then as many rounds as a useful interval
- * needs.
+ * One task in one round is often mostly noise, so an estimate adds as many rounds as a useful interval needs. A model's
+ * total also adds its tasks.
  */
 import { clamp, type RegressionReport } from '@secagg/schema/internal';
 import { type Table } from './series';
@@ -13,6 +13,7 @@ import {
   hasTraffic,
   INTERVAL_ERRORS,
   type Measure,
+  type Points,
   type Stratum,
   type Totals,
 } from './totals';
@@ -32,10 +33,14 @@ const MIN_PERIODS = 6;
  */
 const MIN_COUNT_ERRORS = { comparison: 3, quality: 3, success: 3, latency: 5 };
 
-export const formatRound = ({ round, timeMs }: RoundTime): Estimate['from'] => ({
-  round,
-  time: new Date(timeMs).toISOString(),
-});
+/** Formatting the same times for every series would take longer than estimating the means. */
+const formattedTimes = new WeakMap<RoundTime, string>();
+
+export function formatRound(roundTime: RoundTime): Estimate['from'] {
+  const time = formattedTimes.get(roundTime) ?? new Date(roundTime.timeMs).toISOString();
+  formattedTimes.set(roundTime, time);
+  return { round: roundTime.round, time };
+}
 
 /** Adds the strata in each round. Sparse strata are omitted if, even together, they add nothing but noise. */
 export function poolStrata(strata: readonly Stratum[]): Totals[] {
@@ -48,7 +53,7 @@ export function poolStrata(strata: readonly Stratum[]): Totals[] {
 }
 
 /** Estimates the mean of the rounds from position `from` until before `to`, unless they have too little traffic. */
-function estimateMean(table: Table, points: readonly Totals[], from: number, to: number): Estimate | undefined {
+function estimateMean(table: Table, points: Points, from: number, to: number): Estimate | undefined {
   const totals = addTotals(points, from, to);
   const minErrors = MIN_COUNT_ERRORS[table.measure];
   if (!hasTraffic(totals, minErrors)) return undefined;
@@ -99,7 +104,7 @@ function computeFiellerInterval(
  */
 export function estimateSeries(
   table: Table,
-  points: readonly Totals[],
+  points: Points,
   changedRound: number,
 ): Pick<Series, 'current' | 'trend'> | undefined {
   const current = estimateCurrent(table, points, changedRound);
@@ -107,7 +112,7 @@ export function estimateSeries(
 }
 
 /** Uses the shortest window that meets the target margin, or else the longest window that has enough traffic. */
-function estimateCurrent(table: Table, points: readonly Totals[], changedRound: number): Estimate | undefined {
+function estimateCurrent(table: Table, points: Points, changedRound: number): Estimate | undefined {
   const { length } = points;
   const estimateWindows = (maxRounds: number): Estimate[] =>
     [...WINDOWS, LOOKBACK_ROUNDS].flatMap(
@@ -124,7 +129,7 @@ function estimateCurrent(table: Table, points: readonly Totals[], changedRound: 
 }
 
 /** Divides the rounds into equal periods, starting from the latest round, and estimates the mean of each period. */
-function estimateTrend(table: Table, points: readonly Totals[], currentRounds: number): Estimate[] {
+function estimateTrend(table: Table, points: Points, currentRounds: number): Estimate[] {
   const { length } = points;
   const { count, countVariance } = addTotals(points);
   // On average, k of these rounds have a count of sqrt(k / length) × count / sqrt(countVariance) standard errors.

@@ -13,3 +13,4 @@ export { buildRegressionReport } from './report';
 export { describeRoundJump } from './round-jump';
 export { type RoundSummary, summariseRound, summariseUnusedRound } from './summary';
 export { type RegressionState, RETAINED_ROUNDS, trackRegressions } from './track';
+export { type PairSeries, toPairSeries } from './history';

@@ -3,8 +3,9 @@ import { compareKeys } from '@secagg/schema';
 import { clamp, type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { findCollapse } from './collapse';
 import { measureCurrentFall } from './current-fall';
-import { type Episode, readHealthyStrata } from './episode';
+import { type Episode, getChangedRound, readHealthyStrata } from './episode';
 import { estimateSeries, formatRound, poolStrata, type Series } from './estimates';
+import { listPairs } from './pairs';
 import { findDetectableChange, toPoints } from './plan';
 import { buildTables, sortRounds, type Table } from './series';
 import { type RoundSummary } from './summary';
@@ -49,12 +50,6 @@ function countRequests(points: readonly Totals[] = []): RegressionReport['all_mo
   const value = Math.max(0, Math.round(count));
   const margin = Math.round(INTERVAL_ERRORS * Math.sqrt(countVariance));
   return { value, low: Math.max(0, value - margin), high: value + margin };
-}
-
-/** Returns the round in which an episode last changed the mean. A new level continues the mean of its regression. */
-function getChangedRound({ start, estimate, end }: Episode): number {
-  if (end && end.reason !== 'new_level') return end.round;
-  return (estimate?.start ?? start).round;
 }
 
 function buildSeries(table: PooledTable, model: string, episodes: readonly Episode[]): Series[] {
@@ -166,6 +161,7 @@ export function buildRegressionReport(
       .flatMap((table) => [...table.pooled].flatMap(([model, points]) => findCollapse(model, table, points) ?? [])),
     detectable_loss: findDetectableLoss(listed.models),
     ...listed,
+    ...listPairs(tables, episodes),
     all_models: combineModels(tables),
     unused_rounds: rounds.flatMap((summary) => listUnused(summary, tables)),
     missing_rounds: countMissingRounds(rounds),

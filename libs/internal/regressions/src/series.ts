@@ -21,8 +21,11 @@ export interface Table {
   readonly models: readonly string[];
   /** The score that raises an alarm. */
   readonly threshold: number;
-  /** Builds the strata on each call, so that a large catalogue is never in memory as a whole. */
-  readStrata(model: string): Stratum[];
+  /**
+   * Builds the strata on each call, so that a large catalogue is never in memory as a whole.
+   * @param name Selects one task or rival.
+   */
+  readStrata(model: string, name?: string): Stratum[];
 }
 
 /** The place of one stratum in the latest catalogue. */
@@ -159,7 +162,8 @@ function buildTable(
     rounds: rows.map(({ summary }) => summary),
     models: [...cellsByModel.keys()],
     threshold: getThreshold(measure, cellsByModel.size + latest.summary.keys.length),
-    readStrata: (model) => (cellsByModel.get(model) ?? []).map(readStratum),
+    readStrata: (model, name) =>
+      (cellsByModel.get(model) ?? []).filter((cell) => name === undefined || cell.name === name).map(readStratum),
   };
 }
 

@@ -28,6 +28,8 @@ export type DisplayedQuantity = Measure | Percentile;
 type PresentedResult = ScreenedResult<DecodedSums> & { readonly robust?: unknown };
 type Percentiles = Pick<KeyDetails, Percentile | 'latency_intervals' | 'speed_interval'>;
 
+export const WEIGHT_NOTE =
+  'Values describe the counted requests, so busy routers and busy hours can weigh less than in the traffic.';
 export const COST_NOTE = 'Cost is a mean over requests, not the bill divided by the tokens.';
 export const LOWER_BOUND_NOTE = '"At least" means that slower requests may be hidden.';
 export const LIMITED_SUFFIX = '*';

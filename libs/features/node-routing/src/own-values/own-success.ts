@@ -2,6 +2,7 @@
  * Computes the gateway's success rate for every row of the page's table, in one pass over the rounds. Calling
  * `compareWithOthers` for each row would decrypt every round once per model, on the thread that serves the send slot.
  */
+import { splitSignalKey } from '@secagg/schema';
 import { type OwnSuccess, type PoolableRound } from '@secagg/schema/internal';
 import { decodeModel, listOwnPairs } from './own-pairs';
 
@@ -14,17 +15,29 @@ export function computeOwnSuccess<Round extends PoolableRound>(
   readPart: (round: Round) => Float64Array | undefined,
 ): OwnSuccess {
   const totalsByModel = new Map<string, Float64Array>();
+  const totalsByKey = new Map<string, Float64Array>();
   for (const round of rounds) {
-    for (const { model, own } of listOwnPairs(round, readPart(round))) {
-      const totals = totalsByModel.get(model) ?? new Float64Array(own.length);
-      for (let f = 0; f < own.length; f++) totals[f] += own[f];
-      totalsByModel.set(model, totals);
+    for (const { key, model, own } of listOwnPairs(round, readPart(round))) {
+      addPart(totalsByModel, model, own);
+      addPart(totalsByKey, key, own);
     }
   }
-  const models = [...totalsByModel].flatMap(([model, totals]) => {
+  const decode = (model: string, totals: Float64Array): OwnSuccess['models'] => {
     const profile = decodeModel(model, rounds[0], totals, 0);
     const success = profile?.estimates?.success_rate;
-    return success ? { model, requests: profile.total_samples, success_rate: success.value } : [];
-  });
-  return { models };
+    return success ? [{ model, requests: profile.total_samples, success_rate: success.value }] : [];
+  };
+  return {
+    models: [...totalsByModel].flatMap(([model, totals]) => decode(model, totals)),
+    pairs: [...totalsByKey].flatMap(([key, totals]) => {
+      const { model, task } = splitSignalKey(key);
+      return decode(model, totals).map((entry) => ({ ...entry, task }));
+    }),
+  };
+}
+
+function addPart(totalsByName: Map<string, Float64Array>, name: string, part: Float64Array): void {
+  const totals = totalsByName.get(name) ?? new Float64Array(part.length);
+  for (let f = 0; f < part.length; f++) totals[f] += part[f];
+  totalsByName.set(name, totals);
 }

@@ -1,4 +1,4 @@
-/** Adds up the gateway's recent requests by model, for the node's page before the fleet's first result. */
+/** Adds up the gateway's recent requests by model and by pair, for the node's page before the fleet's first result. */
 import { addStatistics, noOwnStatistics, type OwnBucket, type OwnStatistics, type Summary } from '@secagg/priors';
 import { readSuccessLatency } from '@secagg/priors/internal';
 import { splitSignalKey } from '@secagg/schema';
@@ -6,9 +6,14 @@ import { type ModelProfile, type OwnValues, rateError } from '@secagg/schema/int
 import { HOUR_MS } from '../retention-limits';
 
 const MAX_MODELS = 50;
+const MAX_PAIRS = 250;
+
+const listBusiest = (totals: ReadonlyMap<string, OwnStatistics>, limit: number): [string, OwnStatistics][] =>
+  [...totals].sort(([, a], [, b]) => b.count - a.count).slice(0, limit);
 
 export class OwnTotals {
   private readonly byModel = new Map<string, OwnStatistics>();
+  private readonly byKey = new Map<string, OwnStatistics>();
 
   constructor(
     private readonly nowMs: number,
@@ -21,15 +26,22 @@ export class OwnTotals {
       if (timeMs < this.nowMs - this.hours * HOUR_MS || statistics.count <= 0) continue;
       const added = { ...statistics, success_latency: readSuccessLatency(statistics), output_tokens: undefined };
       this.byModel.set(model, addStatistics(this.byModel.get(model) ?? noOwnStatistics, added));
+      this.byKey.set(key, addStatistics(this.byKey.get(key) ?? noOwnStatistics, added));
     }
   }
 
   describe(): OwnValues {
-    const busiest = [...this.byModel].sort(([, a], [, b]) => b.count - a.count).slice(0, MAX_MODELS);
+    const busiest = listBusiest(this.byModel, MAX_MODELS);
+    const pairs = listBusiest(this.byKey, MAX_PAIRS).map(([key, statistics]) => {
+      const { model, task } = splitSignalKey(key);
+      return { ...buildProfile(model, statistics), task };
+    });
     return {
       hours: this.hours,
       models: busiest.map(([model, statistics]) => buildProfile(model, statistics)),
       omitted_models: this.byModel.size - busiest.length,
+      pairs,
+      omitted_pairs: this.byKey.size - pairs.length,
     };
   }
 }

@@ -1,0 +1,106 @@
+/** Describes what a pooled signal does not state about each model–task pair. */
+import * as z from 'zod';
+import { MEASURES, type MeasureSpec } from '../signal/measures';
+import { type DecodedSums, type DecodeOptions, type Mean } from './decode';
+import { readDisplayedValue } from './displayed-values';
+import { getDenominator } from './fields';
+import { decodeDistribution, modelProfileSchema } from './model-profiles';
+import { addRounds, decodeTotals, type PoolableRound, readKnotTotals } from './pool-rounds';
+import { isClosed } from './presence';
+import { presentResult } from './present-result';
+
+export const pairProfileSchema = z.object({
+  rounds: z.int().describe('The number of pooled rounds that listed and decrypted the pair.'),
+  latency_distribution: modelProfileSchema.shape.latency_distribution,
+  single_rounds: z
+    .record(z.string(), z.int())
+    .optional()
+    .describe('For each mean that the pooled signal withholds, a round that publishes it on its own, if one is found.'),
+});
+type PairProfile = z.infer<typeof pairProfileSchema>;
+
+type PooledResult = DecodedSums & { readonly privacy: { readonly unit: string } };
+
+/** A round in which a pair was decrypted, and the pair's index in that round's catalogue. */
+interface OpenRound {
+  readonly round: PoolableRound;
+  readonly index: number;
+}
+
+/** A round is not worth decoding unless a count of the measure reaches this many standard errors. */
+const MIN_COUNT_ERRORS = 3;
+
+/**
+ * Lists the pairs that have a value in the pooled result or in a single round.
+ * @param result the output of `presentResult` for `rounds`
+ * @param rounds poolable rounds, latest first
+ */
+export function profilePairs(
+  result: PooledResult,
+  rounds: readonly PoolableRound[],
+  header: DecodeOptions['header'],
+): Record<string, PairProfile> {
+  const totals = addRounds(rounds);
+  const histograms = readKnotTotals(rounds[0].layout, totals, 'latency');
+  const profiles: Record<string, PairProfile> = {};
+  for (const [key, open] of listOpenRounds(rounds, [...totals.keys()])) {
+    const missing = open.length > 1 ? MEASURES.filter(({ mean }) => !hasValue(result, key, mean)) : [];
+    const singles = missing.flatMap((measure) => {
+      const found = listCandidates(open, measure).find((candidate) =>
+        hasValue(presentAlone(candidate, result.privacy, header), key, measure.mean),
+      );
+      return found ? [[measure.mean, found.round.round] as const] : [];
+    });
+    const isPublished = Object.hasOwn(result.signal.reward_signals, key);
+    if (!isPublished && singles.length === 0) continue;
+    const distribution = isPublished && decodeDistribution(histograms.get(key));
+    profiles[key] = {
+      rounds: open.length,
+      ...(distribution && { latency_distribution: distribution }),
+      ...(singles.length > 0 && { single_rounds: Object.fromEntries(singles) }),
+    };
+  }
+  return profiles;
+}
+
+function listOpenRounds(rounds: readonly PoolableRound[], keys: readonly string[]): Map<string, OpenRound[]> {
+  const byKey = new Map<string, OpenRound[]>(keys.map((key) => [key, []]));
+  for (const round of rounds)
+    round.layout.keys.forEach((key, index) => {
+      if (!isClosed(round.layout, round.source.sums, index)) byKey.get(key)?.push({ round, index });
+    });
+  return byKey;
+}
+
+const hasValue = (result: DecodedSums, key: string, mean: Mean): boolean =>
+  readDisplayedValue(result, key, mean)?.isWithheld === false;
+
+/**
+ * Selects the latest round that has data for a measure, and the round that has the most. Decoding every round of every
+ * pair would block the service's thread for too long.
+ */
+function listCandidates(open: readonly OpenRound[], { name }: MeasureSpec): OpenRound[] {
+  const { fields } = open[0].round.layout;
+  const countName = fields.some((field) => field.name === name) ? getDenominator(name, fields) : `${name}_knot`;
+  const offsets = fields.flatMap((field, offset) => (field.name === countName ? offset : []));
+  const countErrors = open.map(({ round: { source }, index }) => {
+    const units = offsets.reduce((max, offset) => Math.max(max, source.sums[index * fields.length + offset]), 0);
+    return units / Math.max(1, Math.sqrt(source.noiseVariance));
+  });
+  const latest = countErrors.findIndex((errors) => errors >= MIN_COUNT_ERRORS);
+  const busiest = countErrors.indexOf(Math.max(...countErrors));
+  return latest < 0 ? [] : open.filter((_, i) => i === latest || i === busiest);
+}
+
+/** Returns one pair of one round, as a service would serve it. */
+function presentAlone(
+  { round, index }: OpenRound,
+  privacy: PooledResult['privacy'],
+  header: DecodeOptions['header'],
+): DecodedSums {
+  const { keys, fields } = round.layout;
+  const layout = { ...round.layout, keys: [keys[index]] };
+  const sums = fields.map((_, offset) => round.source.sums[index * fields.length + offset]);
+  const alone = [{ ...round, layout, source: { ...round.source, sums } }];
+  return presentResult({ ...decodeTotals(layout, addRounds(alone), header), privacy }, alone);
+}
