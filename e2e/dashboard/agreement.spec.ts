@@ -102,7 +102,6 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 
   beforeAll(async () => {
     fleet = new Fleet(ROUTERS, 'north');
-    // With one task, a model's row must equal the row of its only pair.
     await setUpDashboards(fleet, { tasks: [], maxRequests: 4000 }, ['general']);
     urls.coordinator = (await fleet.startCoordinator()).url;
     await Promise.all(ROUTERS.slice(0, 3).map((id) => startRouter(fleet, id)));
@@ -168,22 +167,9 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
       await button.click();
       const cells = page.getByRole('row').filter({ has: button }).locator(`td:not(${OWN_SUCCESS})`);
       expectRow(await cells.allTextContents(), model);
-      expectRow(
-        await page
-          .getByRole('group', { name: `Tasks of ${model}` })
-          .getByRole('cell')
-          .allTextContents(),
-        model,
-      );
     }
-    const heatMap = page.getByRole('region', { name: 'Models by task' });
-    if (service === 'coordinator') {
-      await page.getByText('Results by task').click();
-      await heatMap.getByLabel('Measure').selectOption('avg_latency');
-      for (const name of [/atlas-mini at least/, /atlas-pro .*±/]) await heatMap.getByRole('row', { name }).waitFor();
-    }
-    // A node hides the map, because this fleet has only one task.
-    expect(await heatMap.count()).toBe(Number(service === 'coordinator'));
+    // This fleet has only one task.
+    expect(await page.locator('.models .group, .heat-map').count()).toBe(0);
     await page.close();
   });
 
@@ -237,9 +223,11 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await page.close();
   });
 
-  it.each(['coordinator', 'node'] as const)("distinguishes encrypted pairs in the %s's heat map", async (service) => {
+  it("distinguishes encrypted pairs in a routing node's heat map", async () => {
+    const usage = (await (await get(`${urls.node}/v1/rank/usage?period=month`)).json()) as object;
     // Moving one model to another task leaves two empty cells, of which the result lists one as encrypted.
-    const page = await logIn(urls[service], async (opened) => {
+    const page = await logIn(urls.node, async (opened) => {
+      await opened.route(/\/v1\/rank\/usage/, (route) => route.fulfill({ json: { ...usage, requests: 1 } }));
       await opened.route(/\/signal|\/v1\/priors/, async (route) => {
         const text = (await (await get(route.request().url())).text())
           .replaceAll('atlas-mini:general', 'atlas-mini:code')
@@ -249,10 +237,8 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
         });
       });
     });
-    await page.getByText(service === 'node' ? 'Fleet, rounds and privacy' : 'Results by task').click();
-    await page.getByRole('group', { name: 'Latest round' }).waitFor();
     const gaps = page.locator('.heat-map td').filter({ hasText: /no data|not decrypted/ });
-    await gaps.first().waitFor();
+    await gaps.getByText('not decrypted').waitFor();
     expect(await gaps.allTextContents()).toEqual(['no data', 'not decrypted']);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
     await page.close();
@@ -271,14 +257,14 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     },
   );
 
-  it("fits all columns of a model's tasks on a laptop", async () => {
+  it('fits all columns on a laptop', async () => {
     const page = await logIn(urls.node);
     await page.getByRole('button', { name: MODELS[0] }).click();
-    const tasks = page.getByRole('group', { name: `Tasks of ${MODELS[0]}` });
+    const models = page.getByRole('group', { name: 'Models across the fleet' });
     const clipped: number[] = [];
     for (const width of [900, 980, 1100, 1200]) {
       await page.setViewportSize({ width, height: 800 });
-      if (await tasks.evaluate((table) => table.scrollWidth > table.clientWidth)) clipped.push(width);
+      if (await models.evaluate((table) => table.scrollWidth > table.clientWidth)) clipped.push(width);
     }
     await page.close();
     expect(clipped).toEqual([]);

@@ -3,6 +3,7 @@
  * and a failing one. Set SCREENSHOTS to a directory to write the screenshots for docs/reference/monitoring.md there.
  */
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
+import { DEFAULT_TASKS } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { makeLargeAttendance, stubResponses, troubledCoordinator } from './support/responses';
@@ -164,6 +165,7 @@ withBrowser('the dashboard', () => {
         .getByRole('row', { name: /^model-.*%/ })
         .first()
         .waitFor();
+      await panel.getByText('All tasks (not ranked)').waitFor();
       expect(await panel.textContent()).toContain('too few requests for the noise: model-');
     });
 
@@ -176,14 +178,7 @@ withBrowser('the dashboard', () => {
 
     it('hides estimates that are dominated by noise', async () => {
       await toggleDetails(page);
-      const row = page.getByRole('region', { name: 'Latest round' }).getByRole('row', { name: 'open-8b' });
-      await row.waitFor();
-      expect(await row.getByRole('cell').allTextContents()).toEqual([
-        'not known yet',
-        'not known yet',
-        'under 4',
-        'under 49',
-      ]);
+      await page.getByRole('region', { name: 'Trends' }).getByText('open-8b not known yet').waitFor();
     });
 
     it('shows the required actions for each cluster', async () => {
@@ -222,7 +217,8 @@ withBrowser('the dashboard', () => {
 
   describe('with twelve models and thirty rounds', () => {
     let page: Page;
-    const listModels = (): Promise<string[]> => page.locator('.models [aria-expanded]').allTextContents();
+    const listModels = (): Promise<string[]> =>
+      page.getByRole('button', { name: `, ${DEFAULT_TASKS[0]}` }).allTextContents();
     beforeAll(async () => {
       const responses = { ...troubledCoordinator, ...simulateUnevenFleet(troubledCoordinator['/signal']) };
       ({ page } = await openElsewhere(coordinator.page.url(), responses));
@@ -230,11 +226,15 @@ withBrowser('the dashboard', () => {
     });
     afterAll(() => page.close());
 
-    it("shows a selected model's history, distribution and tasks", async () => {
+    it('groups the models by task, with the busiest task first', async () => {
+      expect(await page.locator('.models .group th').allTextContents()).toEqual(DEFAULT_TASKS);
       expect(await listModels()).toHaveLength(12);
-      await page.getByRole('button', { name: 'atlas-pro' }).click();
+    });
+
+    it("shows a selected pair's history and distribution", async () => {
+      await page.getByRole('button', { name: `atlas-pro, ${DEFAULT_TASKS[1]}` }).click();
       for (const name of ['Success (%) from round', '% near 16 s']) await page.getByRole('img', { name }).waitFor();
-      expect(await page.locator('.model-details tbody tr').count()).toBe(7);
+      await expectText(page, `The charts show only the task ${DEFAULT_TASKS[1]}.`);
       expect(await findPageProblems(page, 'models')).toEqual([]);
     });
 
@@ -252,6 +252,7 @@ withBrowser('the dashboard', () => {
       await page
         .locator('.models')
         .getByRole('row', { name: /^meridian-large.*at least/ })
+        .first()
         .waitFor();
     });
 
@@ -264,7 +265,7 @@ withBrowser('the dashboard', () => {
       await page.getByLabel('Column').selectOption('Quality');
       const titles = await page.locator('.models thead th:visible').allTextContents();
       const columns = ['Success (%)', 'Quality', 'Median latency (s)'];
-      expect(titles).toEqual(['Model', ...columns, 'Task', ...columns]);
+      expect(titles).toEqual(['Model', ...columns]);
       expect(await page.locator('.models').getByText('Margins and ranges are').isVisible()).toBe(false);
     });
   });
@@ -310,15 +311,15 @@ withBrowser('the dashboard', () => {
       'open-70b',
       'europe',
       'no totals yet',
-      'Models by task',
       'Collecting a baseline',
     );
-    const model = router.page.getByRole('button', { name: 'atlas-pro' });
+    const model = router.page.getByRole('button', { name: 'atlas-pro' }).first();
     await model.click();
     await router.page
       .getByRole('group', { name: 'Your values next to' })
       .getByRole('row', { name: /^Success.*to/ })
       .waitFor();
+    expect(await router.page.getByText('Models by task').count()).toBe(0);
     expect(await findPageProblems(router.page, 'router')).toEqual([]);
     await model.click();
   });
@@ -341,25 +342,16 @@ withBrowser('the dashboard', () => {
       const panel = page.locator('main .panel').first();
       await panel.getByText('atlas-pro has become worse').waitFor();
       expect(await panel.textContent()).toMatch(/atlas-pro fell by .*95% interval.*can detect a loss of about/);
-      expect(await panel.getByRole('row', { name: 'worse' }).getByRole('rowheader').textContent()).toMatch(
-        /^atlas-pro/,
-      );
-      await panel.getByRole('button', { name: 'atlas-pro' }).click();
+      await panel.getByRole('button', { name: 'atlas-pro' }).first().click();
+      const marked = await panel
+        .getByRole('rowheader', { name: 'worse overall' })
+        .getByRole('button')
+        .allTextContents();
+      expect(new Set(marked)).toEqual(new Set(['atlas-pro']));
       await panel.getByText('Net win rate (%), worse since').waitFor();
       expect(await findPageProblems(page, `${name}-regression`)).toEqual([]);
       await page.close();
     }
-  });
-
-  it('shows no estimate for a task without requests', async () => {
-    await reportRareTask(fleet.node('router-0').client);
-    const map = router.page.getByRole('region', { name: 'Models by task' });
-    await map.getByText('poetry').waitFor();
-    expect(await map.getByRole('row', { name: 'atlas-pro' }).getByRole('cell').allTextContents()).toEqual([
-      expect.stringContaining('±'),
-      'no data',
-      expect.stringContaining('±'),
-    ]);
   });
 
   it('warns that no scores are arriving', async () => {
@@ -387,6 +379,18 @@ withBrowser('the dashboard', () => {
     await expectText(page, 'This node is participating in rounds');
     expect(await findPageProblems(page, 'router-savings')).toEqual([]);
     expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1800);
+  });
+
+  it('shows no estimate for a task without requests', async () => {
+    await reportRareTask(fleet.node('router-0').client);
+    const map = router.page.getByRole('region', { name: 'Models by task' });
+    await map.getByLabel('Measure').selectOption('success_rate');
+    await map.getByText('poetry').waitFor();
+    expect(await map.getByRole('row', { name: 'atlas-pro' }).getByRole('cell').allTextContents()).toEqual([
+      expect.stringContaining('±'),
+      'no data',
+      expect.stringContaining('±'),
+    ]);
   });
 
   it('reports failures and the suggested fixes', async () => {

@@ -9,16 +9,14 @@ import {
   type RoundProgress,
   type WaitingEnrolments,
 } from '@secagg/coordinator-api';
-import { type Polled, UNTIL_CHANGED, useNow, usePolled } from '@secagg/dashboard/api/request';
+import { type Polled, useNow, usePolled } from '@secagg/dashboard/api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
-import { Aggregate } from '@secagg/dashboard/parts/aggregate';
 import { formatDate, formatNumber, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
 import { type SuspicionReport } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { AttendancePanel } from './attendance-panel';
 import { BudgetPanel } from './budget-panel';
-import { EstimatesPanel } from './estimates-panel';
 import { isRunning, renderOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
@@ -32,8 +30,6 @@ import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
 const OVERVIEW_POLL_MS = 3000;
 const FAST_POLL_MS = 1000;
 const SLOW_POLL_MS = 60_000;
-/** This is one week at the default interval. */
-const POOLED_ROUNDS = 28;
 
 export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const overviewPoll = usePolled<Overview>('/v1/overview', OVERVIEW_POLL_MS);
@@ -72,11 +68,6 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   );
 
   const ended = rounds.data?.rounds.find(({ phase }) => !isRunning(phase))?.round;
-  const pooled = usePolled<PublishedSignal>(
-    published && path ? `${path}/signal?rounds=${POOLED_ROUNDS}` : undefined,
-    UNTIL_CHANGED,
-    ended,
-  );
   const budget = usePolled<ClusterBudget>(
     cluster?.planned ? `${path}/budget` : undefined,
     SLOW_POLL_MS,
@@ -107,11 +98,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
           </div>
         ) : null}
         <OtherNotes notes={problems.notes} />
-        <Details title="Results by task">
-          {path && published && pooled.data ? (
-            <EstimatesPanel path={path} latest={ended ?? published.round} published={pooled.data} />
-          ) : null}
-          <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
+        <Details title="Trends by task">
           <TrendsPanel path={path} latest={published && (ended ?? published.round)} signal={signal.data} />
         </Details>
         <Details title="Rounds, routers and committee">

@@ -1,7 +1,6 @@
 /** The panels about the node's part in the fleet: rounds, the privacy ledger and the certificate. */
-import { type BudgetHistoryPage, type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
-import { type Polled, usePolled } from '@secagg/dashboard/api/request';
-import { Aggregate } from '@secagg/dashboard/parts/aggregate';
+import { type BudgetHistoryPage, type RouterNodeStatus } from '@secagg/client';
+import { usePolled } from '@secagg/dashboard/api/request';
 import { formatCount, formatDate, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
 import { Empty, Fact, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel';
 import { LedgerPanel } from './ledger-panel';
@@ -10,11 +9,10 @@ export const SLOW_POLL_MS = 60_000;
 
 interface Props {
   readonly status: RouterNodeStatus;
-  readonly signal: Polled<PublishedSignal>;
   readonly now: number;
 }
 
-export function FleetPanels({ status, signal, now }: Props) {
+export function FleetPanels({ status, now }: Props) {
   const [last] = status.participations;
   const ledger = usePolled<BudgetHistoryPage>(
     '/v1/budget/history?limit=20',
@@ -25,7 +23,6 @@ export function FleetPanels({ status, signal, now }: Props) {
     <>
       <ContributionsPanel status={status} />
       <LedgerPanel privacy={status.privacy} bound={status.privacy_bound} history={ledger} now={now} />
-      <Aggregate signal={signal} isEmpty={typeof status.signal_round !== 'number'} />
       <CertificatePanel status={status} now={now} />
     </>
   );

@@ -2,6 +2,14 @@
 import { type PublishedSignal } from '@secagg/client';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { listColumns, toOwnRow } from '@secagg/dashboard/models/rows';
+import {
+  BUSIEST_FIRST,
+  getGroupTitle,
+  getRowKey,
+  groupByTask,
+  needsGroups,
+  type TaskRow,
+} from '@secagg/dashboard/models/task-groups';
 import { buildValueColumns } from '@secagg/dashboard/models/value-column';
 import { formatCount, formatDuration } from '@secagg/dashboard/parts/format';
 import { splitPair } from '@secagg/dashboard/parts/measures';
@@ -15,38 +23,41 @@ const POLL_MS = 5000;
 interface Props {
   /** The fleet's latest result, if it has values. The panel then shows only the models that the result lacks. */
   readonly result?: PublishedSignal;
+  /** Precomputed signals yield no own values, so an empty table would not mean that the gateway is silent. */
+  readonly sendsSignals?: boolean;
 }
 
-export function OwnValuesPanel({ result }: Props): JSX.Element | null {
+export function OwnValuesPanel({ result, sendsSignals }: Props): JSX.Element | null {
   const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
   const period = values.data && `last ${formatDuration(values.data.hours * HOUR_MS)}`;
   const published = new Set(Object.keys(result?.signal.reward_signals ?? {}).map((key) => splitPair(key).model));
-  const models = values.data?.models.filter(({ model }) => !published.has(model)) ?? [];
-  if (result && models.length === 0) return null;
+  const pairs = values.data?.pairs.filter(({ model }) => !published.has(model)) ?? [];
+  if ((result || sendsSignals) && pairs.length === 0) return null;
   return (
     <div class="models">
       <Panel id="own-values" title="Your own values" aside={period}>
-        <Loaded from={values}>{(known) => <Values {...known} models={models} result={result} />}</Loaded>
+        <Loaded from={values}>{(known) => <Values {...known} pairs={pairs} result={result} />}</Loaded>
       </Panel>
     </div>
   );
 }
 
-function Values({ models, omitted_models: omitted, result }: OwnValues & Props): JSX.Element {
-  if (models.length === 0)
+function Values({ pairs, omitted_pairs: omitted, result }: OwnValues & Props): JSX.Element {
+  if (pairs.length === 0)
     return (
       <Empty title="Your gateway has not reported any requests yet">
         This table shows your own values until the fleet's first result arrives.
       </Empty>
     );
-  const rows = models.map(toOwnRow);
+  const rows = pairs.map((pair) => ({ ...toOwnRow(pair), task: pair.task }));
   const columns = listColumns(rows);
   return (
     <>
-      <Table
+      <Table<TaskRow>
         panel="own-values"
-        rows={rows}
-        keyOf={({ name }) => name}
+        rows={groupByTask(rows, BUSIEST_FIRST).flat()}
+        keyOf={getRowKey}
+        groupOf={needsGroups(rows) ? getGroupTitle : undefined}
         columns={[
           { title: 'Model', kind: 'head', cell: ({ name }) => name },
           ...buildValueColumns(columns, 'total_samples'),
@@ -57,7 +68,7 @@ function Values({ models, omitted_models: omitted, result }: OwnValues & Props):
         {result
           ? ", because the fleet's last result has none under these names."
           : ", and the fleet's first result will replace them."}
-        {omitted > 0 ? ` Further models that are not listed: ${formatCount(omitted)}.` : ''}
+        {omitted > 0 ? ` Further model–task pairs that are not listed: ${formatCount(omitted)}.` : ''}
       </p>
       <Footnotes>
         The values are as measured, without noise. Latency covers only successful requests, and success omits outages

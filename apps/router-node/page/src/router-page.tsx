@@ -78,7 +78,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             {comparisons ? <RecommendationPanel report={comparisons} /> : null}
             {showsRouting ? <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} /> : null}
             {leadsWithStatus ? null : headline}
-            {awaitsValues ? <OwnValuesPanel /> : null}
+            {awaitsValues ? <OwnValuesPanel sendsSignals={status.signals !== undefined} /> : null}
             {isMember && (latest !== undefined || hasReport) ? (
               <ModelsPanel
                 report={report}
@@ -91,10 +91,13 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             ) : null}
             {!awaitsValues && hasEncrypted && signal.data ? <OwnValuesPanel result={signal.data} /> : null}
             <OtherNotes notes={notes} />
-            <div class="grid">
-              {showsRouting ? <TrafficPanel usage={usage} /> : null}
-              <EstimatesPanel latest={signal.data} isStandalone={status.standalone === true} />
-            </div>
+            {/* For a member that does not route, the priors would only repeat the table of models. */}
+            {showsRouting || !isMember ? (
+              <div class="grid">
+                {showsRouting ? <TrafficPanel usage={usage} /> : null}
+                <EstimatesPanel latest={signal.data} isStandalone={status.standalone === true} />
+              </div>
+            ) : null}
             {showsRouting || status.routing?.models.length || decisions.data?.decisions.length ? (
               <Details title="Model health and latest decisions">
                 <HealthPanel models={status.routing?.models ?? []} now={now} />
@@ -104,7 +107,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             {status.standalone ? null : (
               <Details title="Fleet, rounds and privacy">
                 {showsRouting && status.fleet_advice ? <AdvicePanel advice={status.fleet_advice} /> : null}
-                <FleetPanels status={status} signal={signal} now={now} />
+                <FleetPanels status={status} now={now} />
               </Details>
             )}
           </>

@@ -1,19 +1,16 @@
-/** Shows one model's history, latency distribution and tasks. */
+/** Shows a model–task pair's history and latency distribution, and a node's comparison for the model. */
 import { type PublishedSignal } from '@secagg/coordinator-api';
-import { type RegressionReport } from '@secagg/schema/internal';
+import { type PairSeries } from '@secagg/regressions';
 import { type JSX } from 'preact';
 import { Chart } from '../parts/chart';
 import { formatDate } from '../parts/format';
-import { splitPair } from '../parts/measures';
-import { Table } from '../parts/table';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
 import { Distribution, findRange } from './distribution';
+import { type FleetRow, listWithheldTasks } from './fleet-rows';
 import { type OwnValuesView } from './own-values';
-import { findPrimary, listColumns, listTaskRows, type Order, sortRows } from './rows';
-import { buildValueColumns } from './value-column';
-import { type Series } from './wording';
+import { getRowKey } from './task-groups';
 
-const CHARTS: Readonly<Record<Series['measure'], { title: string; factor: number; min?: number; max?: number }>> = {
+const CHARTS: Readonly<Record<PairSeries['measure'], { title: string; factor: number; min?: number; max?: number }>> = {
   success: { title: 'Success (%)', factor: 100, max: 1 },
   quality: { title: 'Quality', factor: 1, max: 1 },
   latency: { title: 'Mean latency (s), at least', factor: 1 },
@@ -21,34 +18,37 @@ const CHARTS: Readonly<Record<Series['measure'], { title: string; factor: number
 };
 
 interface Props {
-  readonly model: string;
-  readonly report: RegressionReport;
+  readonly row: FleetRow;
+  /** Whether the table has headings for its tasks. */
+  readonly isGrouped: boolean;
   readonly result: PublishedSignal | undefined;
-  readonly order: Order;
   readonly ownValues: OwnValuesView | undefined;
 }
 
-export function ModelDetails({ model, report, result, order, ownValues }: Props): JSX.Element {
-  const measures = report.models.find((entry) => entry.model === model)?.measures ?? [];
-  const histories = measures.filter(({ trend }) => trend.length > 1);
-  const findStart = ({ measure }: Series): string | undefined =>
-    report.regressions.find((entry) => entry.model === model && entry.measure === measure)?.start.time;
-  const profiles = result?.pooled?.models ?? [];
-  const bars = profiles.find((entry) => entry.model === model)?.latency_distribution;
-  const range = findRange(profiles.map((entry) => entry.latency_distribution ?? []));
+export function ModelDetails({ row, isGrouped, result, ownValues }: Props): JSX.Element {
+  const findStart = (measure: PairSeries['measure']): string | undefined =>
+    row.regressions.find((entry) => entry.measure === measure)?.start.time;
+  const profiles = result?.pooled?.pairs ?? {};
+  const bars = profiles[getRowKey(row)]?.latency_distribution;
+  const range = findRange(Object.values(profiles).map((entry) => entry.latency_distribution ?? []));
+  const withheld = result ? listWithheldTasks(result, row.name) : [];
+  const comparison =
+    ownValues && result?.pooled?.models ? (
+      <ownValues.Comparison
+        model={row.name}
+        rounds={result.pooled.rounds.length + result.pooled.skipped.length}
+        latestRound={result.signal.aggregation_round}
+      />
+    ) : null;
   return (
     <div class="model-details">
-      {ownValues && result?.pooled?.models ? (
-        <ownValues.Comparison
-          model={model}
-          rounds={result.pooled.rounds.length + result.pooled.skipped.length}
-          latestRound={result.signal.aggregation_round}
-        />
-      ) : null}
+      {isGrouped ? null : comparison}
       <div class="model-charts">
-        {histories.map((series) => (
-          <History key={series.measure} series={series} worseSince={findStart(series)} />
-        ))}
+        {row.series.map(({ measure, history }) =>
+          history ? (
+            <History key={measure} measure={measure} history={history} worseSince={findStart(measure)} />
+          ) : null,
+        )}
         {bars ? (
           <figure>
             <figcaption>Latency distribution</figcaption>
@@ -57,18 +57,37 @@ export function ModelDetails({ model, report, result, order, ownValues }: Props)
         ) : null}
       </div>
       <p class="note">
-        {histories.length > 0
-          ? 'The history covers all recent rounds, and combines them if traffic is low. Bands are 95% intervals.'
-          : 'There is no history for this model yet.'}
+        {describeHistory(row, isGrouped)}
+        {withheld.length > 0 ? ` These tasks of ${row.name} are withheld: ${withheld.join(', ')}.` : ''}
       </p>
-      {result ? <Tasks model={model} result={result} order={order} /> : null}
+      {isGrouped && comparison ? (
+        <>
+          <h3 class="whole-model">All tasks of {row.name}</h3>
+          {comparison}
+        </>
+      ) : null}
     </div>
   );
 }
 
-function History({ series: { measure, trend }, worseSince }: { series: Series; worseSince?: string }): JSX.Element {
+function describeHistory({ task, series }: FleetRow, isGrouped: boolean): string {
+  if (task === undefined) return 'Success, quality and latency have a history only for single tasks.';
+  const charts = series.filter(({ history }) => history);
+  if (charts.length === 0) return `There is no history for this model${isGrouped ? ' and task' : ''} yet.`;
+  const exception = charts.some(({ measure }) => measure === 'comparison') ? ', except for the net win rate' : '';
+  const scope = isGrouped ? `The charts show only the task ${task}${exception}. ` : '';
+  return `${scope}The history covers all recent rounds, and combines them if traffic is low. Bands are 95% intervals.`;
+}
+
+interface HistoryProps {
+  readonly measure: PairSeries['measure'];
+  readonly history: NonNullable<PairSeries['history']>;
+  readonly worseSince: string | undefined;
+}
+
+function History({ measure, history, worseSince }: HistoryProps): JSX.Element {
   const { title, factor, min, max } = CHARTS[measure];
-  const band = { lows: trend.map(({ low }) => low), highs: trend.map(({ high }) => high) };
+  const { values, lows, highs } = history;
   return (
     <figure>
       <figcaption>
@@ -76,9 +95,9 @@ function History({ series: { measure, trend }, worseSince }: { series: Series; w
         {worseSince ? <span class="worse">, worse since {formatDate(worseSince, 'short')}</span> : null}
       </figcaption>
       <Chart
-        label={`${title} from round ${trend[0].from.round} to ${trend[trend.length - 1].to.round}`}
-        positions={trend.map(({ from, to }) => (Date.parse(from.time) + Date.parse(to.time)) / 2 / 1000)}
-        lines={[{ values: trend.map(({ value }) => value), band, colour: worseSince ? 2 : 1 }]}
+        label={`${title} from round ${history.from_round} to ${history.to_round}`}
+        positions={history.times_s}
+        lines={[{ values, band: { lows, highs }, colour: worseSince ? 2 : 1 }]}
         from={measure === 'latency' ? 0 : undefined}
         min={min}
         max={max}
@@ -87,32 +106,5 @@ function History({ series: { measure, trend }, worseSince }: { series: Series; w
         yText={(value) => String(Number((factor * value).toPrecision(4)))}
       />
     </figure>
-  );
-}
-
-function Tasks({ model, result, order }: { model: string; result: PublishedSignal; order: Order }): JSX.Element {
-  const rows = sortRows(listTaskRows(result, model), order);
-  const columns = listColumns(rows);
-  // This table is narrower than that of the models, so a phone omits its requests.
-  const chosen = order.by === 'total_samples' ? 'success_rate' : findPrimary(columns, order);
-  const withheld = result.withheld
-    .filter(({ key, measure }) => measure === undefined && splitPair(key).model === model)
-    .map(({ key }) => splitPair(key).task);
-  return (
-    <>
-      <h3 id="tasks-title">
-        Tasks of {model}
-        {result.pooled?.models ? '' : ` in round ${result.signal.aggregation_round}`}
-      </h3>
-      {rows.length > 0 ? (
-        <Table
-          panel="tasks"
-          rows={rows}
-          keyOf={({ name }) => name}
-          columns={[{ title: 'Task', kind: 'head', cell: ({ name }) => name }, ...buildValueColumns(columns, chosen)]}
-        />
-      ) : null}
-      {withheld.length > 0 ? <p class="note">These tasks are withheld: {withheld.join(', ')}.</p> : null}
-    </>
   );
 }

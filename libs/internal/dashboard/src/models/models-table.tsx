@@ -1,44 +1,25 @@
-/** Shows all models in one sortable table. Selecting a model expands its details. */
+/** Shows the models of each task in one sortable table. Selecting a row expands its details. */
 import { type PublishedSignal } from '@secagg/coordinator-api';
-import {
-  COST_NOTE,
-  describeClosedPairs,
-  listClosedModels,
-  LIMITED_NOTE,
-  LOWER_BOUND_NOTE,
-  type OwnSuccess,
-  SPEED_NOTE,
-  type RegressionReport,
-} from '@secagg/schema/internal';
+import { type OwnSuccess, type RegressionReport } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
-import { formatCount, formatDate, formatRounds, LIMIT_NOTE } from '../parts/format';
+import { formatCount, formatDate, formatRounds } from '../parts/format';
 import { Footnotes, Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
+import { type FleetRow, listFleetRows } from './fleet-rows';
 import { ModelDetails } from './model-details';
 import { OWN_POLL_MS, type OwnValuesView } from './own-values';
 import { countRounds, type Period, PERIOD_LABELS } from './periods';
-import {
-  addOwnSuccess,
-  COLUMNS,
-  type ColumnName,
-  findLatency,
-  findPrimary,
-  listColumns,
-  listModelRows,
-  type Order,
-  type Row,
-  sortRows,
-} from './rows';
+import { COLUMNS, type ColumnName, findLatency, findPrimary, listColumns, type Order, type Row } from './rows';
+import { describeGaps, explainValues } from './table-notes';
+import { BUSIEST_FIRST, getGroupTitle, getRowKey, groupByTask, needsGroups } from './task-groups';
 import { buildValueColumns } from './value-column';
-import { describeSparseModels } from './wording';
 
 /** The most that a service pools. */
 const MAX_ROUNDS = 100;
-const MAX_MODELS = 50;
-const INITIAL_ORDER: Order = { by: 'total_samples', isAscending: false };
+const MAX_MODELS_PER_TASK = 50;
 
 export interface ModelsProps {
   readonly report: RegressionReport;
@@ -54,7 +35,7 @@ export interface ModelsProps {
 
 export function ModelsTable({ report, signalPath, round, ownValues, lowerModels }: ModelsProps): JSX.Element {
   const [period, setPeriod] = useState<Period>('week');
-  const [order, setOrder] = useState(INITIAL_ORDER);
+  const [order, setOrder] = useState(BUSIEST_FIRST);
   const [selected, setSelected] = useState<string>();
   const version = `${round} ${report.latest?.round}`;
   const all = usePolled<PublishedSignal>(signalPath && `${signalPath}?rounds=${MAX_ROUNDS}`, UNTIL_CHANGED, version);
@@ -101,7 +82,7 @@ interface RowsProps {
   readonly ownValues: OwnValuesView | undefined;
   readonly lowerModels: ModelsProps['lowerModels'];
   readonly onOrder: (order: Order) => void;
-  readonly onSelect: (model: string | undefined) => void;
+  readonly onSelect: (key: string | undefined) => void;
 }
 
 function Rows({
@@ -115,16 +96,13 @@ function Rows({
   onOrder,
   onSelect,
 }: RowsProps): JSX.Element {
-  const isWorse = ({ name }: Row): boolean => report.regressions.some(({ model }) => model === name);
-  const isListed = (row: Row): boolean => isWorse(row) || listColumns([row]).length > 0;
-  const models = listModelRows(report, result?.pooled?.models);
-  const rows = models.filter(isListed).map((row) => addOwnSuccess(row, own));
-  const closed = result ? listClosedModels(result) : [];
-  const sparse = models.filter((row) => !isListed(row) && !closed.includes(row.name)).map(({ name }) => name);
-  const notes = [sparse.length > 0 && describeSparseModels(sparse, report), result && describeClosedPairs(result)];
-  const sparseNote = notes.some(Boolean) ? <p class="note">{notes.filter(Boolean).join(' ')}</p> : null;
-  if (rows.length === 0) return <>{sparseNote}</>;
+  // The page renders every second, to update its clocks.
+  const rows = useMemo(() => listFleetRows({ report, result, own }), [report, result, own]);
+  const gaps = useMemo(() => describeGaps(rows, report, result), [rows, report, result]);
+  const gapNote = gaps ? <p class="note">{gaps}</p> : null;
+  if (rows.length === 0) return <>{gapNote}</>;
 
+  const isGrouped = needsGroups(rows);
   const columns = listColumns(rows);
   const order = chosen.by === 'name' || columns.includes(chosen.by) ? chosen : orderBestFirst('name');
   const sortBy = (by: Order['by']): Pick<Column<Row>, 'order' | 'onSort'> =>
@@ -134,21 +112,22 @@ function Rows({
           onSort: () => onOrder({ by, isAscending: !order.isAscending }),
         }
       : { onSort: () => onOrder(orderBestFirst(by)) };
-  const renderName = (row: Row): JSX.Element => (
+  const shown = groupByTask(rows, order).flatMap((group) => group.slice(0, MAX_MODELS_PER_TASK));
+  const renderName = (row: FleetRow): JSX.Element => (
     <>
       <button
         type="button"
-        aria-expanded={row.name === selected}
-        onClick={() => onSelect(row.name === selected ? undefined : row.name)}
+        aria-label={isGrouped ? `${row.name}, ${row.task ?? 'all tasks'}` : undefined}
+        aria-expanded={getRowKey(row) === selected}
+        onClick={() => onSelect(getRowKey(row) === selected ? undefined : getRowKey(row))}
       >
         {row.name}
       </button>
-      {isWorse(row) ? <small class="worse">has become worse</small> : null}
-      {lowerModels?.includes(row.name) ? <small class="worse">yours is clearly lower</small> : null}
+      <Labels row={row} isLower={lowerModels?.includes(row.name) === true} isGrouped={isGrouped} />
     </>
   );
   // The own success replaces a phone's fixed latency column, so latency is the initial choice.
-  const prefersLatency = chosen === INITIAL_ORDER && columns.includes('own_success');
+  const prefersLatency = chosen === BUSIEST_FIRST && columns.includes('own_success');
   const primary = (prefersLatency && findLatency(columns)) || findPrimary(columns, order);
   const titles = Object.fromEntries(columns.map((column) => [column, COLUMNS[column].title]));
   return (
@@ -162,13 +141,14 @@ function Rows({
           onChange={(by) => onOrder(orderBestFirst(by))}
         />
       </label>
-      <Table
+      <Table<FleetRow>
         panel="models"
-        rows={sortRows(rows, order).slice(0, MAX_MODELS)}
-        keyOf={({ name }) => name}
-        noteOf={({ name }) =>
-          name === selected ? (
-            <ModelDetails model={name} report={report} result={result} order={order} ownValues={ownValues} />
+        rows={shown}
+        keyOf={getRowKey}
+        groupOf={isGrouped ? getGroupTitle : undefined}
+        noteOf={(row) =>
+          getRowKey(row) === selected ? (
+            <ModelDetails row={row} isGrouped={isGrouped} result={result} ownValues={ownValues} />
           ) : undefined
         }
         columns={[
@@ -176,37 +156,37 @@ function Rows({
           ...buildValueColumns(columns, primary).map((column) => ({ ...column, ...sortBy(column.name) })),
         ]}
       />
-      {rows.length > MAX_MODELS ? (
+      {rows.length > shown.length ? (
         <p class="note">
-          The table shows the first {MAX_MODELS} of {formatCount(rows.length)} models.
+          The table shows the first {MAX_MODELS_PER_TASK} models of each task, and omits{' '}
+          {formatCount(rows.length - shown.length)}.
         </p>
       ) : null}
       {ownValues && result?.pooled?.models ? (
         <p class="note">Select a model to compare all of your values with the other members'.</p>
       ) : null}
-      {sparseNote}
-      <Footnotes>{explainColumns(columns, result)}</Footnotes>
+      {gapNote}
+      <Footnotes>{explainValues(rows, result)}</Footnotes>
     </>
   );
 }
 
-function explainColumns(columns: readonly ColumnName[], result: PublishedSignal | undefined): string {
-  const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests. ' : '';
-  const isLimited =
-    result?.pooled?.models?.some(({ estimates }) => estimates?.avg_latency?.unlimited) ||
-    Object.values(result?.details ?? {}).some(({ latency_limit_s: limit }) => limit);
-  const notes: Partial<Record<ColumnName, string>> = {
-    total_samples: LIMIT_NOTE,
-    own_success:
-      "Your success covers your part of these requests, without noise. Your mix of tasks can differ from the fleet's.",
-    avg_latency: scope + LOWER_BOUND_NOTE + (isLimited ? ` ${LIMITED_NOTE}` : ''),
-    cost_efficiency: COST_NOTE,
-    speed_p50: SPEED_NOTE,
-    comparison:
-      'The net win rate is wins minus losses per comparison with the other watched models, in its own period.',
-  };
-  return [
-    'Margins and ranges are 95% intervals, and a dash indicates a value with too little data.',
-    ...columns.flatMap((column) => notes[column] ?? []),
-  ].join(' ');
+interface LabelsProps {
+  readonly row: FleetRow;
+  readonly isLower: boolean;
+  readonly isGrouped: boolean;
+}
+
+/** A finding about a whole model appears on each of its rows, but need not apply to every task. */
+function Labels({ row: { regressions, coverage }, isLower, isGrouped }: LabelsProps): JSX.Element {
+  const scope = isGrouped ? ' overall' : '';
+  return (
+    <>
+      {coverage ? <small>{coverage}</small> : null}
+      {regressions.length > 0 ? (
+        <small class="worse">has become worse{regressions.some(({ task }) => task !== null) ? '' : scope}</small>
+      ) : null}
+      {isLower ? <small class="worse">yours is clearly lower{scope}</small> : null}
+    </>
+  );
 }

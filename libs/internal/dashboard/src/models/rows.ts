@@ -1,5 +1,5 @@
-/** Builds and sorts the rows of the table of models, and of a model's table of tasks. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
+/** Defines the columns of the tables of models, and formats and sorts their cells. */
+import { type PairSeries } from '@secagg/regressions';
 import {
   type DisplayedQuantity,
   type DisplayedValue,
@@ -7,18 +7,14 @@ import {
   isPercentile,
   LIMITED_SUFFIX,
   type ModelProfile,
-  type OwnSuccess,
-  readDisplayedValue,
   readPercentile,
-  type RegressionReport,
 } from '@secagg/schema/internal';
 import { formatCount, formatEstimate, formatNumber } from '../parts/format';
-import { splitPair } from '../parts/measures';
 import { formatCurrent, type Series } from './wording';
 
 export type ColumnName = DisplayedQuantity | 'comparison' | 'own_success';
 
-const isQuantity = (column: ColumnName): column is DisplayedQuantity =>
+export const isQuantity = (column: ColumnName): column is DisplayedQuantity =>
   column !== 'comparison' && column !== 'own_success';
 
 interface Definition {
@@ -48,7 +44,8 @@ const NAMES = Object.keys(COLUMNS) as ColumnName[];
 export interface Cell {
   readonly text: string;
   readonly detail?: string;
-  readonly sortValue: number;
+  /** Absent if the cell only explains why it has no value. */
+  readonly sortValue?: number;
 }
 
 export interface Row {
@@ -61,7 +58,7 @@ export interface Order {
   readonly isAscending: boolean;
 }
 
-function toCell(column: ColumnName, shown: DisplayedValue | undefined): Cell | undefined {
+export function toCell(column: ColumnName, shown: DisplayedValue | undefined): Cell | undefined {
   if (!shown || shown.isWithheld) return undefined;
   const { value, error, low, high } = shown;
   const suffix = shown.unlimited ? LIMITED_SUFFIX : '';
@@ -78,13 +75,13 @@ function readProfile(profile: ModelProfile, quantity: DisplayedQuantity): Displa
   return estimate && { ...estimate, high: estimate.high ?? Infinity };
 }
 
-function toReportCell(series: Series | undefined): Cell | undefined {
+export function toReportCell(series: PairSeries | undefined): Cell | undefined {
   if (!series) return undefined;
   const { value: text, detail } = formatCurrent(series);
   return { text, detail, sortValue: series.measure === 'latency' ? series.current.low : series.current.value };
 }
 
-const buildRow = (name: string, read: (column: ColumnName) => Cell | undefined): Row => ({
+export const buildRow = (name: string, read: (column: ColumnName) => Cell | undefined): Row => ({
   name,
   cells: Object.fromEntries(NAMES.map((column) => [column, read(column)])),
 });
@@ -103,43 +100,8 @@ export const toOwnRow = (profile: ModelProfile): Row =>
   });
 
 /** Never rounds a rate with failures to 100%. */
-const formatOwnValue = (column: ColumnName, value: number): string =>
+export const formatOwnValue = (column: ColumnName, value: number): string =>
   column === 'success_rate' && value > 99.9 && value < 100 - 1e-6 ? '99.9' : formatNumber(value);
-
-/** @param profiles Absent if the rounds have no sums, in which case all values come from the report. */
-export function listModelRows({ models }: RegressionReport, profiles: readonly ModelProfile[] | undefined): Row[] {
-  const profilesByModel = new Map(profiles?.map((profile) => [profile.model, profile]));
-  const seriesByModel = new Map(models.map(({ model, measures }) => [model, measures]));
-  return [...new Set([...seriesByModel.keys(), ...profilesByModel.keys()])].map((model) =>
-    buildRow(model, (column) => {
-      if (!isQuantity(column) || !profiles)
-        return toReportCell(seriesByModel.get(model)?.find(({ measure }) => measure === COLUMNS[column].measure));
-      const profile = profilesByModel.get(model);
-      return toCell(column, profile && readProfile(profile, column));
-    }),
-  );
-}
-
-/**
- * The cell includes the number of requests, because an own value has no interval. It does not highlight a difference
- * from the fleet's rate, because testing every row would produce false alarms.
- */
-export function addOwnSuccess(row: Row, own: OwnSuccess | undefined): Row {
-  const entry = own?.models.find(({ model }) => model === row.name);
-  if (!entry) return row;
-  const text = formatOwnValue('success_rate', 100 * entry.success_rate);
-  const cell = { text, detail: ` of ${formatCount(entry.requests)}`, sortValue: entry.success_rate };
-  return { ...row, cells: { ...row.cells, own_success: cell } };
-}
-
-export const listTaskRows = (result: PublishedSignal, model: string): Row[] =>
-  Object.keys(result.signal.reward_signals)
-    .filter((key) => splitPair(key).model === model)
-    .map((key) =>
-      buildRow(splitPair(key).task, (column) =>
-        isQuantity(column) ? toCell(column, readDisplayedValue(result, key, column)) : undefined,
-      ),
-    );
 
 /** Lists the columns in which at least one row has a value. */
 export const listColumns = (rows: readonly Row[]): ColumnName[] =>
@@ -161,12 +123,13 @@ export const findPrimary = (columns: readonly ColumnName[], { by }: Order): Colu
   columns.find((column) => column === by) ?? columns[0];
 
 /** Rows without a value come last in both directions. */
-export function sortRows(rows: readonly Row[], { by, isAscending }: Order): Row[] {
+export function sortRows<Sorted extends Row>(rows: readonly Sorted[], { by, isAscending }: Order): Sorted[] {
   const sign = isAscending ? 1 : -1;
   return [...rows].sort((a, b) => {
     if (by === 'name') return sign * a.name.localeCompare(b.name, 'en', { numeric: true });
-    const first = a.cells[by];
-    const second = b.cells[by];
-    return first && second ? sign * (first.sortValue - second.sortValue) : Number(!first) - Number(!second);
+    const first = a.cells[by]?.sortValue;
+    const second = b.cells[by]?.sortValue;
+    if (first === undefined || second === undefined) return Number(first === undefined) - Number(second === undefined);
+    return sign * (first - second);
   });
 }

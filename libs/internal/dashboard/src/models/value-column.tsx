@@ -1,4 +1,4 @@
-/** Renders the values in the tables of models and tasks. */
+/** Renders the values in the tables of models. */
 import { type ComponentChildren } from 'preact';
 import { type Column } from '../parts/table';
 import { type Cell, COLUMNS, type ColumnName, listPhoneColumns, type Row } from './rows';
@@ -9,7 +9,7 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
   return (
     <>
       {value}
-      <small>{cell.detail ?? interval}</small>
+      <small class={cell.sortValue === undefined ? 'hint' : undefined}>{cell.detail ?? interval}</small>
     </>
   );
 }

@@ -40,7 +40,10 @@ export function summarise(report: RegressionReport, isOutdated = false): { tone:
 }
 
 /** Formats the current mean and its interval, with only the decimals that the interval's width justifies. */
-export function formatCurrent({ measure, current }: Series): { value: string; detail: string } {
+export function formatCurrent({ measure, current }: Pick<Series, 'measure' | 'current'>): {
+  value: string;
+  detail: string;
+} {
   // The report does not state whether the noise hides a slow tail.
   if (measure === 'latency')
     return { value: formatRange({ ...current, high: Infinity }), detail: formatRounds(current.rounds) };
@@ -78,7 +81,7 @@ const OUTCOMES = {
 
 /** Lists past regressions, and everything that the table leaves out. */
 export function listNotes(report: RegressionReport & { readonly rounds?: readonly number[] }): string[] {
-  const { ended, new_levels: levels = [], omitted_models, missing_rounds, unused_rounds } = report;
+  const { ended, new_levels: levels = [], omitted_pairs: omitted = 0, missing_rounds, unused_rounds } = report;
   const history = [...ended, ...levels.map((level) => ({ ...level, reason: 'new_level' as const }))];
   const notes = history.map(({ model, task, measure, start, end, reason }) => {
     const subject = `${model}${task === null ? '' : ` on ${task}`} (${MEASURE_TITLES[measure].toLowerCase()})`;
@@ -87,7 +90,7 @@ export function listNotes(report: RegressionReport & { readonly rounds?: readonl
   });
   const jump = describeRoundJump(report.rounds ?? []);
   if (jump) notes.push(jump);
-  if (omitted_models > 0) notes.push(`Further models that are tested but not listed: ${formatCount(omitted_models)}.`);
+  if (omitted > 0) notes.push(`Model–task pairs that are tested but have no history: ${formatCount(omitted)}.`);
   if (missing_rounds > 0) notes.push(`${formatRounds(missing_rounds)} failed, or had no usable result.`);
   for (const [reason, cause] of Object.entries(UNUSED_REASONS)) {
     const { size } = new Set(unused_rounds.filter((entry) => entry.reason === reason).map(({ round }) => round));

@@ -11,8 +11,6 @@ export const formatNumber = (value: number): string =>
 
 export const formatRounds = (count: number): string => (count === 1 ? '1 round' : `${count} rounds combined`);
 
-export const LIMIT_NOTE = 'Each router counts a limited number of requests, so counts can be lower than the traffic.';
-
 export const formatPercent = (share: number): string => `${Math.round(100 * share)}%`;
 
 /** Formats an amount in cents, or to two significant digits if it is less than ten cents. */

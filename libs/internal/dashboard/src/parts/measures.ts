@@ -3,7 +3,7 @@ import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/co
 import { type DisplayedValue, rateError, readDisplayedValue } from '@secagg/schema/internal';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
-export type Quantity = TrendMeasure | 'total_samples';
+type Quantity = TrendMeasure | 'total_samples';
 
 export const MEASURE_LABELS: Readonly<Record<TrendMeasure, string>> = {
   quality_score: 'Quality',
@@ -79,21 +79,4 @@ export function qualifyLatency(latency: Estimate, latest: PublishedSignal | unde
   const flagged = { ...latency, ...getLimitFlag(shown) };
   if (shown && shown.high < Infinity) return flagged;
   return { ...flagged, atLeast: Math.max(0, latency.value - 2 * latency.error) };
-}
-
-/**
- * Combines the estimates of several rounds, weighting each by the inverse of its variance. If the rounds disagree more
- * than their errors explain, the error grows by the Birge ratio (Birge, Physical Review 40, 1932). That also covers
- * sampling error, which most published errors omit.
- */
-export function combineEstimates(estimates: readonly Estimate[]): Estimate | undefined {
-  if (estimates.length <= 1) return estimates.at(0);
-  // Rounds without noise have an error of 0, and get equal weights.
-  const weights = estimates.map(({ error }) => 1 / Math.max(error, 1e-9) ** 2);
-  const total = weights.reduce((sum, weight) => sum + weight, 0);
-  const value = estimates.reduce((sum, estimate, i) => sum + (weights[i] / total) * estimate.value, 0);
-  const scatter = estimates.reduce((sum, estimate, i) => sum + weights[i] * (estimate.value - value) ** 2, 0);
-  const error = Math.sqrt(Math.max(1, scatter / (estimates.length - 1)) / total);
-  const limitFlag = estimates.some(({ isLimited }) => isLimited) && { isLimited: true };
-  return { value, error: error < 1e-9 ? 0 : error, ...limitFlag };
 }

@@ -3,8 +3,6 @@ import { type ComponentChildren, Fragment } from 'preact';
 
 export interface Column<Row> {
   readonly title: string;
-  /** Content shown below the column title, such as a scale. */
-  readonly under?: ComponentChildren;
   /** `head` is the row header, and `lead` is the most important value. Phones hide `secondary` columns. */
   readonly kind?: 'head' | 'lead' | 'number' | 'number secondary';
   /** Makes the title a button that sorts the table. */
@@ -42,7 +40,7 @@ export function Table<Row>({
       <table class={isList ? 'list' : undefined}>
         <thead>
           <tr>
-            {columns.map(({ title, under, kind, onSort, order }) => (
+            {columns.map(({ title, kind, onSort, order }) => (
               <th key={title} scope="col" class={kind} aria-sort={order}>
                 {onSort ? (
                   <button type="button" onClick={onSort}>
@@ -51,7 +49,6 @@ export function Table<Row>({
                 ) : (
                   title
                 )}
-                {under}
               </th>
             ))}
           </tr>
@@ -64,9 +61,13 @@ export function Table<Row>({
               <Fragment key={keyOf(row)}>
                 {group === undefined || (i > 0 && groupOf?.(rows[i - 1]) === group) ? null : (
                   <tr class="group">
-                    <th scope="rowgroup" colSpan={columns.length}>
-                      {group}
-                    </th>
+                    <th scope="rowgroup">{group}</th>
+                    {/* Later groups repeat the titles, because the table's head may have scrolled out of view. */}
+                    {columns.slice(1).map(({ title, kind }) => (
+                      <td key={title} class={kind}>
+                        {i > 0 ? <small aria-hidden="true">{title}</small> : null}
+                      </td>
+                    ))}
                   </tr>
                 )}
                 <tr>

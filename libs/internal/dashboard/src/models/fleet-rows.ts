@@ -1,0 +1,144 @@
+/** Builds the rows of the fleet's table: one for each model–task pair, or else one for a model's total. */
+import { type PublishedSignal } from '@secagg/coordinator-api';
+import { type PairSeries, toPairSeries } from '@secagg/regressions';
+import {
+  GENERAL_TASK,
+  type OwnSuccess,
+  readDisplayedValue,
+  type Regression,
+  type RegressionReport,
+} from '@secagg/schema/internal';
+import { formatCount } from '../parts/format';
+import { splitPair } from '../parts/measures';
+import {
+  buildRow,
+  type Cell,
+  COLUMNS,
+  type ColumnName,
+  formatOwnValue,
+  isQuantity,
+  listColumns,
+  type Row,
+  toCell,
+  toProfileRow,
+  toReportCell,
+} from './rows';
+import { getRowKey, needsGroups, type TaskRow } from './task-groups';
+
+export interface FleetRow extends TaskRow {
+  /** The regressions of the row's pair, or of its whole model. */
+  readonly regressions: readonly Regression[];
+  /** The pair's measures over time, and its model's comparisons. */
+  readonly series: readonly PairSeries[];
+  /** A text such as "7 of 28 rounds", if the pair lacks some rounds of the period. */
+  readonly coverage: string | undefined;
+}
+
+interface Sources {
+  readonly report: RegressionReport;
+  readonly result?: PublishedSignal | undefined;
+  readonly own?: OwnSuccess | undefined;
+}
+
+/** A stored result can contain the keys of comparisons. Importing `isWatchKey` would add zod to the pages. */
+const WATCH_KEY = /:secagg\.(watch|judge)$/;
+
+const hasValues = ({ cells }: Row): boolean => Object.values(cells).some((cell) => cell?.sortValue !== undefined);
+
+export function listFleetRows(sources: Sources): FleetRow[] {
+  const pairs = listPairRows(sources);
+  // A total that consists of one pair replaces that pair's empty row.
+  const byKey = new Map([...pairs, ...listTotalRows(sources, pairs)].map((row) => [getRowKey(row), row]));
+  const measured = [...byKey.values()];
+  const rows = [...measured, ...listUnmeasuredRows(sources.report, measured)];
+  const isGrouped = needsGroups(rows);
+  return rows.map((row) => completeRow(row, sources, isGrouped));
+}
+
+const findPairSeries = ({ pairs }: RegressionReport, model: string, task: string | undefined): PairSeries[] =>
+  pairs?.find((pair) => pair.model === model && pair.task === task)?.measures ?? [];
+
+const readSeries = (series: readonly PairSeries[], column: ColumnName): Cell | undefined =>
+  isQuantity(column) ? toReportCell(series.find(({ measure }) => measure === COLUMNS[column].measure)) : undefined;
+
+function readResult(result: PublishedSignal | undefined, key: string, column: ColumnName): Cell | undefined {
+  if (!result || !isQuantity(column)) return undefined;
+  const round = result.pooled?.pairs?.[key]?.single_rounds?.[column];
+  if (round !== undefined) return { text: '–', detail: ` round ${round} has a value` };
+  return toCell(column, readDisplayedValue(result, key, column));
+}
+
+/** Rounds without sums cannot be pooled, so their values come from the report, or else from the latest result. */
+function listPairRows({ report, result }: Sources): TaskRow[] {
+  const pooled = result?.pooled?.pairs;
+  const regressed = report.regressions.flatMap(({ model, task }) => (task === null ? [] : `${model}:${task}`));
+  const reported = pooled ? [] : (report.pairs ?? []).map(({ model, task }) => `${model}:${task}`);
+  const published = Object.keys(pooled ?? result?.signal.reward_signals ?? {}).filter((key) => !WATCH_KEY.test(key));
+  return [...new Set([...reported, ...published, ...regressed])].flatMap((key) => {
+    const { model, task } = splitPair(key);
+    const series = pooled ? [] : findPairSeries(report, model, task);
+    const row = buildRow(model, (column) => readSeries(series, column) ?? readResult(result, key, column));
+    return listColumns([row]).length > 0 || regressed.includes(key) ? { ...row, task } : [];
+  });
+}
+
+/** Lists the models whose tasks have enough requests only together. */
+function listTotalRows({ report, result }: Sources, pairs: readonly TaskRow[]): TaskRow[] {
+  const published = new Set(pairs.filter(hasValues).map(({ name }) => name));
+  const totals =
+    result?.pooled?.models?.map(toProfileRow) ??
+    report.models.map(({ model, measures }) => buildRow(model, (column) => readSeries(measures, column)));
+  return totals
+    .filter((row) => !published.has(row.name) && hasValues(row))
+    .map((row) => {
+      const tasks = result ? listWithheldTasks(result, row.name) : [];
+      return { ...row, task: tasks.length === 1 ? tasks[0] : undefined };
+    });
+}
+
+/** Lists the tasks of a model that have no entry in the signal. */
+export const listWithheldTasks = ({ withheld }: PublishedSignal, model: string): string[] =>
+  withheld
+    .filter(({ key, measure }) => measure === undefined && splitPair(key).model === model)
+    .map(({ key }) => splitPair(key).task);
+
+/** Lists the models that have only comparisons or a regression. They add no heading to a table that has none. */
+function listUnmeasuredRows({ models, regressions }: RegressionReport, measured: readonly TaskRow[]): TaskRow[] {
+  const compared = models.filter(({ measures }) => measures.some(({ measure }) => measure === 'comparison'));
+  const names = new Set([...compared, ...regressions].map(({ model }) => model));
+  for (const { name } of measured) names.delete(name);
+  const task = needsGroups(measured) ? undefined : (measured.at(0)?.task ?? GENERAL_TASK);
+  return [...names].map((name) => ({ name, task, cells: {} }));
+}
+
+function completeRow(row: TaskRow, { report, result, own }: Sources, isGrouped: boolean): FleetRow {
+  const { name, task } = row;
+  const measures = report.models.find(({ model }) => model === name)?.measures ?? [];
+  const comparisons = measures.filter(({ measure }) => measure === 'comparison').map(toPairSeries);
+  const winRate = toReportCell(comparisons.at(0));
+  const pooledRounds = result?.pooled?.rounds.length ?? 0;
+  const rounds = result?.pooled?.pairs?.[getRowKey(row)]?.rounds ?? pooledRounds;
+  return {
+    ...row,
+    cells: {
+      ...row.cells,
+      comparison: winRate && isGrouped ? { ...winRate, detail: `${winRate.detail}, all tasks` } : winRate,
+      own_success: readOwnSuccess(row, own),
+    },
+    regressions: report.regressions.filter((entry) => entry.model === name && (entry.task ?? task) === task),
+    series: [...comparisons, ...findPairSeries(report, name, task)],
+    coverage: rounds < pooledRounds ? `${rounds} of ${pooledRounds} rounds` : undefined,
+  };
+}
+
+/**
+ * The cell includes the number of requests, because an own value has no interval. It does not highlight a difference
+ * from the fleet's rate, because testing every row would produce false alarms. A row for all tasks has no such cell,
+ * because the gateway's mix of tasks differs from the fleet's.
+ */
+function readOwnSuccess({ name, task }: TaskRow, own: OwnSuccess | undefined): Cell | undefined {
+  const entry = own?.pairs.find((pair) => pair.model === name && pair.task === task);
+  if (!entry) return undefined;
+  const text = formatOwnValue('success_rate', 100 * entry.success_rate);
+  return { text, detail: ` of ${formatCount(entry.requests)}`, sortValue: entry.success_rate };
+}

@@ -1,0 +1,81 @@
+/** Explains the values in the fleet's table, and what the table lacks. */
+import { type PublishedSignal } from '@secagg/coordinator-api';
+import {
+  COST_NOTE,
+  describeClosedPairs,
+  LIMITED_NOTE,
+  LIMITED_SUFFIX,
+  listClosedModels,
+  LOWER_BOUND_NOTE,
+  type RegressionReport,
+  SPEED_NOTE,
+  WEIGHT_NOTE,
+} from '@secagg/schema/internal';
+import { formatCount } from '../parts/format';
+import { splitPair } from '../parts/measures';
+import { type FleetRow } from './fleet-rows';
+import { type ColumnName, listColumns } from './rows';
+import { getRowKey } from './task-groups';
+import { describeSparseModels } from './wording';
+
+/** Describes the models and pairs that have no row. The text is empty if there are none. */
+export function describeGaps(
+  rows: readonly FleetRow[],
+  report: RegressionReport,
+  result: PublishedSignal | undefined,
+): string {
+  const explained = new Set([...rows.map(({ name }) => name), ...(result ? listClosedModels(result) : [])]);
+  const sparse = report.models.map(({ model }) => model).filter((model) => !explained.has(model));
+  const withheld = result ? countWithheldPairs(rows, result) : 0;
+  return [
+    rows.some(({ task }) => task === undefined) &&
+      'A row for all tasks has too little data in any single task. Its values depend on its mix of tasks, so do not compare it with other rows.',
+    sparse.length > 0 && describeSparseModels(sparse, report),
+    withheld > 0 && `Model–task pairs with too little data for a row: ${formatCount(withheld)}.`,
+    // Each row states its own number of rounds.
+    result && describeClosedPairs({ ...result, pooled: undefined }),
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
+/** Counts the decrypted pairs that a reader would miss, because their model and their task both have other rows. */
+function countWithheldPairs(rows: readonly FleetRow[], { withheld }: PublishedSignal): number {
+  const keys = new Set(rows.map(getRowKey));
+  const models = new Set(rows.map(({ name }) => name));
+  const tasks = new Set(rows.map(({ task }) => task));
+  return withheld.filter(({ key, reason }) => {
+    const { model, task } = splitPair(key);
+    return reason !== 'few_routers' && !keys.has(key) && models.has(model) && tasks.has(task);
+  }).length;
+}
+
+export function explainValues(rows: readonly FleetRow[], result: PublishedSignal | undefined): string {
+  const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests. ' : '';
+  const isLimited = rows.some(({ cells }) => cells.avg_latency?.text.endsWith(LIMITED_SUFFIX));
+  const notes: Partial<Record<ColumnName, string>> = {
+    own_success:
+      "Your success covers your part of these requests, without noise. Your busy hours can differ from the fleet's.",
+    avg_latency: scope + LOWER_BOUND_NOTE + (isLimited ? ` ${LIMITED_NOTE}` : ''),
+    cost_efficiency: COST_NOTE,
+    speed_p50: SPEED_NOTE,
+    comparison:
+      'The net win rate is wins minus losses per comparison with the other watched models, in its own period.',
+  };
+  return [
+    'Margins and ranges are 95% intervals, and a dash indicates a value with too little data.',
+    'Each router counts a limited number of requests, so counts can be lower than the traffic.',
+    WEIGHT_NOTE,
+    rows.some(({ coverage }) => coverage) &&
+      'A row with fewer rounds can look worse, for example if it was decrypted only at peak hours.',
+    Object.values(result?.pooled?.pairs ?? {}).some((pair) => pair.single_rounds) &&
+      'Every round adds noise, so a period can withhold a value that one of its rounds has.',
+    result &&
+      !result.pooled?.pairs &&
+      `Values without a number of rounds are from round ${result.signal.aggregation_round}.`,
+    result?.robust && 'Intervals include the variation between groups.',
+    ...listColumns(rows).map((column) => notes[column]),
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
