@@ -10,12 +10,24 @@ const createProfile = (success: number, latency: number): ModelProfile => ({
   },
 });
 
-const listRows = (differences: Record<string, OwnDifference>) =>
+const createMix = (own: ModelProfile, others: ModelProfile) =>
+  Object.fromEntries(
+    Object.entries(own.estimates!).map(([name, { value }]) => [
+      name,
+      { own: { value }, others: others.estimates![name] },
+    ]),
+  );
+
+const listRows = (
+  differences: Record<string, OwnDifference>,
+  mix = createMix(createProfile(0.9, 2), createProfile(0.96, 5)),
+) =>
   listComparisonRows({
     model: 'm',
     rounds: [1],
-    own: createProfile(0.9, 2),
-    others: createProfile(0.96, 5),
+    own: createProfile(0.7, 9),
+    others: createProfile(0.6, 1),
+    common_mix: mix,
     differences,
   });
 
@@ -31,15 +43,12 @@ it('marks a lower success rate as worse, and a lower latency as better', () =>
   ]));
 
 it("shows the gateway's perfect success rate as measured", () => {
-  const comparison = {
-    model: 'm',
-    rounds: [1],
-    own: createProfile(1, 2),
-    others: createProfile(1, 2),
-    differences: {},
-  };
-  expect(listComparisonRows(comparison)[0]).toMatchObject({ own: { text: '100' }, others: { text: 'over 98' } });
+  const mix = createMix(createProfile(1, 2), createProfile(1, 2));
+  expect(listRows({}, mix)[0]).toMatchObject({ own: { text: '100' }, others: { text: 'over 98' } });
 });
+
+it("omits the others' value if there is no common mix", () =>
+  expect(listRows({}, {})[0]).toMatchObject({ own: { text: '70' }, others: undefined }));
 
 it('shows only the known bound of a difference', () =>
   expect(listRows({ avg_latency: { value: -3, low: null, high: 1, is_clear: false } })[1]).toMatchObject({

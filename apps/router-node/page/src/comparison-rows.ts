@@ -4,10 +4,12 @@ import {
   COLUMNS,
   type ColumnName,
   listColumns,
+  toCell,
+  toOwnCell,
   toOwnRow,
   toProfileRow,
 } from '@secagg/dashboard/models/rows';
-import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
+import { type CommonValues, type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
 
 export interface ComparisonRow {
   readonly title: string;
@@ -31,9 +33,9 @@ function formatDifference(column: ColumnName, { value, low, high }: OwnDifferenc
         signDisplay: 'exceptZero',
       })
       .replace('-', '−');
-  const toCell = (text: string): Cell => ({ text, sortValue: value });
-  if (low === null) return toCell(high === null ? 'not known yet' : `at most ${format(high)}`);
-  return toCell(high === null ? `at least ${format(low)}` : `${format(value)} (${format(low)} to ${format(high)})`);
+  const withText = (text: string): Cell => ({ text, sortValue: value });
+  if (low === null) return withText(high === null ? 'not known yet' : `at most ${format(high)}`);
+  return withText(high === null ? `at least ${format(low)}` : `${format(value)} (${format(low)} to ${format(high)})`);
 }
 
 function describeBadge(column: ColumnName, { value }: OwnDifference): ComparisonRow['badge'] {
@@ -41,17 +43,23 @@ function describeBadge(column: ColumnName, { value }: OwnDifference): Comparison
   return { text: `yours is clearly ${value > 0 ? 'higher' : 'lower'}`, isWorse };
 }
 
-/** Lists the measures for which the gateway has a value. */
-export function listComparisonRows({ own, others, differences }: OwnComparison): ComparisonRow[] {
+/** Lists the measures for which the gateway has a value. Two values share a row only if they have the same mix. */
+export function listComparisonRows({
+  own,
+  others,
+  common_mix: commonMix,
+  differences,
+}: OwnComparison): ComparisonRow[] {
   if (!own) return [];
   const ownRow = toOwnRow(own);
-  const othersRow = others && toProfileRow(others);
   return listColumns([ownRow]).map((column) => {
+    const common: CommonValues | undefined = commonMix[column];
+    const requests = column === 'total_samples' && others ? toProfileRow(others).cells[column] : undefined;
     const difference: OwnDifference | undefined = differences[column];
     return {
       title: COLUMNS[column].title,
-      own: ownRow.cells[column],
-      others: othersRow?.cells[column],
+      own: common ? toOwnCell(column, common.own) : ownRow.cells[column],
+      others: common ? toCell(column, { ...common.others, high: common.others.high ?? Infinity }) : requests,
       difference: difference && formatDifference(column, difference),
       badge: difference?.is_clear ? describeBadge(column, difference) : undefined,
     };

@@ -1,13 +1,22 @@
 /** Answers "is it the model, or is it me?" for the selected model on a node's page. */
 import { usePolled } from '@secagg/dashboard/api/request';
-import { LIMITED_NOTE, type OwnComparison } from '@secagg/schema/internal';
+import { LIMITED_NOTE, LIMITED_SUFFIX, type OwnComparison } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { OWN_POLL_MS, type OwnComparisonProps } from '@secagg/dashboard/models/own-values';
+import { type Cell } from '@secagg/dashboard/models/rows';
 import { renderCell } from '@secagg/dashboard/models/value-column';
 import { listComparisonRows } from './comparison-rows';
 import { formatRounds } from '@secagg/dashboard/parts/format';
 import { Loaded } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
+
+const MIX_NOTE =
+  'Apart from the requests, the values are weighted to the same mix of tasks and rounds, so they can differ from your ' +
+  'plain averages. A difference is highlighted if chance does not explain it. Prompts, hosts and the hours within a ' +
+  'round can still differ.';
+const UNMATCHED_NOTE = 'If the others have too little matching data for a measure, your value is not weighted.';
+
+const isLimited = (cell: Cell | undefined): boolean => cell?.text.endsWith(LIMITED_SUFFIX) === true;
 
 export function OwnComparisonTable({ model, rounds, latestRound }: OwnComparisonProps): JSX.Element {
   const path = `/v1/own-values/comparison?model=${encodeURIComponent(model)}&rounds=${rounds}`;
@@ -26,11 +35,12 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
     return (
       <p class="note">This node has no record of your requests in the published values of {model} for this period.</p>
     );
+  const rows = listComparisonRows(comparison);
   return (
     <>
       <Table
         panel="own"
-        rows={listComparisonRows(comparison)}
+        rows={rows}
         keyOf={({ title }) => title}
         columns={[
           {
@@ -49,11 +59,10 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
         ]}
       />
       <p class="note">
-        Both sides cover the tasks and rounds in which you used this model ({formatRounds(rounds.length)}).{' '}
-        {others
-          ? 'A difference is highlighted if neither chance nor your mix of tasks explains it. Prompts and hosts can still differ.'
-          : 'The other members had too few requests for the noise.'}
-        {[own, others].some((profile) => profile?.estimates?.avg_latency?.unlimited) ? ` ${LIMITED_NOTE}` : ''}
+        Both sides cover all tasks and rounds in which you used {model} ({formatRounds(rounds.length)}).{' '}
+        {others ? MIX_NOTE : 'The other members had too few requests for the noise.'}
+        {others && rows.some((row) => !row.others) ? ` ${UNMATCHED_NOTE}` : ''}
+        {rows.some((row) => isLimited(row.own) || isLimited(row.others)) ? ` ${LIMITED_NOTE}` : ''}
       </p>
     </>
   );

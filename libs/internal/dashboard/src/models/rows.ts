@@ -4,10 +4,9 @@ import {
   type DisplayedQuantity,
   type DisplayedValue,
   formatRange,
-  isPercentile,
   LIMITED_SUFFIX,
   type ModelProfile,
-  readPercentile,
+  readProfileValue,
 } from '@secagg/schema/internal';
 import { formatCount, formatEstimate, formatNumber } from '../parts/format';
 import { formatCurrent, type Series } from './wording';
@@ -69,12 +68,6 @@ export function toCell(column: ColumnName, shown: DisplayedValue | undefined): C
   return { text: text + suffix, sortValue: value };
 }
 
-function readProfile(profile: ModelProfile, quantity: DisplayedQuantity): DisplayedValue | undefined {
-  if (isPercentile(quantity)) return readPercentile(profile, quantity);
-  const estimate = profile.estimates?.[quantity];
-  return estimate && { ...estimate, high: estimate.high ?? Infinity };
-}
-
 export function toReportCell(series: PairSeries | undefined): Cell | undefined {
   if (!series) return undefined;
   const { value: text, detail } = formatCurrent(series);
@@ -87,17 +80,25 @@ export const buildRow = (name: string, read: (column: ColumnName) => Cell | unde
 });
 
 export const toProfileRow = (profile: ModelProfile): Row =>
-  buildRow(profile.model, (column) => (isQuantity(column) ? toCell(column, readProfile(profile, column)) : undefined));
+  buildRow(profile.model, (column) =>
+    isQuantity(column) ? toCell(column, readProfileValue(profile, column)) : undefined,
+  );
 
 /** A gateway's own values contain no noise, so they are shown as measured, without an interval. */
+export function toOwnCell(
+  column: ColumnName,
+  shown: Pick<DisplayedValue, 'value' | 'unlimited'> | undefined,
+): Cell | undefined {
+  if (!shown) return undefined;
+  const value = (COLUMNS[column].factor ?? 1) * shown.value;
+  const text = column === 'total_samples' ? formatCount(value) : formatOwnValue(column, value);
+  return { text: text + (shown.unlimited ? LIMITED_SUFFIX : ''), sortValue: shown.value };
+}
+
 export const toOwnRow = (profile: ModelProfile): Row =>
-  buildRow(profile.model, (column) => {
-    const shown = isQuantity(column) ? readProfile(profile, column) : undefined;
-    if (!shown) return undefined;
-    const value = (COLUMNS[column].factor ?? 1) * shown.value;
-    const text = column === 'total_samples' ? formatCount(value) : formatOwnValue(column, value);
-    return { text: text + (shown.unlimited ? LIMITED_SUFFIX : ''), sortValue: shown.value };
-  });
+  buildRow(profile.model, (column) =>
+    isQuantity(column) ? toOwnCell(column, readProfileValue(profile, column)) : undefined,
+  );
 
 /** Never rounds a rate with failures to 100%. */
 export const formatOwnValue = (column: ColumnName, value: number): string =>
