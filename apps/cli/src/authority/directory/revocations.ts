@@ -1,6 +1,6 @@
 /** Records which parties are revoked, and decides whether another copy of the directory has admitted one again. */
 import { randomInt } from 'node:crypto';
-import { type FleetView, hex, sameBytes } from '@secagg/protocol';
+import { type FleetView, hex, isSignedBy, sameBytes } from '@secagg/protocol';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type Certificate, freshnessKeyMessage, rosterMessage } from '@secagg/schema';
 import { type FleetDirectory } from './fleet-directory';
@@ -23,6 +23,22 @@ export function readOnlineKeySerial(directory: FleetDirectory): number | undefin
   return delegation && freshnessKeyMessage.decode(delegation.body).serial;
 }
 
+/** Dates a revocation that is recorded only by serial number. */
+function estimateRevocationTime(directory: FleetDirectory, { id, serial, not_before_ms: fromMs }: Certificate): number {
+  const signed = directory.document('roster');
+  if (!signed) return directory.now();
+  const { revoked_serials: revoked, issued_at_ms: signedAtMs } = rosterMessage.decode(signed.body);
+  if (!revoked.includes(serial)) {
+    // A copy that follows a hand-over receives fleet.json, with revocations that its own operator did not order.
+    const isCopied = !isSignedBy(rosterMessage, directory.record().fleet, signed, directory.publicKey());
+    return isCopied ? signedAtMs : directory.now();
+  }
+  // A roster that was imported from an offline authority can already list the replacement.
+  const listed = directory.onRoster().find((certificate) => certificate.id === id);
+  const isReplaced = listed && listed.not_before_ms > fromMs && !revoked.includes(listed.serial);
+  return isReplaced ? listed.not_before_ms + BACKDATED_MS - 1 : signedAtMs;
+}
+
 /**
  * Completes the revocations that an earlier release or an interrupted command recorded only by serial number, or only
  * by name. Call it before a revoked certificate or the roster is replaced.
@@ -31,8 +47,6 @@ export function completeRevocations(directory: FleetDirectory): void {
   const { revoked_serials: serials, invitations = {} } = directory.record();
   const revoked = new Set(serials);
   const parties = readParties(directory);
-  const signed = directory.document('roster');
-  const roster = signed && rosterMessage.decode(signed.body);
   const invited = new Set(Object.values(invitations).flatMap(({ id, state }) => (state === 'cancelled' ? [] : id)));
   updateRevocations(directory.path, (history) => {
     for (const certificate of parties.values()) {
@@ -41,11 +55,7 @@ export function completeRevocations(directory: FleetDirectory): void {
       const isRecorded = revocation?.serials.includes(serial) && revocation.keys.includes(hex(certificate.public_key));
       if (isRecorded && !revoked.has(serial) && revocation?.witness === serial) directory.revoke([serial]);
       if (isRecorded || !revoked.has(serial)) continue;
-      addRevoked(
-        history,
-        certificate,
-        roster?.revoked_serials.includes(serial) ? roster.issued_at_ms : directory.now(),
-      );
+      addRevoked(history, certificate, estimateRevocationTime(directory, certificate));
     }
     for (const { id } of Object.values(invitations))
       if (!invited.has(id) && !parties.has(id) && !history.revoked.has(id))

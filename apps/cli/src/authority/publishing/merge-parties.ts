@@ -5,7 +5,7 @@
  * A serial number is revoked before its certificate is stored, so an interrupted merge readmits no party.
  */
 import { type FleetView, sameBytes, sameDocument } from '@secagg/protocol';
-import { type Certificate, certificateMessage, type PartyId, type Signed } from '@secagg/schema';
+import { type Certificate, certificateMessage, type PartyId, rosterMessage, type Signed } from '@secagg/schema';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import {
   addRevoked,
@@ -83,10 +83,18 @@ function mergeRevoked(merge: Merge, theirs: Certificate, ours: Certificate | und
     if (!isKnown || !isSameCertificate(theirs, ours)) revoke(merge, theirs, signedAtMs);
     return store(merge, theirs);
   }
-  if (revoked.has(ours.serial)) return;
+  if (revoked.has(ours.serial) || isImportedReplacement(merge, ours)) return;
   const isReadmitted = isKnown || (revocation?.ordered_at_ms ?? 0) > signedAtMs;
   if (isReadmitted) adoptRevocation(merge, ours);
   else revokeOurs(merge, ours);
+}
+
+/** Returns true if the certificate is only on a later local roster, which has all of the published revocations. */
+function isImportedReplacement({ directory, published, stored }: Merge, { id, serial }: Certificate): boolean {
+  if (stored.has(id)) return false;
+  const { version, revoked_serials: serials } = rosterMessage.decode(directory.documents().roster.body);
+  const isInformed = [...published.revoked].every((revoked) => serials.includes(revoked));
+  return version > published.roster.version && isInformed && !serials.includes(serial);
 }
 
 /** Merges a party that the published roster admits. */
