@@ -4,6 +4,7 @@
  *
  * A serial number is revoked before its certificate is stored, so an interrupted merge readmits no party.
  */
+import { existsSync } from 'node:fs';
 import { type FleetView, sameBytes, sameDocument } from '@secagg/protocol';
 import { type Certificate, certificateMessage, type PartyId, rosterMessage, type Signed } from '@secagg/schema';
 import { type FleetDirectory } from '../directory/fleet-directory';
@@ -105,7 +106,11 @@ function mergeUnrevoked(merge: Merge, theirs: Certificate, ours: Certificate | u
   const revocation = history.revoked.get(theirs.id);
   const isCollision = revoked.has(theirs.serial) && isRevokedForAnother(merge, theirs);
   const isRevoked = revoked.has(theirs.serial) && !isCollision;
-  if (isRevoked || (revocation && !followsRevocation(theirs, published, revocation, admitted, directory.now())))
+  // A copy without the key signs nothing, so it follows an offline authority that has admitted the same key again.
+  const isImported =
+    !existsSync(directory.at('authority.key')) && isSameCertificate(theirs, merge.listed.get(theirs.id));
+  const accepted = isImported ? theirs : admitted;
+  if (isRevoked || (revocation && !followsRevocation(theirs, published, revocation, accepted, directory.now())))
     return admitted ? retainAdmitted(merge, theirs, admitted) : keepOut(merge, theirs, ours);
 
   const isReplaced = !admitted || isRevokedElsewhere(merge, admitted);

@@ -79,6 +79,16 @@ describe('when the authority is offline', () => {
     expectRotationAccepted(online, 'lima');
   });
 
+  it('accepts an imported readmission of the same key', () => {
+    authority.admit('rome', secretKey);
+    authority.revoke('rome');
+    const online = copyWithoutKey();
+    authority.admit('rome', secretKey);
+    transfer(online);
+    online.catchUp(authority.documents);
+    expectRotationAccepted(online, 'rome');
+  });
+
   it('retains an imported replacement that the coordinator has not received', () => {
     const online = copyWithoutKey();
     authority.admit('rome');
