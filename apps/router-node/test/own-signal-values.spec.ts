@@ -12,6 +12,8 @@ fixPauseBetweenPriors();
 const fleet = new NodeFleet({
   preset: 'recommended-exact',
   cluster: {
+    // The preset's period is so short that every signal would be stale.
+    periods: undefined,
     layout: createSignedLayout({
       input: 'signals',
       pairs: { models: ['m1'], tasks: ['t1'], maxRequests: 2500, quotas: true },

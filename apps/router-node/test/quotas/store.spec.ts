@@ -1,110 +1,35 @@
 /** Runs rounds with quotas through the store's services, with their queue, transactions and account. */
-import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol';
-import { createSignedLayout, HOUR_MS, type SignedLayout } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { checkScores } from '../../src/monitoring/problems';
 import { ObservationTable } from '../../src/store/observations/rows/observations';
-import { WaitingRows } from '../../src/store/observations/rows/waiting-rows';
-import { Claims } from '../../src/store/observations/claims/claims';
-import { addOutcomes, countOutcomes } from '../../src/store/observations/claims/outcomes';
+import { countOutcomes } from '../../src/store/observations/claims/outcomes';
 import { PairBuckets } from '../../src/store/observations/sample/pair-buckets';
 import { PlaceTable } from '../../src/store/observations/sample/place-table';
 import { QuotaSampler } from '../../src/store/observations/sample/quota-sampler';
-import { type ObservationSettings } from '../../src/worker/messages';
 import { RowSum } from '../../src/worker/rounds/sum-rows';
-import { SharingStore } from '../support/sharing-store';
 import { createLayout, sumRound } from '../support/summed-rounds';
-import { useTestFolder } from '../support/test-directory';
-
-const PERIOD_MS = 60_000;
-const RETENTION_MS = 168 * HOUR_MS;
-const LIMIT = 100;
-/** The policy's quota is 800. */
-const PLACES = 1000;
-const CLUSTER = { cluster: 'ab'.repeat(8) as never };
-const sign = (quotas: boolean, models = ['a', 'b']): SignedLayout =>
-  createSignedLayout({ pairs: { models, maxRequests: LIMIT, quotas, proofs: false } });
-
-const directory = useTestFolder();
-let store: SharingStore;
-let startMs: number | undefined;
-let sequence: number;
-
-/** @param layout the layout of the rounds, and of the store unless the test signs another */
-async function open(
-  layout: SignedLayout,
-  settings: Partial<ObservationSettings> = {},
-  hasPeriods = true,
-): Promise<void> {
-  const periods = hasPeriods ? { min_ms: PERIOD_MS } : undefined;
-  store = new SharingStore(directory(), { layout, privacy_units: ['request'], ...(periods && { periods }) });
-  startMs = periods && store.nowMs;
-  sequence = 0;
-  await store.open({ ...CLUSTER, ...settings });
-  await adopt(layout, hasPeriods);
-}
-
-async function adopt(layout: SignedLayout, hasPeriods = true): Promise<number | undefined> {
-  await store.service.setSignedPairs(layout.pairs);
-  const terms = hasPeriods ? { minMs: PERIOD_MS, layout, tasksSinceMs: store.nowMs } : undefined;
-  return (await store.service.setPeriodTerms(terms)).tasksSinceMs;
-}
-
-afterEach(async () => {
-  jest.restoreAllMocks();
-  await store.service.close();
-});
-
-const encode = (rows: readonly object[]): Uint8Array => new Uint8Array(Buffer.from(JSON.stringify(rows)));
-
-/** The requests' ids continue those of earlier calls, from 0. */
-async function report(model: string, length: number, values: object = {}): Promise<void> {
-  const rows = Array.from({ length }, () => ({
-    id: `r${sequence++}`,
-    model,
-    task: 'general',
-    success: true,
-    latency_s: 1,
-    ...values,
-  }));
-  await store.service.accept({ contentType: 'application/json', body: encode(rows), bounds: DEFAULT_BOUNDS });
-}
-
-async function score(from: number, length: number) {
-  const body = Array.from({ length }, (_, i) => ({ id: `r${from + i}`, quality: 1 }));
-  return (await store.report(body, 'scores')).answer;
-}
-
-async function runRound(outcome: Parameters<SharingStore['runRound']>[1] = 'published') {
-  store.nowMs += PERIOD_MS;
-  const sums = await store.runRound({ startMs, keys: ['a:general'], minParticipantsPerGroup: 3 }, outcome);
-  if (outcome !== 'unused') startMs &&= store.nowMs;
-  return sums;
-}
-
-/** Returns the current period first. */
-async function listOutcomes(): Promise<object[]> {
-  const { current, finished } = await store.service.describeAccount();
-  return [current, ...finished].map(({ outcomes }) => outcomes);
-}
-
-const listNotes = async (): Promise<string[]> => (await store.service.status()).notes.map(({ reason }) => reason);
-
-/** Runs `act` between the contribution and the abort. */
-async function abortRoundAfter(act: () => Promise<unknown>): Promise<void> {
-  const settle = jest.spyOn(store.service, 'settleClaim').mockResolvedValueOnce();
-  await runRound('unused');
-  const [[settlement]] = settle.mock.calls;
-  settle.mockRestore();
-  await act();
-  await store.service.settleClaim(settlement);
-}
-
-async function expireAfter(elapsedMs: number): Promise<void> {
-  store.nowMs += elapsedMs;
-  await store.service.deleteExpired(store.nowMs);
-}
+import {
+  abortRoundAfter,
+  adopt,
+  CLUSTER,
+  expireAfter,
+  LIMIT,
+  listNotes,
+  listOutcomes,
+  next,
+  open,
+  openWithoutPolicy,
+  PERIOD_MS,
+  PLACES,
+  report,
+  RETENTION_MS,
+  runRound,
+  score,
+  sign,
+  store,
+} from './quota-store';
 
 describe('with a busy pair', () => {
   beforeEach(async () => {
@@ -179,7 +104,7 @@ describe('while a round reads its rows', () => {
   });
 
   it('lets no ranking id withdraw a claimed row', async () => {
-    sequence = 10;
+    next.sequence = 10;
     const { sums } = await interrupt(() => report('b', 20, { ranking_id: 'private' }));
     expect(sums['b:general'].samples).toBe(20);
   });
@@ -211,8 +136,8 @@ describe.each([true, false])('when a policy switches quotas to %s', (quotas) => 
   });
 
   it('discards the waiting rows, and starts a new period', async () => {
-    startMs = await adopt(sign(quotas));
-    expect(startMs).toBe(store.nowMs);
+    next.startMs = await adopt(sign(quotas));
+    expect(next.startMs).toBe(store.nowMs);
     await report('a', 3);
     expect(await runRound()).toMatchObject({ 'a:general': { samples: 3 } });
     expect(await listOutcomes()).toEqual([{}, { published: 3 }, { period_restarted: 10 }]);
@@ -235,134 +160,6 @@ describe.each([true, false])('when a policy switches quotas to %s', (quotas) => 
     await adopt(sign(quotas));
     expect((await store.service.status()).waiting).toBe(0);
   });
-});
-
-it('returns to its limits in the retry of several aborted rounds', async () => {
-  await open(sign(true), { maxObservations: 450 });
-  const settle = jest.spyOn(store.service, 'settleClaim').mockResolvedValue();
-  for (let attempt = 0; attempt < 8; attempt++) {
-    await report('a', 110);
-    startMs = store.nowMs;
-    await runRound('unused');
-  }
-  const claims = settle.mock.calls.map(([claim]) => claim);
-  settle.mockRestore();
-  for (const claim of claims) await store.service.settleClaim(claim);
-  await runRound('unused');
-  expect(await store.service.status()).toMatchObject({ waiting: 100, sampling: { reported: 880 } });
-});
-
-describe.each([true, false])('when the store refills before every retry (periods: %s)', (hasPeriods) => {
-  const fill = () => Promise.all([report('a', PLACES), report('private', PLACES)]);
-
-  beforeEach(async () => {
-    await open(sign(true), {}, hasPeriods);
-    await fill();
-  });
-
-  it('evicts nothing between the abort and the contribution', async () => {
-    const evict = jest.spyOn(ObservationTable.prototype, 'evict');
-    const add = jest.spyOn(RowSum.prototype, 'add');
-    await abortRoundAfter(fill);
-    await runRound();
-    expect(evict.mock.invocationCallOrder[0]).toBeGreaterThan(add.mock.invocationCallOrder.at(-1)!);
-  });
-
-  it('never holds more than two samples, and accounts for every request', async () => {
-    for (let attempt = 0; attempt < 4; attempt++) {
-      await abortRoundAfter(fill);
-      expect((await store.service.status()).waiting).toBe(4 * PLACES);
-    }
-    await runRound();
-    const left = { unsampled: 5 * PLACES - LIMIT, unlisted: 5 * PLACES };
-    const outcomes = await listOutcomes();
-    // Without periods, the harness dates every round before these reports, so only their total is meaningful.
-    expect(hasPeriods ? outcomes[1] : addOutcomes(...outcomes)).toEqual({ published: LIMIT, ...left });
-    expect((await store.service.status()).expiry.counts).toMatchObject(hasPeriods ? left : { unsampled: 0 });
-  });
-
-  it('selects the same rows after it has evicted the surplus', async () => {
-    await abortRoundAfter(() => Promise.all([report('a', PLACES, { success: false }), report('private', PLACES)]));
-    const first = await runRound('unused');
-    expect(await runRound()).toEqual(first);
-  });
-});
-
-it("dates a retry's evicted rows by their arrival", async () => {
-  await open(sign(true));
-  await runRound();
-  await report('a', PLACES);
-  await abortRoundAfter(() => report('a', 900));
-  startMs = store.nowMs;
-  await runRound();
-  const { finished } = await store.service.describeAccount();
-  expect(finished.map(({ outcomes }) => countOutcomes(outcomes))).toEqual([900, PLACES, 0]);
-});
-
-describe('after a crash that left a claim unassigned', () => {
-  let claimed: string;
-
-  beforeEach(async () => {
-    await open(sign(true));
-    await report('a', 10);
-    jest.spyOn(Claims.prototype, 'assignNextChunk').mockReturnValue(true);
-    const settle = jest.spyOn(store.service, 'settleClaim').mockResolvedValueOnce();
-    await runRound('unused');
-    claimed = settle.mock.calls[0][0].roundKey;
-    await report('a', 3);
-    await store.service.close();
-    jest.restoreAllMocks();
-  });
-
-  it('cancels the claim without writing or reviewing its rows', async () => {
-    const assign = jest.spyOn(ObservationTable.prototype, 'assignChunk');
-    const review = jest.spyOn(QuotaSampler.prototype, 'reviewPairs');
-    await store.open(CLUSTER);
-    await store.service.cancelClaimsExcept([]);
-    expect(await listOutcomes()).toEqual([{ waiting: 13 }]);
-    expect([assign.mock.calls, review.mock.calls]).toEqual([[], []]);
-    expect(await runRound()).toMatchObject({ 'a:general': { samples: 13 } });
-  });
-
-  it.each<Record<string, string>>([{}, { a: 'openai/a' }])(
-    'never offers published rows again, with the aliases %j',
-    async (models) => {
-      await store.open(CLUSTER, { models, tasks: {} });
-      await store.service.cancelClaimsExcept([claimed]);
-      await store.service.settleClaim({ roundKey: claimed, outcome: 'published' });
-      expect(await listOutcomes()).toEqual([{ waiting: 3 }, { published: 10 }]);
-    },
-  );
-});
-
-it('counts a claim once, before its rows are assigned', async () => {
-  await open(sign(true));
-  await report('a', 10);
-  const count = jest.spyOn(WaitingRows.prototype, 'countByArrival');
-  const assign = jest.spyOn(ObservationTable.prototype, 'assignChunk');
-  await runRound();
-  const orders = count.mock.invocationCallOrder.filter((_, i) => count.mock.calls[i][0] !== null);
-  expect(orders.map((order) => order < assign.mock.invocationCallOrder[0])).toEqual([true]);
-});
-
-it('counts each request once if retention deletes claimed rows', async () => {
-  await open(sign(true), {}, false);
-  await report('a', 10);
-  await abortRoundAfter(async () => {
-    await listOutcomes();
-    await expireAfter(RETENTION_MS + HOUR_MS);
-    expect(await listOutcomes()).toEqual([{}, { in_round: 10 }]);
-  });
-});
-
-it('evicts the rows of an added model without reading other pairs', async () => {
-  await open(sign(true));
-  await report('a', 1200);
-  await report('c', 1200);
-  const list = jest.spyOn(PlaceTable.prototype, 'list');
-  await adopt(sign(true, ['a', 'b', 'c']));
-  expect(list).not.toHaveBeenCalled();
-  expect(await listOutcomes()).toEqual([{ waiting: LIMIT, unsampled: 1200 - LIMIT, unlisted: 1200 }]);
 });
 
 it('returns nothing from a claim that preceded a switch', async () => {
@@ -389,13 +186,7 @@ it('skips a round whose pairs differ from those of the store', async () => {
 });
 
 it('counts the reports that precede the first policy of a new node', async () => {
-  store = new SharingStore(directory(), {
-    layout: sign(true),
-    privacy_units: ['request'],
-    periods: { min_ms: PERIOD_MS },
-  });
-  [startMs, sequence] = [store.nowMs, 0];
-  await store.open(CLUSTER);
+  await openWithoutPolicy(sign(true));
   await report('a', 10);
   expect(await adopt(sign(true))).toBeUndefined();
   expect(await runRound()).toMatchObject({ 'a:general': { samples: 10 } });
@@ -418,12 +209,12 @@ describe.each([true, false])('with quotas %s and a small store', (quotas) => {
     const period = { startMs: store.nowMs, endMs: (store.nowMs += PERIOD_MS) };
     const missed: KnownRound = { ...sumRound(createLayout(), [], 7), isOurs: false, timeMs: store.nowMs, period };
     await store.service.learnRounds({ added: [missed], kept: [roundKey(missed.cluster, 7)] });
-    startMs = store.nowMs;
+    next.startMs = store.nowMs;
     await report('a', 3000);
     const listTotals = async (): Promise<number[]> =>
       (await listOutcomes()).map((outcomes) => (Object.values(outcomes) as number[]).reduce((a, b) => a + b, 0));
     expect(await listTotals()).toEqual([3000, 2000, 0]);
-    const { counted, omitted } = await store.service.forecast({ markMs: startMs });
+    const { counted, omitted } = await store.service.forecast({ markMs: next.startMs });
     expect(counted + omitted.unsampled).toBe(3000);
     await runRound();
     expect(await listTotals()).toEqual([0, 3000, 2000, 0]);

@@ -68,8 +68,9 @@ export class RoundJobs {
     // A round that reads in steps follows any settlement in progress, which returns its places only at the end.
     const sharesTime = hasLongClaims(this.parts);
     const preparing = jobs.do(sharesTime ? 'claim' : 'round', step, { sharesTime });
-    // This job must precede a policy that arrives in the meantime, which would assign all rows in one step.
-    void completeClaims(this.parts).catch(ignore);
+    // These jobs must precede a policy that arrives in the meantime, which would assign all rows in one step.
+    queueSteps(this.parts, shrinkClaim(this.parts));
+    queueSteps(this.parts, assignClaims(this.parts));
     const prepared = await preparing.catch(async (error: unknown) => {
       if (job.isIncomplete) this.failedRounds.add(job.round.key);
       await cancelFailedRounds().catch(ignore);
@@ -84,10 +85,12 @@ export class RoundJobs {
   async settleClaim({ roundKey, outcome }: Settlement): Promise<void> {
     const { jobs, tables, sample, account } = this.parts;
     const step = (): boolean => {
-      const isDone = tables.claims.settleNextChunk(roundKey, outcome, () => account.settle(roundKey, outcome));
+      const isDone = tables.claims.settleNextChunk(roundKey, outcome, {
+        beforeRelease: () => account.settle(roundKey, outcome),
+        afterReturn: () => tables.sample.sampler.reviewReturnedRows(),
+      });
       // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.
       if (isDone && outcome !== 'unused') tables.checkpoint();
-      if (isDone && outcome === 'unused') tables.transaction(() => tables.sample.sampler.reviewReturnedRows());
       return isDone;
     };
     // Reports wait for returning rows, because the end of a chunk must not decide which rows a score can reach.
@@ -98,29 +101,30 @@ export class RoundJobs {
   async cancelClaimsExcept(roundKeys: readonly string[]): Promise<void> {
     for (const { roundKey } of this.parts.tables.claims.all())
       if (!roundKeys.includes(roundKey)) await this.settleClaim({ roundKey, outcome: 'unused' });
-    void completeClaims(this.parts).catch(ignore);
+    // A restart may have lowered the limits, so shrinking a claim now could evict rows that its round has counted.
+    queueSteps(this.parts, assignClaims(this.parts));
   }
 }
 
-/** Queues the work on claimed rows that a contribution must not wait for. */
-function completeClaims(parts: StoreParts): Promise<void> {
-  const steps = listCompletionSteps(parts);
+/** Queues work on claimed rows that a contribution must not wait for. A settlement is correct even if it fails. */
+function queueSteps(parts: StoreParts, steps: Steps<void>): void {
   const options = { sharesTime: hasLongClaims(parts) };
-  return parts.sample.changeInSteps(parts.jobs, 'claim', () => steps.next().done === true, options);
+  void parts.sample.changeInSteps(parts.jobs, 'claim', () => steps.next().done === true, options).catch(ignore);
 }
 
-function* listCompletionSteps(parts: StoreParts): Steps<void> {
-  const { tables, account } = parts;
+function* shrinkClaim({ tables, account }: StoreParts): Steps<void> {
   const claim = tables.observations.waiting.findUnassignedClaim();
-  if (claim && hasLongClaims(parts)) {
-    const eviction = evictClaimSurplus(tables);
-    while (!eviction.next().done) {
-      account.stored.forgetClaim(claim.roundKey);
-      yield;
-    }
-    account.countClaims();
+  if (!claim) return;
+  const eviction = evictClaimSurplus(tables);
+  while (!eviction.next().done) {
+    account.stored.forgetClaim(claim.roundKey);
+    yield;
   }
-  while (!tables.claims.assignNextChunk()) yield;
+}
+
+function* assignClaims(parts: StoreParts): Steps<void> {
+  if (hasLongClaims(parts)) parts.account.countClaims();
+  while (!parts.tables.claims.assignNextChunk()) yield;
 }
 
 function learnCatalogue({ tables, sample }: StoreParts, keys: readonly string[]): void {

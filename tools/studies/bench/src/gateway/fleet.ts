@@ -2,6 +2,7 @@
 import { epsilonToRho } from '@secagg/dp-noise';
 import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
 import { recommendTerms } from '@secagg/protocol/internal';
+import { type PartyId } from '@secagg/schema';
 import { createSignedLayout, GENERAL_TASK, type SignedLayout } from '@secagg/schema/internal';
 import { type BenchFleet, listIds, PATIENT_TIMINGS } from '../fleet';
 
@@ -20,7 +21,7 @@ const OTHER_MEMBERS = listIds('member', getTerms(true).committee.size - 1);
 export function writeGatewayPolicy(fleet: BenchFleet, models: string[], quotas: boolean): SignedLayout {
   const terms = getTerms(quotas);
   const { committee, minParticipants, colluders, epsilon } = terms;
-  const candidates = [GATEWAY_NODE, ...OTHER_MEMBERS];
+  const candidates = [GATEWAY_NODE, ...OTHER_MEMBERS] as PartyId[];
   const withoutMinimum = createSignedLayout({ measures: terms.measures, pairs: { models, ...terms.pairs } });
   const rho = epsilonToRho(epsilon, DELTA);
   const choices = { nodes: NODES, threshold: committee.threshold, minParticipants, colluders, rho };

@@ -33,6 +33,13 @@ interface Coverage extends IdRange {
   readonly comparisons?: number;
 }
 
+interface SettlementHooks {
+  /** Runs at the start of each of the settlement's transactions. */
+  readonly beforeRelease?: () => void;
+  /** Runs at the end of the last transaction, if the data waits again. */
+  readonly afterReturn?: () => void;
+}
+
 export class Claims {
   constructor(
     private readonly database: Database,
@@ -113,10 +120,13 @@ export class Claims {
 
   /**
    * Requeues or deletes a chunk of a round's data, in a transaction. The last chunk also deletes the claim.
-   * @param beforeRelease called at the start of that transaction
    * @returns whether the claim is settled
    */
-  settleNextChunk(roundKey: string, outcome: ClaimOutcome, beforeRelease?: () => void): boolean {
+  settleNextChunk(
+    roundKey: string,
+    outcome: ClaimOutcome,
+    { beforeRelease, afterReturn }: SettlementHooks = {},
+  ): boolean {
     // The unassigned rows of an unused claim wait again as soon as the claim is deleted.
     if (!this.assignNextChunk(outcome === 'unused' ? roundKey : null)) return false;
     return this.database.durably('observations-released', () => {
@@ -138,6 +148,7 @@ export class Claims {
         }
         this.onSettled(roundKey, outcome);
         this.database.run('DELETE FROM claim WHERE round_key = ?', roundKey);
+        if (outcome === 'unused') afterReturn?.();
       }
       return done;
     });

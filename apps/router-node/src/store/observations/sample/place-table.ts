@@ -88,6 +88,14 @@ export class PlaceTable {
     return this.database.rows<PlaceGroup>('SELECT DISTINCT claim, pair FROM place_list');
   }
 
+  /** Lists the ids of all places, including the trimmed ones. */
+  listIds({ claim, pair }: PlaceGroup): number[] {
+    const [json] = this.database.get(`SELECT json_group_array(id) FROM place WHERE ${IN_GROUP}`, claim, pair) as [
+      string,
+    ];
+    return JSON.parse(json) as number[];
+  }
+
   /** Lists the places that have not been trimmed. */
   list({ claim, pair }: PlaceGroup): Place[] {
     // Reading JSON values is much cheaper than having the driver return each row.

@@ -129,7 +129,7 @@ export class QuotaSampler implements Sampler {
     const { observations, buckets, discards, places } = this.tables;
     const groups = places.listGroups();
     for (const group of groups.filter(({ claim }) => claim === null)) {
-      const rows = observations.waiting.listByIds(places.list(group).map(({ id }) => id));
+      const rows = observations.waiting.listByIds(places.listIds(group));
       const moved = rows.filter(({ key }) => buckets.getBucket(key) !== group.pair).map(({ id }) => id);
       discards.evict(moved, 'unlisted');
     }
