@@ -59,7 +59,7 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
         ]}
       />
       <p class="note">
-        Both sides cover all tasks and rounds in which you used {model} ({formatRounds(rounds.length)}).{' '}
+        Both sides cover all published tasks and rounds in which you used {model} ({formatRounds(rounds.length)}).{' '}
         {others ? MIX_NOTE : 'The other members had too few requests for the noise.'}
         {others && rows.some((row) => !row.others) ? ` ${UNMATCHED_NOTE}` : ''}
         {rows.some((row) => isLimited(row.own) || isLimited(row.others)) ? ` ${LIMITED_NOTE}` : ''}
