@@ -1,5 +1,4 @@
 /** Checks the work and the account of claims with quotas, through retries, crashes and new policies. */
-import { roundKey } from '@secagg/protocol';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { ObservationTable } from '../../src/store/observations/rows/observations';
 import { WaitingRows } from '../../src/store/observations/rows/waiting-rows';
