@@ -88,6 +88,13 @@ const full = shareRun((bench) =>
   ),
 );
 
+/** Returns the run with full pairs, and restores the machine's speed during its round, which scales the targets. */
+async function readTimedRun(bench: Bench): Promise<Awaited<ReturnType<typeof full>>> {
+  const run = await full(bench);
+  bench.verifyMs = run.verifyMs;
+  return run;
+}
+
 export const gatewayBenchmarks: readonly Benchmark[] = [
   {
     name: `${PREFIX}_p30_cpu_ratio`,
@@ -110,11 +117,7 @@ export const gatewayBenchmarks: readonly Benchmark[] = [
   {
     name: `${PREFIX}_p84_slowest_request_ms`,
     ...timesFloor(500, 100, jsonFloor(1e6)),
-    async measure(bench: Bench): Promise<number> {
-      const { probe, verifyMs } = await full(bench);
-      bench.verifyMs = verifyMs;
-      return probe.slowestMs;
-    },
+    measure: async (bench) => (await readTimedRun(bench)).probe.slowestMs,
   },
   {
     name: `${PREFIX}_p84_failed_requests`,
@@ -127,14 +130,12 @@ export const gatewayBenchmarks: readonly Benchmark[] = [
   },
   {
     name: `${PREFIX}_p84_slowest_report_ms`,
-    target: 1000,
-    stretch: 500,
-    measure: async (bench) => (await full(bench)).probe.slowestReportMs,
+    ...timesFloor(78, 39, jsonFloor(1e6)),
+    measure: async (bench) => (await readTimedRun(bench)).probe.slowestReportMs,
   },
   {
     name: `${PREFIX}_p84_new_model_report_ms`,
-    target: 5000,
-    stretch: 1000,
-    measure: async (bench) => (await full(bench)).policyProbe.slowestReportMs,
+    ...timesFloor(390, 78, jsonFloor(1e6)),
+    measure: async (bench) => (await readTimedRun(bench)).policyProbe.slowestReportMs,
   },
 ];
