@@ -2,11 +2,11 @@
 # See docs/reference/deploy.md, "Back up the coordinator".
 
 # The target `secagg` of the other Dockerfile. It has no default, because Secagg publishes no images on Docker Hub.
-ARG SECAGG_IMAGE
+ARG CLI_IMAGE
 # A Debian-based image whose tools are at least as recent as your server.
 ARG POSTGRES_IMAGE=postgres:18
 
-FROM ${SECAGG_IMAGE} AS cli
+FROM ${CLI_IMAGE} AS cli
 
 FROM ${POSTGRES_IMAGE}
 COPY --from=cli /usr/local/bin/node /usr/local/bin/
