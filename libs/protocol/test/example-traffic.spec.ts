@@ -1,5 +1,6 @@
 /** Gives the aggregator classes the means of `examples/traffic.mjs`, and checks the errors in the README's "Limits". */
 import { SignalAccumulator } from '@secagg/schema';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { type SecureAggregationOptions } from '../src';
 import { createOwnersFleet, stoppedClock } from './support/owners-fleet';
 
@@ -31,7 +32,8 @@ async function aggregate(requestsPerRouter: number, options: Partial<SecureAggre
 
 describe('with 800 requests per router and model', () => {
   let result: Awaited<ReturnType<typeof aggregate>>;
-  beforeAll(async () => void (result = await aggregate(800)));
+  // The standard errors depend on noisy counts, so the noise is seeded.
+  beforeAll(async () => void (result = await aggregate(800, { random: unsafeSeededRandom('example traffic') })));
 
   it.each(Object.entries(MODELS))('publishes the model %s, with estimates within their errors', (model, means) => {
     expect(result.signal.reward_signals[`${model}:general`]).toHaveProperty('quality_score');

@@ -49,7 +49,7 @@ export function createOwnersFleet(transport: (typeof TRANSPORTS)[number], option
       onCommitteeError: (error: SecaggError) => void committeeErrors.push(error),
     };
     const declarations = { signalPeriodsDisjoint: true, ...(signalRateDecimals && { signalRateDecimals }) };
-    const restored = parseRouterKeys(JSON.stringify(router), { clock });
+    const restored = parseRouterKeys(JSON.stringify(router), { clock, random: setup.random });
     return new SecureRewardAggregatorNode(restored, isDirect ? coordinator : connection, declarations);
   });
 
