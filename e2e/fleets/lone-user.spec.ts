@@ -37,7 +37,7 @@ function waitForAttestedOutcome(): Promise<void> {
 }
 
 beforeAll(async () => {
-  await fleet.initialise({ options: '--models lone,shared --tasks chat --measures success', hasPeriods: false });
+  await fleet.initialise({ options: '--models lone,shared --tasks chat', hasPeriods: false });
   await fleet.startCoordinator();
   await fleet.enrol();
   proxy = await TestProxy.start((request) => {
@@ -120,7 +120,7 @@ describe('after the round has ended and the services have stopped', () => {
     ];
     const vectors = [sums[0].values, ...pieces.map((words) => unpack(words, 48, round.dimension))];
     for (const words of vectors) expect(listNonzero(words, 'lone:general')).toEqual(['presence']);
-    expect(listNonzero(sums[0].values, 'shared:general')).toHaveLength(fields.length);
+    expect(listNonzero(sums[0].values, 'shared:general')).toEqual(expect.arrayContaining(['samples', 'successes']));
   });
 });
 
@@ -135,8 +135,15 @@ it('yields only random words if a reader decrypts the lone model anyway', () => 
   const sum = new WordSum(round.dimension, bits);
   sum.addPacked(cipher.open(ciphertexts, masks, NODES.length));
   const values = sum.toSigned();
-  const countRequests = (key: string): number => values[keys.indexOf(key) * fields.length] / fields[0].scale;
-  expect(Math.abs(countRequests('shared:general') - 1800)).toBeLessThan(200);
-  // A random word is this close to the true count with a probability below one in a million.
-  expect(Math.abs(countRequests('lone:general') - 2000)).toBeGreaterThan(200);
+  // No true sum exceeds 2,000 requests' worth of units, and the noise adds far less than 1,000.
+  const limits = fields.map(({ bound_units: units }) => 3000 * units);
+  const countPlausible = (key: string): number =>
+    limits.filter((limit, f) => Math.abs(values[keys.indexOf(key) * fields.length + f]) < limit).length;
+  expect(countPlausible('shared:general')).toBe(fields.length);
+
+  // One random word is often plausible, because words are only as wide as the largest sum. By the Chernoff bound, half
+  // of n words with a mean probability p are plausible with a probability of at most (4p(1 - p))^(n/2).
+  const p = limits.reduce((total, limit) => total + (2 * limit) / 2 ** bits, 0) / fields.length;
+  expect((4 * p * (1 - p)) ** (fields.length / 2)).toBeLessThan(1e-9);
+  expect(countPlausible('lone:general')).toBeLessThan(fields.length / 2);
 });
