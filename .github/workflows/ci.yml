@@ -32,10 +32,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # Together with `images`, these jobs run the same specs as `.ci/run all`.
-        arguments: [core, extended --shard=1/3, extended --shard=2/3, extended --shard=3/3]
+        # Together with `images`, these jobs run every spec of `.ci/run all`. The first also runs lint and the type check.
+        arguments: [all --shard=1/4, all --shard=2/4, all --shard=3/4, all --shard=4/4]
     runs-on: ubuntu-latest
-    # .ci/run installs Debian packages as root. The extended tier also tests the other versions of Node.js.
+    # .ci/run installs Debian packages as root. It also tests the other versions of Node.js.
     container:
       image: node:24-bookworm
       # The tests kill process trees, so the container needs an init process to reap orphans.
@@ -92,8 +92,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      # One spec measures timing, so the specs run one at a time.
-      - run: .ci/run scheduled --maxWorkers=1
+      - run: .ci/run scheduled
       - run: npm run soak
         if: ${{ !cancelled() }}
 

@@ -208,7 +208,7 @@ export const SERIES = {
 
 export type SeriesName = keyof typeof SERIES;
 
-/** The series of the extended tier. The scheduled tier runs the others. */
+/** The series that `.ci/run all` runs. The scheduled tier runs the others. */
 export const FREQUENT_SERIES: readonly SeriesName[] = [
   'the privacy limits',
   'a fleet without periods or a signed layout',

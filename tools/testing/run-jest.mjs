@@ -1,10 +1,10 @@
 /**
  * Runs one of the test suites with Jest:
  *
- *   node tools/testing/run-jest.mjs unit|services|all [--tier=gate|core|extended|all|scheduled] [JEST_ARGUMENT...]
+ *   node tools/testing/run-jest.mjs unit|services|all [--tier=gate|all|scheduled] [JEST_ARGUMENT...]
  *
- * Without arguments, `unit` runs the quick tests of the product. Arguments can name any other spec, but slow and
- * scheduled specs run only if an argument contains `slow` or `scheduled`. `--tier` selects one of CI's tiers.
+ * Without arguments, `unit` runs the quick tests of the product. Arguments can name any other spec, but scheduled
+ * specs run only if an argument contains `scheduled`. `--tier` selects one of CI's tiers.
  */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -17,7 +17,7 @@ const escapePattern = (text) => text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 /** Jest would insert its `<rootDir>` into a pattern without escaping it. */
 const rootPattern = escapePattern(root.replaceAll(sep, '/'));
 
-/** These specs take minutes each. */
+/** `npm test` and `npm run test:services` omit these specs unless an argument selects them. */
 const slowSpecs = '\\.slow\\.spec\\.ts$';
 /** These specs are too long for every run, repeat a study's figures, or measure the timing of an idle machine. */
 const scheduledSpecs = '\\.scheduled\\.spec\\.ts$';
@@ -27,8 +27,6 @@ const serviceSpecs =
   'tools/[^/]+/(crash-test|deploy|fuzz|packages|repository|second-auditor|simulate)/test)/';
 /** These specs test the project's own harnesses, studies and build scripts. */
 const toolSpecs = `${rootPattern}/(tools|libs/support)/`;
-/** These specs test the simulations and benchmarks. */
-const studySpecs = `${rootPattern}/tools/studies/`;
 /** The only service spec of the quick tests. */
 const auditedRound = '/e2e/fleets/recommended-fleet\\.spec\\.ts$';
 
@@ -36,16 +34,14 @@ const auditedRound = '/e2e/fleets/recommended-fleet\\.spec\\.ts$';
 const matchPaths = (paths) => `/(${paths.map(escapePattern).join('|')})$`;
 const allExcept = (...patterns) => `^(?!.*(${patterns.join('|')}))`;
 
-/** Returns a pattern that matches the specs in a list file. */
-function readSpecList(list) {
+/** Returns a pattern that matches the specs that `all` adds to the gate. */
+function readSpecsOutsideGate() {
+  const list = 'tools/testing/outside-gate.txt';
   const paths = readFileSync(list, 'utf8').match(/^[^#\s]+/gm);
   const missing = paths.filter((path) => !existsSync(path));
   if (missing.length > 0) throw new Error(`${list} lists files that do not exist: ${missing.join(', ')}`);
   return matchPaths(paths);
 }
-
-const readExtendedSpecs = () => readSpecList('tools/testing/extended-specs.txt');
-const readGateSpecs = () => readSpecList('tools/testing/gate-specs.txt');
 
 /** Finds the specs that the scheduled tier repeats with a new seed, or with the versions that other tiers omit. */
 function findVariableSpecs() {
@@ -56,9 +52,7 @@ function findVariableSpecs() {
 
 /** For each tier, returns the patterns of the specs outside it. Ignoring those lets path arguments narrow the tier. */
 const ignoredByTier = {
-  gate: () => [studySpecs, `${allExcept(readGateSpecs())}.*(${ignoredByTier.core().join('|')})`],
-  core: () => [scheduledSpecs, slowSpecs, readExtendedSpecs()],
-  extended: () => [allExcept(slowSpecs, readExtendedSpecs())],
+  gate: () => [scheduledSpecs, readSpecsOutsideGate()],
   all: () => [scheduledSpecs],
   scheduled: () => [allExcept(scheduledSpecs, findVariableSpecs())],
 };
@@ -68,14 +62,15 @@ process.chdir(root);
 const [suite, ...options] = process.argv.slice(2);
 const tier = options.find((option) => option.startsWith('--tier='))?.slice('--tier='.length);
 if (tier !== undefined && !Object.hasOwn(ignoredByTier, tier))
-  throw new Error(`invalid --tier: expected gate, core, extended, all or scheduled, got ${tier}`);
+  throw new Error(`invalid --tier: expected gate, all or scheduled, got ${tier}`);
 const args = options.filter((option) => !option.startsWith('--tier='));
-const isQuick = suite === 'unit' && tier === undefined && args.every((arg) => arg.startsWith('-'));
+const hasPaths = args.some((arg) => !arg.startsWith('-'));
+const isQuick = suite === 'unit' && tier === undefined && !hasPaths;
 
 function listIgnored() {
   if (tier !== undefined) return ignoredByTier[tier]();
-  if (isQuick) return [...ignoredByTier.core(), toolSpecs, `${allExcept(auditedRound)}.*(${serviceSpecs})`];
-  const wantsSlow = args.some((arg) => arg.includes('slow') || arg === '--testPathPatterns=adversary');
+  if (isQuick) return [...ignoredByTier.gate(), slowSpecs, toolSpecs, `${allExcept(auditedRound)}.*(${serviceSpecs})`];
+  const wantsSlow = hasPaths || suite === 'all';
   const wantsScheduled = args.some((arg) => arg.includes('scheduled'));
   return [...(wantsSlow ? [] : [slowSpecs]), ...(wantsScheduled ? [] : [scheduledSpecs])];
 }
@@ -92,6 +87,7 @@ await run([
   // Service specs spend much of their time waiting, so they need more than one worker per core.
   ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${isQuick ? 2 : 4}`]),
   ...(suite === 'services' ? [`--testPathPatterns=${serviceSpecs}`] : []),
+  ...(tier === 'scheduled' ? ['--runner=<rootDir>/tools/testing/scheduled-runner.cjs'] : []),
   ...args,
   // This option must come last, because Jest treats any following arguments as more patterns.
   `--testPathIgnorePatterns=${['/node_modules/', ...listIgnored()].join('|')}`,

@@ -29,11 +29,7 @@ it('lists no source file of the coordinator', () => {
 });
 
 it('lists only specs that the gate runs', () => {
-  const [extended, gate] = ['extended', 'gate'].map((tier) =>
-    readText(`tools/testing/${tier}-specs.txt`).split(/\r?\n/),
-  );
-  const isOmitted = (path: string): boolean =>
-    extended.includes(path) || /\.(slow|scheduled)\.|^tools\/studies\//.test(path);
+  const outsideGate = readText('tools/testing/outside-gate.txt').split(/\r?\n/);
   const specs = claims.flatMap((claim) => listPaths(claim, 'Specs'));
-  expect(specs.filter((path) => isOmitted(path) && !gate.includes(path))).toEqual([]);
+  expect(specs.filter((path) => outsideGate.includes(path) || path.includes('.scheduled.'))).toEqual([]);
 });

@@ -38,8 +38,8 @@ describe('in a directory whose name looks like a pattern or a test directory', (
   it('selects only the quick specs for npm test', () => {
     const quick = 'libs/schema/src/quick.spec.ts';
     const others = ['tools/testing/fuzz/src/tool.spec.ts', 'apps/cli/test/service.spec.ts', 'e2e/fleets/fleet.spec.ts'];
-    const extended = readText('tools/testing/extended-specs.txt').match(/^[^#\s]+/gm) ?? [];
-    for (const path of [quick, ...others, ...extended]) createEmptyFile(path);
+    const listed = readText('tools/testing/outside-gate.txt').match(/^[^#\s]+/gm) ?? [];
+    for (const path of [quick, ...others, ...listed, 'libs/schema/src/long.slow.spec.ts']) createEmptyFile(path);
     for (const path of trackedFiles(':(glob)tools/testing/*', 'jest.*.cjs', 'tsconfig.base.json'))
       cpSync(join(root, path), join(checkout, path));
     symlinkSync(join(root, 'node_modules'), join(checkout, 'node_modules'), 'junction');

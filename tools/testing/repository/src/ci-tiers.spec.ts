@@ -72,6 +72,10 @@ describe('the gate', () => {
     'last-release',
     'routing/test/ceiling',
     'one-package',
+    'upgrades/quotas',
+    'recovery/node',
+    'fleets/maintainer',
+    'signal-trial.spec',
   ])('runs every spec whose path contains %s', (part) => {
     const specs = all.filter((path) => path.includes(part));
     expect(specs).not.toEqual([]);
@@ -82,8 +86,8 @@ describe('the gate', () => {
     expect(gate.filter((path) => !all.includes(path))).toEqual([]);
   });
 
-  it('omits the studies and the other versions of Node.js', () => {
-    expect(gate.filter((path) => /^tools\/studies|node-versions/.test(path))).toEqual([]);
+  it('omits the other versions of Node.js', () => {
+    expect(gate.filter((path) => path.includes('node-versions'))).toEqual([]);
   });
 });
 
@@ -96,11 +100,11 @@ describe('npm test without arguments', () => {
 });
 
 describe("a project's test target in Nx", () => {
-  it("runs only that project's specs of the core tier", () => {
+  it("runs only that project's specs of the gate", () => {
     const [{ command }] = JSON.parse(readText('nx.json')).targetDefaults.test;
     const [, ...args] = command.replace('{projectRoot}', 'apps/parent').split(' ');
     const specs = run(process.execPath, ...args, '--listTests').map((path) => relative(root, path));
-    expect(specs.sort()).toEqual(listSpecs('core apps/parent').sort());
+    expect(specs.sort()).toEqual(listSpecs('gate apps/parent').sort());
   });
 });
 
@@ -117,6 +121,6 @@ describe('the scheduled tier', () => {
 
 describe('a tier with a path argument', () => {
   it('runs only the matching specs of that tier', () => {
-    expect(listSpecs('extended apps/parent')).toEqual(['apps/parent/test/killed.spec.ts']);
+    expect(listSpecs('scheduled e2e/year')).toEqual(['e2e/year/year.scheduled.spec.ts']);
   });
 });
