@@ -10,12 +10,8 @@ export {
 } from './local/party-keys';
 export { type LocalSignal, type RoundSource, SecureRewardAggregatorNode } from './local/aggregator-node';
 export type { SignalDeclarations, SignalReport, SignalWarning, WithheldField } from '@secagg/schema/internal';
-export {
-  type AggregationOutcome,
-  type CollectOutcome,
-  type RunRoundOptions,
-  SecureRewardAggregatorCoordinator,
-} from './local/aggregator-coordinator';
+export { type RunRoundOptions, SecureRewardAggregatorCoordinator } from './local/aggregator-coordinator';
+export { type AggregationOutcome, type CollectOutcome } from './local/outcomes';
 export { type EncryptedRewardContribution } from './local/contribution-json';
 export { type AggregatorNodeOptions } from './local/node-options';
 export { type CoordinatorConnection } from './local/coordinator-link';

@@ -86,7 +86,12 @@ it('aborts a round with too few contributions and continues with the next', () =
   coordinator.collectContribution(nodes[0].encryptRewardSignal(signal(0.9, 10)));
   coordinator.collectContribution(nodes[1].encryptRewardSignal(signal(0.9, 10)));
   const aborted = coordinator.performSecureAggregation({ minParticipants: 3 });
-  expect(aborted).toEqual({ signal: null, reason: 'insufficient_participants', published: expect.any(Uint8Array) });
+  expect(aborted).toEqual({
+    signal: null,
+    reason: 'insufficient_participants',
+    message: expect.any(String),
+    published: expect.any(Uint8Array),
+  });
   if (aborted.published) expect(nodes[0].receiveResult(aborted.published)).toBeUndefined();
   expect(coordinator.performSecureAggregation({ minParticipants: 1 })).toEqual({ signal: null, reason: 'no_round' });
 

@@ -1,15 +1,6 @@
 /** The coordinator's side of the high-level API. */
-import {
-  type AbortReason,
-  type Bytes,
-  type ProblemCode,
-  type RoundConfig,
-  type ScreenedResult,
-  SecaggError,
-  transcriptMessage,
-} from '@secagg/schema';
+import { type Bytes, type RoundConfig, type ScreenedResult, SecaggError, transcriptMessage } from '@secagg/schema';
 import { checkOptions, DAY_MS, isFinalPhase } from '@secagg/schema/internal';
-import { type ImplausibleGroup } from '../accountability/robust/plausibility';
 import { auditTranscript } from '../auditor/audit-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
 import { roundOf } from '../core/coordinator/state';
@@ -22,50 +13,13 @@ import { createSaver, type SaveKeys, withBase64Json } from './json';
 import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
 import { type AggregationMetrics, checkMetrics, getAbortCode, getErrorCode } from './metrics';
+import { explainMissedMinimum } from './minimum-advice';
+import { type AggregationOutcome, type CollectOutcome } from './outcomes';
 import { checkExpiry, type CoordinatorKeys } from './party-keys';
 import { inheritRoundNumber } from './previous-keys';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
 import { explainEmptySignal, screenResult } from './withheld-advice';
-
-/**
- * The coordinator's signed receipt if the contribution was accepted, or otherwise the stable error code of the check
- * that failed. `JSON.stringify` writes the receipt as base64, which `keepReceipt` accepts.
- */
-export type CollectOutcome =
-  | { readonly accepted: true; readonly receipt: Bytes }
-  | { readonly accepted: false; readonly reason: ProblemCode; readonly message: string };
-
-/**
- * The aggregated signal with its supporting details, or a null signal with the reason. `published` is the encoded
- * transcript, which anyone can audit. `JSON.stringify` writes it as base64, which `receiveResult` accepts.
- */
-export type AggregationOutcome = (
-  | (ScreenedResult<PublishedResult> & {
-      readonly published: Bytes;
-      /**
-       * Set if every model–task pair was withheld. `message` then suggests a remedy, and `withheld` gives the reason
-       * for each pair.
-       */
-      readonly reason?: 'all_withheld';
-      readonly message?: string;
-    })
-  | {
-      readonly signal: null;
-      readonly reason: AbortReason | 'no_round' | 'committee_unavailable';
-      readonly published?: Bytes;
-    }
-  | {
-      /** The sums could not have come from honest routers. The round is finished and its privacy cost is spent. */
-      readonly signal: null;
-      readonly reason: 'implausible';
-      readonly implausible: readonly ImplausibleGroup[];
-      readonly published: Bytes;
-    }
-) & {
-  /** The ids of the routers whose contributions were provably invalid, and are not in the sum. Absent if there are none. */
-  readonly invalidSenders?: readonly string[];
-};
 
 /** Options for {@link SecureRewardAggregatorCoordinator.runRound}. */
 export interface RunRoundOptions {
@@ -255,8 +209,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
 
   /**
    * Closes the open round and has the committee open its sum. If there are too few contributions, the round is aborted
-   * instead: nothing is decrypted, and routers can use `published` to get their charge refunded. In both cases the next
-   * contribution starts a new round.
+   * instead: its contributions are discarded, and routers can use `published` to get their charge refunded. In both
+   * cases the next contribution starts a new round.
    * @param options `minParticipants` is the number of contributions required. It can raise the announced minimum but never lower it.
    * @throws SecaggError `invalid` if `minParticipants` is missing or is not a number. The round then stays open.
    */
@@ -279,7 +233,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     this.closeRound(key, minParticipants, nowMs);
     runCommittee(coordinator, members, nowMs);
     for (const member of members) member.forget(key);
-    return this.finishRound(key);
+    return this.finishRound(key, minParticipants);
   }
 
   private requireFleet(): LocalFleet {
@@ -329,7 +283,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       if (party.steps !== steps) this.endpoint.notify();
       return isFinalPhase(round.phase);
     }, options.committeeMs);
-    const outcome = this.finishRound(key);
+    const outcome = this.finishRound(key, options.minParticipants);
     // Stop requesting work for a round that timed out, because its result would never be delivered.
     if (!outcome.published) party.forget(key);
     // Store the refund or correction of the charge. A failure must not discard the result, and the next round saves again.
@@ -351,14 +305,15 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     });
   }
 
-  private finishRound(key: string): AggregationOutcome {
+  private finishRound(key: string, minParticipants: number): AggregationOutcome {
     const invalid = this.keys.party.listInvalidSenders(key);
     // A rejected contribution was counted when it arrived.
     for (const how of invalid.values()) if (how === 'disputed') this.metrics?.messageRefused('bad_proof');
-    return { ...this.readOutcome(key), ...(invalid.size > 0 && { invalidSenders: [...invalid.keys()].sort() }) };
+    const outcome = this.readOutcome(key, minParticipants);
+    return { ...outcome, ...(invalid.size > 0 && { invalidSenders: [...invalid.keys()].sort() }) };
   }
 
-  private readOutcome(key: string): AggregationOutcome {
+  private readOutcome(key: string, requestedMinimum: number): AggregationOutcome {
     const coordinator = this.keys.party;
     const round = roundOf(coordinator.state, key);
     // Retain the latest round, so that a resent contribution still gets its receipt.
@@ -381,7 +336,14 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const { body } = audited.decision;
     const reason = body.kind === 'abort' ? body.reason : 'committee_unavailable';
     this.metrics?.roundFailed(getAbortCode(reason));
-    return { signal: null, reason, published };
+    if (reason !== 'insufficient_participants') return { signal: null, reason, published };
+    const message = explainMissedMinimum({
+      accepted: round.accepted.size,
+      signedMinimum: round.verified.config.min_participants_per_group,
+      requestedMinimum,
+      isDirect: this.fleet !== undefined,
+    });
+    return { signal: null, reason, message, published };
   }
 
   private recordResult({ signal, implausible }: ScreenedResult<PublishedResult>, config: RoundConfig): void {

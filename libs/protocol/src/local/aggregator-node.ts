@@ -35,7 +35,7 @@ import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetr
 import { type AggregatorNodeOptions, checkNodeOptions } from './node-options';
 import { checkExpiry, type RouterKeys } from './party-keys';
 import { inheritFromKeys } from './previous-keys';
-import { type Declarations, encodeLocalSignal, resolveDeclarations } from './signal-encoding';
+import { type Declarations, encodeLocalSignal, resolveDeclarations, warnAboutPairs } from './signal-encoding';
 import { emitWarningOnce, sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 import { screenResult } from './withheld-advice';
@@ -312,6 +312,7 @@ export class SecureRewardAggregatorNode {
       warnings: report.warnings.concat(warning ?? [], nanWarning ?? []),
       notes: [...report.notes, ...notes],
     };
+    warnAboutPairs(this.report);
     if (isPerRequest)
       party.lastSignal = {
         roundKey: roundKey(config.cluster, config.round),

@@ -15,6 +15,9 @@ const MIN_LATENCY_ERRORS = 4;
  */
 const RELIABLE_LATENCY = (MIN_LATENCY_ERRORS + 2) / Math.SQRT2;
 
+/** The coordinator cannot distinguish misspelt pairs from low traffic, because nodes never send unlisted names. */
+const CHECK_NAMES = "Also check each node's signalReport for pairs that the catalogue lacks";
+
 const format = (value: number): string => Math.ceil(value).toLocaleString('en-US');
 
 /**
@@ -48,16 +51,19 @@ function explainClosedPairs({ layout, privacy }: RoundConfig, minimum: PairMinim
 
 /** If the signal is empty, lists the changes that would produce a result, with the values that they need. */
 export function explainEmptySignal(
-  { signal, noisy, withheld }: ScreenedResult<PublishedResult>,
+  result: ScreenedResult<PublishedResult>,
   config: RoundConfig,
 ): { reason?: 'all_withheld'; message?: string } {
-  if (Object.keys(signal.reward_signals).length > 0) return {};
+  if (Object.keys(result.signal.reward_signals).length > 0) return {};
+  return { reason: 'all_withheld', message: `${describeRemedies(result, config)}. ${CHECK_NAMES}` };
+}
+
+function describeRemedies({ signal, noisy, withheld }: ScreenedResult<PublishedResult>, config: RoundConfig): string {
   const { noise_scale: noise, participant_count: routers } = signal;
   const { pair_minimum: minimum } = config.layout;
   if (minimum && withheld.every(({ reason }) => reason === 'few_routers'))
-    return { reason: 'all_withheld', message: explainClosedPairs(config, minimum, routers) };
-  if (noise === undefined)
-    return { reason: 'all_withheld', message: 'no router reported requests for any model-task pair in the catalogue' };
+    return explainClosedPairs(config, minimum, routers);
+  if (noise === undefined) return 'no router reported requests for any model-task pair in the catalogue';
 
   const { max_requests_per_router: maxRequests, max_requests_per_pair: pairLimit, fields } = config.layout;
   const remedies: string[] = [];
@@ -91,5 +97,5 @@ export function explainEmptySignal(
   const cause = noisy
     ? 'every latency is mostly noise (`noisy` has the estimates and their standard errors)'
     : `no model-task pair has enough requests relative to the noise (about ${format(noise)} per count)`;
-  return { reason: 'all_withheld', message: `${cause}; ${remedies.join('; or ')}` };
+  return `${cause}; ${remedies.join('; or ')}`;
 }
