@@ -153,6 +153,15 @@ describe('if only members can read', () => {
     expect(await checkAccess(`http://127.0.0.1:${monitorPort}`, '/metrics', stranger)).toBe('admitted');
   });
 
+  it.each([
+    ['/metrics', /SECAGG_MONITOR_PORT.*SECAGG_MONITOR_HOST.*restart/],
+    ['/v1/fleet', /login add NAME --file FILE.*loginsFile.*restart/],
+  ])('names every step that gives access to %s', async (path, advice) => {
+    const { statusCode, body } = await get(path, stranger);
+    expect(await body.text()).toMatch(advice);
+    expect(statusCode).toBe(401);
+  });
+
   it('hides the details of readiness from strangers', async () => {
     await revoke();
     expect(await (await get('/readyz', login)).body.text()).toContain('the committee needs');

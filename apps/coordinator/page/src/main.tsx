@@ -5,6 +5,6 @@ import { CoordinatorPage } from './coordinator-page';
 startDashboard({
   Page: CoordinatorPage,
   loginHelp:
-    'Ask the administrator of this service to create a token with `secagg login add NAME`. ' +
+    'Ask the administrator of this service to create a token with `secagg login add NAME --file FILE`. ' +
     'Fleet operators can run `secagg login link` instead to get a login link.',
 });

@@ -4,6 +4,7 @@
  */
 import { type IncomingMessage, type RequestListener } from 'node:http';
 import { isIP } from 'node:net';
+import { settingName } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type Logins } from './logins';
 import { type Operation } from './operation';
@@ -47,14 +48,20 @@ export function rejectForeign({ method, headers }: Pick<IncomingMessage, 'method
   if (!isOwnSite(method, headers)) throw new SecaggError('foreign_request', 'cross-site requests are not allowed');
 }
 
+/** Explains a rejected scrape of the main port. It advises loopback, because `monitorHost` defaults to all addresses. */
+export const SCRAPE_ADVICE =
+  `/metrics requires a valid token on this port; to scrape without one, set ${settingName('monitorPort')} to a free ` +
+  `port and ${settingName('monitorHost')} to 127.0.0.1, restart the service, and scrape that port from its machine`;
+
 /** Throws `bad_token` if a required login is missing, or `wrong_role` if a viewer calls an operator's operation. */
 export function requireLogin(
-  { withoutLogin, role }: Pick<Operation, 'withoutLogin' | 'role'>,
+  { id, withoutLogin, role }: Partial<Pick<Operation, 'id' | 'withoutLogin' | 'role'>>,
   headers: Headers,
   { logins, isPrivate }: Pick<Access, 'logins' | 'isPrivate'>,
 ): void {
   if (withoutLogin === true || (role === undefined && isPrivate !== true)) return;
   if (!logins) throw new SecaggError('bad_token', 'this operation requires a login, but no logins are configured');
+  if (id === 'get-metrics' && !logins.known(headers)) throw new SecaggError('bad_token', SCRAPE_ADVICE);
   const login = logins.of(headers);
   if (role === 'operator' && login.role !== 'operator')
     throw new SecaggError(

@@ -1,3 +1,4 @@
+export { SCRAPE_ADVICE } from './access';
 export { Changes, poll } from './changes';
 export {
   cbor,

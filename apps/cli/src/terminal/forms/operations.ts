@@ -52,7 +52,9 @@ export const OPERATION_FORMS = {
   }),
   'login add': () => ({
     title: 'Created the login. Its token is secret, and is shown only once.',
-    next: ["log in to the coordinator's dashboard with the token"],
+    next: [
+      "log in with the token; if this file is not yet the coordinator's loginsFile, first set that and restart it",
+    ],
   }),
   'login remove': (_: RemovedLogin) => ({
     title: 'Removed the login.',
