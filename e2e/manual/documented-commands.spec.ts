@@ -1,7 +1,8 @@
-/** Checks that every command, option and file mentioned in README.md and the docs exists. */
+/** Checks that every command, option and file mentioned in README.md and the docs exists, and a quoted estimate. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { secagg } from '../../apps/cli/test/support/secagg';
 
 const workspace = resolve(__dirname, '../..');
@@ -66,4 +67,25 @@ it('mentions only source files that exist', () => {
   const named = pages.flatMap(({ page, text }) => [...text.matchAll(FILES)].map(([, file]) => ({ page, file })));
   expect(named.length).toBeGreaterThan(100);
   expect(named.filter(({ file }) => !existsSync(join(workspace, file)))).toEqual([]);
+});
+
+describe('the example of a fleet that detects regressions', () => {
+  const SECTION = ['docs/features/detect-regressions', 'Check that your fleet is large enough'] as const;
+
+  async function estimateDetection(command: string): Promise<string> {
+    const { out } = await secagg(...command.split(/ +/).slice(2));
+    return (JSON.parse(out) as { detection: string[] }).detection.join('\n');
+  }
+
+  it('prints the quoted estimate, and is large enough', async () => {
+    const estimate = await estimateDetection(readGuideCommands(...SECTION)[0]);
+    expect([estimate]).toEqual(readGuideBlocks(...SECTION, 'text'));
+    expect(estimate).not.toContain('too small');
+  });
+
+  it('needs the documented number of gateways with the default period', async () => {
+    const estimate = await estimateDetection(`${readGuideCommands('run-a-fleet', 'Choose the policy')[0]} --dry-run`);
+    const [remedy] = /needs about \d+ gateways/.exec(estimate) ?? [estimate];
+    expect(readFileSync(join(workspace, `${SECTION[0]}.md`), 'utf8')).toContain(remedy);
+  });
 });
