@@ -28,6 +28,7 @@ import { suspicionCommand } from './commands/suspicion';
 import { totalCommand } from './commands/total';
 import { describeFailure, USAGE } from './failure';
 import { withClusterNames } from './authority/directory/fleet-lookup';
+import { takeHiddenNodeWarning } from './authority/directory/hidden-node';
 import { compareCommand } from './features/commands/compare';
 import { priorsCommand } from './features/commands/priors';
 import { startCommand } from './features/commands/start';
@@ -99,11 +100,17 @@ export async function runCli(args: readonly string[], terminal: Output): Promise
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : USAGE;
     const ended = error instanceof ExitWithStatus ? error : undefined;
     if (ended && ended.cause === undefined) return ended.status;
-    const { code, message, status } = describeFailure(ended?.cause ?? error);
+    const { code, message: cause, status } = describeFailure(ended?.cause ?? error);
+    const warning = takeHiddenNodeWarning();
+    // A failure must remain a single line, because scripts parse it.
+    const message = warning ? `${cause} (${warning})` : cause;
     output.err(
       ownArgs.includes('--json') ? JSON.stringify({ code, message }) : `secagg: ${code}: ${withClusterNames(message)}`,
     );
     return ended?.status ?? status;
+  } finally {
+    const warning = takeHiddenNodeWarning();
+    if (warning) output.err(`warning: ${warning}`);
   }
 }
 

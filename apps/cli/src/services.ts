@@ -6,7 +6,8 @@ import { signRead } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { isReadDenied } from '@secagg/schema/internal';
 import { Option } from 'commander';
-import { coordinatorUrl, findMemberNode } from './authority/directory/fleet-lookup';
+import { coordinatorUrl, findMemberNode, getDefaultFleet } from './authority/directory/fleet-lookup';
+import { recordFleetChoice } from './authority/directory/hidden-node';
 import { findLocalNode, WHERE_TO_RUN } from './node/local-node';
 import { UsageError } from './output';
 import { serviceUrl } from './parse';
@@ -52,6 +53,7 @@ async function withCredentials<Reply>(
     return await run({ signRead: keys && ((target, atMs) => signRead(keys, target, atMs)) });
   } catch (error) {
     if (!(error instanceof SecaggError) || !isReadDenied(error)) throw error;
+    if (!source.directory && source.node === undefined) recordFleetChoice(getDefaultFleet());
     const causes = problems.map((problem) => `cannot use a local key: ${problem}`);
     throw new SecaggError(error.code, [keys ? error.message : NO_KEY, ...causes].join('; '), error.details);
   } finally {

@@ -14,16 +14,21 @@ export const WHERE_TO_RUN = 'run the command in the directory where you ran seca
 export function findLocalNode(): SetUp | undefined {
   const setUp = readLocalSetUp();
   if (isConfigured(setUp)) return isNode(setUp) ? setUp : undefined;
-  const cwd = process.cwd();
-  const directories = isOwnNode(cwd) ? [cwd] : listEntries(cwd).filter(isOwnNode);
-  const id = process.env.SECAGG_ID?.trim();
-  const found = id ? directories.filter((directory) => readNodeSettings(directory)?.id === id) : directories;
+  const found = listNodeDirectories();
   if (found.length > 1)
     throw new UsageError(
       `this directory has several nodes (${found.map((path) => basename(path)).join(', ')}); run the command in one of them, or set SECAGG_ID`,
     );
   const joined = found.length === 1 ? readLocalSetUp(found[0]) : undefined;
   return joined && isNode(joined) ? joined : undefined;
+}
+
+/** Lists the nodes in the working directory or directly below it, restricted to SECAGG_ID if that is set. */
+export function listNodeDirectories(): string[] {
+  const cwd = process.cwd();
+  const directories = isOwnNode(cwd) ? [cwd] : listEntries(cwd).filter(isOwnNode);
+  const id = process.env.SECAGG_ID?.trim();
+  return id ? directories.filter((directory) => readNodeSettings(directory)?.id === id) : directories;
 }
 
 function listEntries(directory: string): string[] {

@@ -9,6 +9,7 @@ import { type FleetDocuments, isSignedBy } from '@secagg/protocol';
 import { type ClusterHash, clusterHash, handOverMessage, policyMessage } from '@secagg/schema';
 import { InvalidArgumentError, Option } from 'commander';
 import { FleetDirectory, readAuthorityKey } from './fleet-directory';
+import { recordFleetChoice } from './hidden-node';
 import { CommandError, UsageError } from '../../output';
 import { serviceUrl, parseText } from '../../parse';
 import { findLocalNode, WHERE_TO_RUN } from '../../node/local-node';
@@ -70,6 +71,7 @@ const OR_RUN_ELSEWHERE = `, or ${WHERE_TO_RUN} or secagg fleet init`;
  */
 export function onlyCluster(directory?: FleetDirectory): ClusterHash {
   const record = (directory ?? getDefaultFleet()).findRecord();
+  if (record && !directory) recordFleetChoice(getDefaultFleet());
   const clusters = Object.values(record?.clusters ?? {});
   if (clusters.length === 1) return clusters[0].hash as ClusterHash;
   const joined = directory ? undefined : findMemberNode()?.cluster;
@@ -90,8 +92,11 @@ export const coordinatorOption = [
 /** @param given the file from the command line; defaults to authority.pub in the fleet directory, or else the node's */
 export function authorityFile(given: string | undefined): string {
   if (given !== undefined) return given;
-  const file = getDefaultFleet().at('authority.pub');
-  return existsSync(file) ? file : (findMemberNode()?.authorityKeyFile ?? file);
+  const fleet = getDefaultFleet();
+  const file = fleet.at('authority.pub');
+  if (!existsSync(file)) return findMemberNode()?.authorityKeyFile ?? file;
+  recordFleetChoice(fleet);
+  return file;
 }
 
 export const authorityOption = [
@@ -140,6 +145,7 @@ function findSigningAuthority({ policy }: Pick<FleetDocuments, 'policy'>, presen
  */
 export function coordinatorUrl(given: string | undefined, directory?: FleetDirectory): string {
   const fleet = directory ?? getDefaultFleet();
+  if (given === undefined && !directory && fleet.findRecord()) recordFleetChoice(fleet);
   const url = given ?? fleet.findRecord()?.coordinator ?? (directory ? undefined : findMemberNode()?.coordinatorUrl);
   if (url !== undefined) return serviceUrl(url);
   const alternative = directory || fleet.findRecord() ? '' : OR_RUN_ELSEWHERE;

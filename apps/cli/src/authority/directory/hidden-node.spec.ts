@@ -1,0 +1,91 @@
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { listen } from '@secagg/test-support/ports';
+import { secagg } from '../../../test/support/secagg';
+import { authorityFile, coordinatorUrl, onlyCluster } from './fleet-lookup';
+
+const WARNING = 'used the fleet trial in the directory fleet, but the node berlin belongs to another fleet';
+const CLUSTER = 'ab'.repeat(32);
+const { env } = process;
+const cwd = process.cwd();
+const root = mkdtempSync(join(tmpdir(), 'secagg-hidden-'));
+const server = createServer((_, response) => response.writeHead(404).end());
+let url: string;
+
+function addNode(id: string, fleet: string): void {
+  const settings = { id, cluster: CLUSTER, coordinatorUrl: `${url}/${id}`, authorityKeyFile: 'authority.pub' };
+  mkdirSync(id);
+  writeFileSync(join(id, 'router-node.json'), JSON.stringify(settings), { mode: 0o600 });
+  copyFileSync(join(fleet, 'authority.pub'), join(id, 'authority.pub'));
+}
+
+const readErrors = async (line: string): Promise<string> => (await secagg(...line.split(' '))).err;
+
+beforeAll(async () => {
+  url = await listen(server);
+  process.chdir(root);
+  // The two fleets differ only in their keys.
+  for (const dir of ['fleet', 'other'])
+    await secagg('fleet', 'init', 'trial', '--dir', dir, '--cluster', 'eu', '--models', 'm', '--coordinator', url);
+});
+beforeEach(() => {
+  process.env = { ...env };
+  for (const id of ['berlin', 'accra']) rmSync(id, { recursive: true, force: true });
+});
+afterAll(() => {
+  server.close();
+  process.env = env;
+  process.chdir(cwd);
+  rmSync(root, { recursive: true });
+});
+
+describe('if a local node belongs to another fleet', () => {
+  beforeEach(() => addNode('berlin', 'other'));
+
+  it.each(['status', 'doctor', 'round result', 'round status', 'audit', 'evidence list', 'suspicion', 'login link'])(
+    'reports the choice of %s in one line',
+    async (line) => expect((await readErrors(line)).split('\n')).toEqual([expect.stringContaining(WARNING)]),
+  );
+
+  it('includes the warning in the JSON of a failure', async () => {
+    expect(JSON.parse(await readErrors('status --json'))).toMatchObject({ message: expect.stringContaining(WARNING) });
+  });
+
+  it.each<[string, () => void]>([
+    ['alone', () => undefined],
+    ['next to another node', () => addNode('accra', 'fleet')],
+    ['in SECAGG_CONFIG', () => void (process.env.SECAGG_CONFIG = 'berlin/router-node.json')],
+  ])('advises variables that select a node %s', async (_, prepare) => {
+    prepare();
+    const advice = await readErrors('round result');
+    for (const [, name, value] of advice.matchAll(/(SECAGG_\w+)=(\w+)/g)) process.env[name] = value;
+    expect([coordinatorUrl(undefined), onlyCluster(), authorityFile(undefined)]).toEqual([
+      `${url}/berlin`,
+      CLUSTER,
+      join(root, 'berlin', 'authority.pub'),
+    ]);
+    expect(await readErrors('round result')).not.toContain(WARNING);
+  });
+
+  it("still warns if another node's configuration is damaged", async () => {
+    addNode('accra', 'fleet');
+    writeFileSync('accra/router-node.json', '{');
+    expect(await readErrors('status')).toContain(WARNING);
+  });
+
+  it('does not warn if the command has no choice', async () => {
+    for (const line of ['fleet show', `status ${url}`]) expect(await readErrors(line)).not.toContain(WARNING);
+  });
+
+  it('does not warn if the user selects the directory', async () => {
+    process.env.SECAGG_FLEET_DIR = 'fleet';
+    expect(await readErrors('status')).not.toContain(WARNING);
+  });
+});
+
+it('does not warn about a node of the same fleet', async () => {
+  addNode('berlin', 'fleet');
+  expect(await readErrors('status')).not.toContain(WARNING);
+});
