@@ -9,6 +9,9 @@ import { parseArgs, TextDecoder } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 
 const STARTUP_WAIT_S = 120;
+/** A node accepts RFC 3339, and the forms of Python's `str(datetime)` and Java's `ZonedDateTime`. */
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)(?:\[[\w/+:-]+\])?$/;
+const MAX_TIME_LENGTH = 40;
 
 /** Reads UTF-8 or UTF-16, with or without gzip. The name `-` selects standard input. */
 async function readText(file) {
@@ -31,12 +34,30 @@ function* parseObjects(text) {
   }
 }
 
+/** Returns a time in milliseconds, and throws if a node would reject it. */
+function parseTime(value, name) {
+  const match = typeof value === 'string' && TIME.exec(value);
+  if (match) {
+    const [, date, minute, seconds = ':00', offset] = match;
+    const time = `${date}T${minute}${seconds}${offset}`;
+    const timeMs = Date.parse(time);
+    // Date.parse would move 30 February or 24:00 to a later day.
+    const exists = new Date(`${date}T${minute}Z`).toJSON()?.startsWith(date);
+    if (exists && time.length <= MAX_TIME_LENGTH && !Number.isNaN(timeMs)) return timeMs;
+  }
+  throw new Error(
+    `invalid ${name}: expected a time such as 2026-01-31T12:00:00+01:00, got ${JSON.stringify(value)}; correct or remove that signal`,
+  );
+}
+
 /** Returns the signals between two times, including both, and without retries. */
 async function readPeriod(files, from, to) {
   const signals = new Map();
   for (const file of files)
-    for (const signal of parseObjects(await readText(file))) {
-      const timeMs = Date.parse(signal.timestamp);
+    for (const [index, signal] of [...parseObjects(await readText(file))].entries()) {
+      const position = `signal ${index + 1} of ${file === '-' ? 'standard input' : file}`;
+      const timeMs = parseTime(signal.timestamp, `timestamp in ${position}`);
+      parseTime(signal.period_start ?? signal.timestamp, `period_start in ${position}`);
       if (timeMs >= Date.parse(from) && timeMs <= Date.parse(to)) signals.set(JSON.stringify(signal), signal);
     }
   if (signals.size === 0) throw new Error(`the sample has no signal from ${from} to ${to}`);
