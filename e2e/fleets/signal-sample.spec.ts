@@ -86,7 +86,9 @@ describe('with a day of exact signals', () => {
 
   it('prints the commands, and warns not to share the report', async () => {
     const { out } = await runCheck(createDay());
-    for (const command of Object.values(check.commands)) expect(out).toContain(`\n  ${command}\n`);
+    const { up, ...printed } = check.commands;
+    expect(out).not.toContain(up);
+    for (const command of Object.values(printed)) expect(out).toContain(`\n  ${command}\n`);
     expect(out).toMatch(/^Do not share this report/);
   });
 

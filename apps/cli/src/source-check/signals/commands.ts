@@ -15,7 +15,8 @@ const TRIAL_NAME = 'signal-trial';
 /** The trial avoids the default ports, because a production node must never receive the sample's requests again. */
 const TRIAL_PORT = 8600;
 
-export type FleetCommands = Readonly<Record<'init' | 'up' | 'join', string>>;
+/** `up` combines `coordinator` and `maintain` on one machine. Only the JSON has it, for existing scripts. */
+export type FleetCommands = Readonly<Record<'init' | 'coordinator' | 'maintain' | 'up' | 'join', string>>;
 export type TrialCommands = Readonly<Record<'up' | 'send' | 'round', string>>;
 
 /** @param executable the command that runs the CLI */
@@ -30,8 +31,11 @@ export function formatFleetCommands({ options, declarations }: Proposal, executa
     owners === 'one'
       ? [`@${join(path, INVITATION_FILE)}`, '--dir', nodes[0]]
       : [`@${locateOwnInvitation(path, nodes[0])}`];
+  const config = join(path, 'parties', 'coordinator', 'coordinator.json');
   return {
     init: formatCommand(executable, ['fleet', 'init', FLEET_NAME], { ...options, dir }),
+    coordinator: formatWithVariable('SECAGG_CONFIG', config, `${executable} coordinator`),
+    maintain: formatCommand(executable, ['fleet', 'maintain'], { dir }),
     up: formatCommand(executable, ['fleet', 'up', FLEET_NAME], { dir }),
     join: formatCommand(executable, ['join', coordinator, ...invitation], { start: true, ...declarations }),
   };

@@ -131,10 +131,14 @@ function formatProduction({ commands, promises }: SignalCheck): string[] {
         'names and bounds are public, and epsilon does not cover their choice. No bound, limit or schedule comes from the sample.',
     ),
     formatStep(
-      'Create the fleet with your own URL and node names, and start its coordinator:',
+      'Create the fleet with your own URL and node names, on a machine that accepts no inbound connections:',
       commands.init,
-      commands.up,
     ),
+    formatStep(
+      'Copy only the directory that contains coordinator.json to a server, and start the coordinator there, behind a TLS proxy:',
+      commands.coordinator,
+    ),
+    formatStep("Keep the maintainer running on the first machine, which holds the authority's key:", commands.maintain),
     formatStep(
       'Start a node next to each router, with its own name. Nodes on one machine each need their own --port:',
       commands.join,
