@@ -223,6 +223,32 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await page.close();
   });
 
+  describe('with the budget mode event', () => {
+    const USER_TEXT = 'The models a`b`c and `<b>d</b>';
+    const mode = { protects: 'event', protected: `${USER_TEXT} need \`window\`.` };
+
+    it.each([
+      ['coordinator', '**/budget', /a requestepsilon 0.4 of 0.5.*epsilon 0.898, not limited/],
+      ['node', '**/v1/status', /each request separately.*which is not limited/],
+    ] as const)("separates the limit from the total on the %s's page", async (service, path, expected) => {
+      const page = await logIn(urls[service], async (opened) => {
+        await opened.route(path, async (route) => {
+          const real = (await (await get(route.request().url())).json()) as { privacy?: object };
+          const epsilon = { budget: 0.5, request: 0.4, spent: 0.898 };
+          const changes = service === 'node' ? { privacy: { ...real.privacy, ...mode } } : { ...mode, epsilon };
+          await route.fulfill({ json: { ...real, ...changes } });
+        });
+      });
+      if (service === 'node') await page.getByText('Fleet, rounds and privacy').click();
+      const panel = page.getByRole('region', { name: /^Privacy (budget|ledger)/ });
+      expect(await panel.getByText('The models').textContent()).toContain(`${USER_TEXT} need window.`);
+      expect(await panel.locator('code').allTextContents()).toEqual(['window']);
+      expect(await panel.textContent()).toMatch(expected);
+      await page.unrouteAll({ behavior: 'wait' });
+      await page.close();
+    });
+  });
+
   it("distinguishes encrypted pairs in a routing node's heat map", async () => {
     const usage = (await (await get(`${urls.node}/v1/rank/usage?period=month`)).json()) as object;
     // Moving one model to another task leaves two empty cells, of which the result lists one as encrypted.

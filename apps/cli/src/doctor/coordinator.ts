@@ -184,7 +184,10 @@ async function checkSchedule(client: CoordinatorClient, context: Context): Promi
       const detail = `no round before ${refusal.available_at ?? 'the policy changes'}`;
       return [reportInFleet({ ...scheduleDoesNotFit({ detail }), reason: refusal.code }, context)];
     }
-    const left = `${Math.round((100 * rho.remaining) / rho.budget)}% is left`;
+    const left =
+      budget.protects === 'event'
+        ? 'it applies to each request separately'
+        : `${Math.round((100 * rho.remaining) / rho.budget)}% is left`;
     const until = outlook?.runs_out ? `, projected to last until ${outlook.runs_out}` : '';
     // A node has its own ledger, and its status reports when that ledger will block a round.
     const detail =

@@ -1,4 +1,5 @@
 import { type RouterNodeStatus } from '@secagg/client';
+import { PRIVACY_FORMS } from '../terminal/forms/privacy';
 import { withRouterNode } from '../services';
 import { type BudgetReport, fetchBudget } from './budget-report';
 
@@ -31,6 +32,16 @@ it("reports the node's bound next to the ledger's unchanged values", async () =>
 
 it('converts the bound at the requested delta', async () => {
   expect((await show(FULL_STORE, 1e-9)).bound?.epsilon.round).toBeCloseTo(2.8, 1);
+});
+
+it('separates the limit from the total in the mode event', async () => {
+  const report: BudgetReport = { ...(await show(undefined)), protects: 'event' };
+  expect(PRIVACY_FORMS['budget show'](report, { args: [], options: {} }).fields.amounts).toMatchObject([
+    { amount: 'limit per request', rho: PRIVACY.budget_rho },
+    { amount: 'highest cost of a request', rho: PRIVACY.request_rho },
+    { amount: 'all rounds (not limited)', rho: PRIVACY.spent_rho },
+    { amount: 'open rounds', rho: 0 },
+  ]);
 });
 
 it('reports no bound for a node of an earlier release', async () => {

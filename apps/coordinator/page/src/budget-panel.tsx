@@ -3,6 +3,7 @@ import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api'
 import { type Polled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart';
 import { formatDate, formatNumber, formatPercent } from '@secagg/dashboard/parts/format';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget';
 import { DAY_MS } from '@secagg/schema/internal';
@@ -22,6 +23,9 @@ export const BudgetPanel = ({ budget, isPlanned }: { budget: Polled<ClusterBudge
 function Budget({ budget }: { budget: ClusterBudget }) {
   const { rho, epsilon, window_days: days, next_round_rho: next, outlook } = budget;
   const isExact = typeof budget.without_noise === 'number';
+  const isPerRequest = budget.protects === 'event';
+  const period = days === null ? 'in total' : `in the last ${days} days`;
+  const limit = formatNumber(epsilon.budget);
   return (
     <>
       <p class="fact">
@@ -34,16 +38,25 @@ function Budget({ budget }: { budget: ClusterBudget }) {
       </p>
       {outlook && rho.spent > 0 ? <BurnDown outlook={outlook} /> : null}
       <dl class="facts">
-        <Fact name={days === null ? 'Spent in total' : `Spent in the last ${days} days`}>
-          {isExact ? 'unbounded' : `epsilon ${formatNumber(epsilon.spent)} of ${formatNumber(epsilon.budget)}`}
-        </Fact>
+        {isPerRequest && !isExact ? (
+          <>
+            <Fact name="Highest cost of a request">{`epsilon ${formatNumber(epsilon.request)} of ${limit}`}</Fact>
+            <Fact name={`All rounds ${period}`}>{`epsilon ${formatNumber(epsilon.spent)}, not limited`}</Fact>
+          </>
+        ) : (
+          <Fact name={`Spent ${period}`}>
+            {isExact ? 'unbounded' : `epsilon ${formatNumber(epsilon.spent)} of ${limit}`}
+          </Fact>
+        )}
         <Fact name="Rounds charged">{budget.rounds}</Fact>
         <Fact name="Next round">
-          {next === null ? '–' : `${formatNumber((100 * next) / rho.budget)}% of the budget`}
+          {next === null
+            ? '–'
+            : `${formatNumber((100 * next) / rho.budget)}% of ${isPerRequest ? "a request's limit" : 'the budget'}`}
         </Fact>
       </dl>
       <p class="note">
-        {budget.protected}
+        {renderInlineCode(budget.protected)}
         {isExact ? '' : ' Percentages are based on rho because, unlike epsilon, it adds up across rounds.'}
       </p>
     </>

@@ -12,6 +12,7 @@ import {
 import { type Polled, useNow, usePolled } from '@secagg/dashboard/api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
 import { formatDate, formatNumber, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { type SuspicionReport } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
@@ -176,7 +177,7 @@ const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }
     panel="history"
     rows={rounds}
     keyOf={({ round }) => round}
-    noteOf={({ advice }) => advice?.detail}
+    noteOf={({ advice }) => (advice ? renderInlineCode(advice.detail) : undefined)}
     columns={[
       { title: 'Round', kind: 'number', cell: ({ round }) => round },
       { title: 'Outcome', cell: renderOutcome },

@@ -2,9 +2,11 @@
 import { type BudgetHistoryPage, type RouterNodeStatus, type RouterPrivacy } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatNumber, formatRelativeTime } from '@secagg/dashboard/parts/format';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget';
 import { Table } from '@secagg/dashboard/parts/table';
+import { type JSX } from 'preact';
 
 interface Props {
   readonly privacy: RouterPrivacy | null;
@@ -27,18 +29,12 @@ export const LedgerPanel = ({ privacy, bound, history, now }: Props) => (
           {typeof privacy.without_noise === 'number' ? (
             <strong>Exact values were published.</strong>
           ) : (
-            <>
-              <RemainingBudget ledger={privacy} spentRho={privacy.spent_rho} budgetRho={privacy.budget_rho} /> Spent
-              {privacy.window_days ? ` in the last ${privacy.window_days} days` : ''}: epsilon{' '}
-              {formatNumber((bound ?? privacy).spent_epsilon)}.
-            </>
+            <Spending privacy={privacy} bound={bound} />
           )}
         </p>
         {bound && typeof privacy.without_noise !== 'number' ? <Bound bound={bound} privacy={privacy} /> : null}
-        <Loaded from={history}>
-          {({ entries }) => <Entries entries={entries} budget={privacy.budget_rho} now={now} />}
-        </Loaded>
-        <p class="note">{privacy.protected}</p>
+        <Loaded from={history}>{({ entries }) => <Entries entries={entries} privacy={privacy} now={now} />}</Loaded>
+        <p class="note">{renderInlineCode(privacy.protected ?? '')}</p>
       </>
     ) : (
       <Empty title="No ledger yet">The ledger starts once the node has the fleet's policy and roster.</Empty>
@@ -46,20 +42,42 @@ export const LedgerPanel = ({ privacy, bound, history, now }: Props) => (
   </Panel>
 );
 
+function Spending({ privacy, bound }: Pick<Props, 'bound'> & { privacy: RouterPrivacy }): JSX.Element {
+  const period = privacy.window_days ? ` in the last ${privacy.window_days} days` : '';
+  const spent = formatNumber((bound ?? privacy).spent_epsilon);
+  return privacy.protects === 'event' ? (
+    <>
+      The budget applies to <strong>each request separately</strong>. All rounds{period} together have epsilon {spent},
+      which is not limited.
+    </>
+  ) : (
+    <>
+      <RemainingBudget ledger={privacy} spentRho={privacy.spent_rho} budgetRho={privacy.budget_rho} /> Spent{period}:
+      epsilon {spent}.
+    </>
+  );
+}
+
 const Bound = ({ bound, privacy }: { bound: NonNullable<Props['bound']>; privacy: RouterPrivacy }) => (
   <p class="note">
     Epsilon is at most {formatEpsilon(bound.round_epsilon)} in a round
     {privacy.protects === 'event' ? '' : `, and ${formatEpsilon(bound.budget_epsilon)} for the whole budget`}.{' '}
-    {bound.reason ??
-      (bound.quotas
-        ? 'The fleet has quotas, so this holds at any traffic, if a request does not change when other reports arrive.'
-        : '')}
+    {renderInlineCode(
+      bound.reason ??
+        (bound.quotas
+          ? 'The fleet has quotas, so this holds at any traffic, if a request does not change when other reports arrive.'
+          : ''),
+    )}
   </p>
 );
 
 const kinds = { charged: 'Charged', corrected: 'Corrected to', released: 'Refunded' } as const;
 
-const Entries = ({ entries, budget, now }: Pick<BudgetHistoryPage, 'entries'> & { budget: number; now: number }) =>
+const Entries = ({
+  entries,
+  privacy: { budget_rho: budget, protects },
+  now,
+}: Pick<BudgetHistoryPage, 'entries'> & { privacy: RouterPrivacy; now: number }) =>
   entries.length === 0 ? (
     <Empty title="No charges yet">Each round is charged before any data is sent.</Empty>
   ) : (
@@ -71,7 +89,7 @@ const Entries = ({ entries, budget, now }: Pick<BudgetHistoryPage, 'entries'> & 
         { title: 'Round', kind: 'number', cell: ({ round }) => round },
         { title: 'Entry', cell: ({ kind }) => kinds[kind] },
         {
-          title: 'Budget share',
+          title: protects === 'event' ? 'Share of limit' : 'Budget share',
           kind: 'number',
           cell: ({ rho }) => (rho === null || budget === 0 ? '–' : `${formatNumber((100 * rho) / budget)}%`),
         },

@@ -13,7 +13,8 @@ import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-pan
 import { OtherNotes, PrivacyNotes } from '@secagg/dashboard/parts/notes';
 import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header';
 import { Details } from '@secagg/dashboard/parts/panel';
-import { type DueItem, renderInlineCode, Verdict } from '@secagg/dashboard/parts/verdict';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
+import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { AdvicePanel } from './features/advice-panel';

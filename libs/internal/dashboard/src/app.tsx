@@ -5,7 +5,7 @@ import { useCallback, useEffect, useState } from 'preact/hooks';
 import { type ApiResult, type Problem, request } from './api/request';
 import { type PageProps } from './parts/page-header';
 import { Sign } from './parts/panel';
-import { renderInlineCode } from './parts/verdict';
+import { renderInlineCode } from './parts/inline-code';
 import 'uplot/dist/uPlot.min.css';
 import './style/base.css';
 import './style/parts.css';

@@ -52,6 +52,14 @@ const converted: TerminalForm<PrivacyCost> = (result, invocation) => {
 
 const OWNERS_HINT = 'For a fleet with --owners or --local, add --owners one|several and --routers.';
 
+/** In the budget mode `event`, the limit does not apply to the total, and the remaining amount never decreases. */
+const EVENT_AMOUNTS = Object.entries({
+  budget: 'limit per request',
+  request: 'highest cost of a request',
+  spent: 'all rounds (not limited)',
+  open: 'open rounds',
+});
+
 export const PRIVACY_FORMS = {
   'privacy rho-to-epsilon': converted,
   'privacy epsilon-to-rho': converted,
@@ -79,9 +87,11 @@ export const PRIVACY_FORMS = {
   'budget show': (result: BudgetReport, invocation) => {
     const epsilon: Readonly<Record<string, number | null>> = result.epsilon;
     const raised: typeof epsilon | undefined = result.bound?.reason ? result.bound.epsilon : undefined;
-    const amounts = Object.entries(result.rho).map(([amount, rho]) => ({
-      amount,
-      rho,
+    const rows: Readonly<Record<string, number | null>> = result.rho;
+    const labels = result.protects === 'event' ? EVENT_AMOUNTS : Object.keys(rows).map((amount) => [amount, amount]);
+    const amounts = labels.map(([amount, label]) => ({
+      amount: label,
+      rho: rows[amount],
       ...(raised
         ? { charged_epsilon: epsilon[amount], epsilon_with_limits: raised[amount] }
         : { epsilon: epsilon[amount] }),

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type * as z from 'zod';
 import { type ApiResult, request } from '../api/request';
 import { Command, Empty } from '../parts/panel';
-import { renderInlineCode } from '../parts/verdict';
+import { renderInlineCode } from '../parts/inline-code';
 
 /** The service's base URL, including any proxy prefix. */
 const origin = new URL('..', document.baseURI).href.replace(/\/$/, '');
@@ -32,7 +32,7 @@ export function ApiPage() {
                 <a href="./">Log in on the dashboard</a>, then return to this page.
               </>
             ) : (
-              result.problem.detail
+              renderInlineCode(result.problem.detail)
             )}
           </Empty>
         ) : null}
@@ -96,7 +96,8 @@ function Entry({ operation }: { operation: Operation }) {
                 {required ? '' : ', optional'}
               </dt>
               <dd>
-                <SchemaText schema={schema} /> {describeSchema({ ...schema, ...(description ? { description } : {}) })}
+                <SchemaText schema={schema} />{' '}
+                {renderInlineCode(describeSchema({ ...schema, ...(description ? { description } : {}) }))}
               </dd>
             </div>
           ))}
@@ -112,7 +113,7 @@ function Entry({ operation }: { operation: Operation }) {
       {Object.entries(responses).map(([status, { description, content = {} }]) => (
         <div key={status} class="answer">
           <p>
-            <b>{status === 'default' ? 'Other' : status}</b> {description}
+            <b>{status === 'default' ? 'Other' : status}</b> {renderInlineCode(description)}
           </p>
           <BodyTexts bodies={content} />
         </div>

@@ -2,6 +2,7 @@
 import { type ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type Polled, type Problem } from '../api/request';
+import { renderInlineCode } from './inline-code';
 
 interface PanelProps {
   readonly id: string;
@@ -55,7 +56,7 @@ export const Fact = ({ name, children }: { name: string; children: ComponentChil
 
 const ProblemNote = ({ code, detail }: Problem) => (
   <Empty title="Could not load this panel">
-    {detail} <code>{code}</code>. Retrying automatically.
+    {renderInlineCode(detail)} <code>{code}</code>. Retrying automatically.
   </Empty>
 );
 

@@ -1,6 +1,7 @@
 /** A one-sentence health summary, followed by the required actions. */
 import { getVerdict, type Severity } from '@secagg/conditions';
 import { type ComponentChildren } from 'preact';
+import { renderInlineCode } from './inline-code';
 import { Command, Sign } from './panel';
 
 /** A required action, as the coordinator or the node reports it. */
@@ -60,22 +61,6 @@ const Item = ({ severity, detail, action, command, of }: DueItem) => (
     </div>
   </li>
 );
-
-/** Formats text between backticks as code. Services use backticks around setting names. */
-export const renderInlineCode = (text: string): ComponentChildren =>
-  text.split('`').map((part, i) => (i % 2 === 1 ? <code key={i}>{part}</code> : renderDates(part)));
-
-/** Prevents a line break inside a date such as "2026-12-30 18:00 UTC". */
-const renderDates = (text: string): ComponentChildren =>
-  text.split(/(\d{4}-\d\d-\d\d(?: \d\d:\d\d UTC)?)/).map((part, i) =>
-    i % 2 === 1 ? (
-      <span key={i} class="date">
-        {part}
-      </span>
-    ) : (
-      part
-    ),
-  );
 
 /** Capitalises a message from the service and adds a full stop if needed. */
 const toSentence = (text: string): string =>

@@ -171,7 +171,7 @@ export function protectionStatement(
     return (
       'Any single request is protected for all time: the total cost of the rounds that include it stays within the ' +
       'limit, however many rounds run; correlated requests, such as those from one user, are protected only ' +
-      'individually, unless you use `window` with a per-requester limit.'
+      'individually, unless you use a window budget with a per-requester limit.'
     );
   const rounds = budget.window === 'lifetime' ? 'all rounds' : `all rounds in any ${budget.window.days} days`;
   if (unit === 'example')
