@@ -132,7 +132,7 @@ async function describeCluster(
   const regressions = await describeRegressions(state, sources, cluster);
   const served = await sources.served.get(cluster);
   const [published] = served ? await sources.rounds.listRecords([served]) : [];
-  const canRunOut = budget?.protects === 'window' && typeof budget.without_noise !== 'number';
+  const hasPromise = budget !== undefined && typeof budget.without_noise !== 'number';
   const declined = sources.routerActivity.declined(cluster, nowMs);
   const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
   const eligible = eligibleRouters(state.view, cluster);
@@ -172,7 +172,7 @@ async function describeCluster(
       latest: rounds[0] ?? null,
       published: published ?? null,
       regressions: regressions.status,
-      budget_left: canRunOut ? (budget.rho.budget > 0 ? budget.rho.remaining / budget.rho.budget : 0) : null,
+      budget_left: hasPromise ? (budget.rho.budget > 0 ? budget.rho.remaining / budget.rho.budget : 0) : null,
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,
     },
     conditions: inCluster(cluster, [

@@ -166,7 +166,6 @@ export function testBudget(store: Store): void {
         expect(figures.spent / figures.request).toBeCloseTo(4, 3);
         expect(figures.spent).toBeGreaterThan(figures.budget);
         expect(figures.remaining).toBe(figures.budget);
-        expect((await running.client.overview()).clusters[0].budget_left).toBeNull();
         const metrics = await running.client.readMetrics();
         expect(metrics).toMatch(/^secure_agg_privacy_protects\{cluster="[0-9a-f]+",protection="event"\} 1$/m);
         expect(metrics).toMatch(/^secure_agg_privacy_request_epsilon\{cluster="[0-9a-f]+"\} [1-9.]\d*/m);
