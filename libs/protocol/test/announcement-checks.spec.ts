@@ -1,63 +1,16 @@
 /**
  * Violates one rule of an announcement at a time. Many checks overlap and share the code `policy`, so only the message
- * shows that a particular check still exists.
+ * shows that a particular check still exists. announcement-limits.spec.ts tests the numeric bounds under each layout.
  */
 import { emptyLedger } from '@secagg/dp-noise';
-import {
-  type ClusterPolicy,
-  type FleetPolicy,
-  type RoundConfig,
-  roundConfigMessage,
-  wordBitsFor,
-} from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout, getRoundVersion, MAX_WATCH_KEYS } from '@secagg/schema/internal';
-import { signDocument, worstCaseUnits } from '../src';
-import { type FleetView } from '../src/core/fleet/fleet-view';
-import { checkRoundTime, roundToAbort, verifyAnnouncement } from '../src/core/round/verified-round';
-import { checkRound } from '../src/core/router/check-round';
+import { type ClusterPolicy } from '@secagg/schema';
+import { buildWatchKeys, createSignedLayout, MAX_WATCH_KEYS } from '@secagg/schema/internal';
+import { checkRoundTime, roundToAbort } from '../src/core/round/verified-round';
 import { checkRoundBounds } from '../src/core/router/round-bounds';
 import { type RouterState } from '../src/core/router/state';
-import { now, plan, quietFleet, Scenario } from './support/scenario';
+import { type Changes, createRound } from './support/altered-announcement';
+import { now } from './support/scenario';
 import { flip } from './support/tamper';
-
-interface Changes {
-  readonly round?: Partial<RoundConfig>;
-  readonly layout?: Partial<RoundConfig['layout']>;
-  readonly privacy?: Partial<RoundConfig['privacy']>;
-  readonly cluster?: Partial<ClusterPolicy>;
-  readonly policy?: Partial<FleetPolicy>;
-  readonly state?: Partial<RouterState>;
-}
-
-function createRound(cluster: Partial<ClusterPolicy>) {
-  const fleet = quietFleet(3, 2, 5, { policy: { protocol_versions: [1, 3, 4, 5] }, cluster });
-  const privacy = { ...plan.privacy, rho: 1, assumedColluders: 1 };
-  const { verified } = new Scenario(fleet, { suite: 'pad', minParticipantsPerGroup: 4, privacy }).round;
-  const { config, epoch, view } = verified;
-
-  function announce({ round, layout, privacy }: Changes) {
-    const body = {
-      ...config,
-      ...round,
-      layout: { ...config.layout, ...layout },
-      privacy: { ...config.privacy, ...privacy },
-    };
-    const { secretKey } = fleet.coordinator.context.identity;
-    return signDocument(roundConfigMessage, view.fleet, { ...body, v: getRoundVersion(body) }, secretKey);
-  }
-  const getView = ({ policy, cluster }: Changes): FleetView => ({
-    ...view,
-    policy: { ...view.policy, clusters: [{ ...verified.policy, ...cluster }], ...policy },
-  });
-  const verify = (changes: Changes) => verifyAnnouncement(getView(changes), epoch, announce(changes));
-  /** The last router is not on the committee, so its certificate does not affect the epoch. */
-  function checkAsRouter(changes: Changes) {
-    const router = fleet.routers[4];
-    const state = { ...router.state, view: getView(changes), ...changes.state };
-    return checkRound(state, router, { announcement: announce(changes), epoch_certificate: epoch.certificate }, now);
-  }
-  return { ...verified, announce, verify, checkAsRouter };
-}
 
 const round = createRound({});
 const { config, epoch, view } = round;
@@ -66,37 +19,15 @@ const toleranceMs = view.policy.clock_tolerance_ms;
 const revoke = (party: string) => ({ ...view, revoked: new Set([view.certificates.get(party as never)!.serial]) });
 
 describe('every party', () => {
-  const units = worstCaseUnits(config);
   const withCapacity = (max_participants: number) => ({
     round: { groups: 2, max_participants },
     layout: { max_participants },
   });
-  const { noise_variance_numerator: numerator, noise_variance_denominator: denominator, clip_norm } = config.privacy;
-  const small = { ...config.layout, max_requests_per_router: 1 };
-  const noiseStdDevUnits = Math.ceil(Math.sqrt((config.max_participants * numerator) / denominator));
-  const withSpareBits = (bits: number) => ({
-    layout: { ...small, word_bits: wordBitsFor({ ...small, noiseStdDevUnits }) + bits },
-  });
 
   // Each function returns the last valid value for 0, and the first invalid value for 1.
   it.each<[string, (excess: number) => Changes]>([
-    ['policy has expired', (excess) => ({ policy: { not_after_ms: now - excess } })],
-    ['out of order', (excess) => ({ round: { send_from_ms: now - excess } })],
-    ['deadline are out of order', (excess) => ({ round: { send_from_ms: config.deadline_ms - 1 + excess } })],
-    ['end of the epoch', (excess) => ({ round: { deadline_ms: endMs + excess } })],
-    ['delta is larger', (excess) => ({ cluster: { min_delta_inverse: 1_000_000 + excess } })],
-    ['minimum group size', (excess) => ({ cluster: { min_participants_per_group: 4 + excess } })],
-    ['more groups', (excess) => ({ round: { groups: 1 + excess }, cluster: { max_groups: 1 } })],
     ['at least 3 groups', (excess) => ({ round: { groups: 3 - excess, combination: 'median' } })],
-    ['at least 2 assumed colluders', (excess) => ({ cluster: { min_assumed_colluders: 1 + excess } })],
-    ['corrupt committee members', (excess) => ({ privacy: { assumed_colluders: 1 - excess } })],
-    ['no honest router', (excess) => ({ privacy: { assumed_colluders: 3 + excess } })],
-    ['disagree on the maximum', (excess) => ({ round: { max_participants: config.max_participants + excess } })],
     ['participant limit is too low', (excess) => withCapacity(8 - excess)],
-    ['wrap around', (excess) => withSpareBits(-excess)],
-    ['announced clip norm', (excess) => ({ privacy: { clip_norm: clip_norm - excess } })],
-    ['noise floor', (excess) => ({ cluster: { max_round_rho_units: units - excess } })],
-    ['no noise', (excess) => ({ privacy: { noise_variance_numerator: 0 }, cluster: { unsafe_no_noise: !excess } })],
   ])('reports "%s" exactly beyond the limit', (problem, change) => {
     expect(() => round.verify(change(0))).not.toThrow();
     expect(() => round.verify(change(1))).toThrow(problem);

@@ -123,6 +123,34 @@ it.each<[string, (fixture: Fixture) => unknown]>([
   expect(mockSeeds.map(isWiped)).toEqual([true, true]);
 });
 
+it.each<[string, (fixture: Fixture, excess: number) => void]>([
+  [
+    'round time',
+    ({ member, round }, excess) => {
+      member.now = () => START_MS - round.view.policy.clock_tolerance_ms - excess;
+    },
+  ],
+  [
+    'deadline',
+    ({ member, round }, excess) => {
+      member.config.lateRoundMs = 500;
+      member.now = () => round.config.deadline_ms + round.view.policy.clock_tolerance_ms + 500 + excess;
+    },
+  ],
+  [
+    'honest quorum',
+    ({ member: { context } }, excess) => {
+      context.limits = { ...context.limits, minHonestPerGroup: 2 + excess };
+    },
+  ],
+])("rejects a round whose %s is just beyond the member's limit", async (_, change) => {
+  const fixture = closeRound();
+  change(fixture, 1);
+  await expect(fixture.rounds.open(fixture.shown, signal)).rejects.toMatchObject({ code: 'policy' });
+  change(fixture, 0);
+  await expect(fixture.rounds.open(fixture.shown, signal)).resolves.toBeDefined();
+});
+
 it("wipes the seeds when the member's loop fails", async () => {
   const { member, shown } = closeRound();
   const committee = new Committee(member as unknown as Member);
