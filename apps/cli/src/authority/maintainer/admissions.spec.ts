@@ -19,6 +19,7 @@ import { readSecret } from '../../files';
 import { locateOwnInvitation, readInvitationFile } from '../../invitation-format/invitation-file';
 import { FleetDirectory } from '../directory/fleet-directory';
 import { issueInvitations } from '../membership/invitations';
+import { signNextRoster } from '../signing/documents';
 import { runPass } from './pass';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
@@ -126,6 +127,32 @@ it("replaces a node's key only near its certificate's expiry", async () => {
   expect(await renew()).toBe(false);
   nowMs += 340 * DAY_MS;
   expect(await renew()).toBe(true);
+});
+
+describe.each<[string, (serial: number) => unknown]>([
+  ['a revocation', () => signNextRoster(directory, [id])],
+  ['a revocation that stopped before it signed a roster', (serial) => directory.revoke([serial])],
+])('after %s', (_, revoke) => {
+  it('readmits the node through no replay, request or renewal', async () => {
+    const secretKey = random(32);
+    const enrolment = askToEnrol(token, secretKey);
+    await relay([enrolment]);
+    const before = readView();
+    const { serial } = before.certificates.get(id)!;
+    revoke(serial);
+    async function expectRevokedAfter(request: EnrolmentRequest): Promise<void> {
+      await relay([request], before.documents);
+      const { certificates, revoked } = readView();
+      expect([certificates.get(id)?.serial, revoked.has(serial)]).toEqual([serial, true]);
+    }
+
+    await expectRevokedAfter(enrolment);
+    await expectRevokedAfter(enrol());
+    nowMs += 360 * DAY_MS;
+    await expectRevokedAfter(askToRenew(before, { id, secretKey }, random(32), nowMs));
+    // The other certificates were renewed, so the revoked one was due too.
+    expect(readView().certificates.get(readOperator().id)?.serial).toBeGreaterThan(serial);
+  });
 });
 
 it('adopts no documents that another key signed', async () => {
