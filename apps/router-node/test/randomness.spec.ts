@@ -76,6 +76,26 @@ it("uses the platform's bytes for coins and plain ranking ids", async () => {
   expect(block.indexOf(Buffer.from(result.id, 'base64url'))).toBe(8);
 });
 
+describe('an object that is used repeatedly with the same arguments', () => {
+  const { sealing } = createStoreKey(key);
+  const rotated = createStoreKey(key, random(32)).sealing;
+  const [ids, tags, draw] = [new RankingIds(key), new CallTags(key), createDraws()];
+
+  it.each<[string, () => unknown]>([
+    ['the nonce of a stored secret', () => sealing.seal(key, '').subarray(1, 25).join()],
+    ['a nonce during a key rotation', () => rotated.seal(key, '').subarray(1, 25).join()],
+    ['the nonce of a ranking id', () => ids.create('m', 0, 0).slice(0, 16)],
+    ['a plain ranking id', () => ids.create('m', undefined, 0)],
+    ['the nonce of a call tag', () => tags.create().split('-')[1]],
+    ["a row's draw", draw],
+    ['a coin', drawUniform],
+  ])('does not repeat %s', async (name, create) => {
+    // This many values exhaust every pool of random bytes at least twice.
+    const { result } = await withSeededPlatform(name, () => Array.from({ length: 2100 }, create));
+    expect(new Set(result).size).toBe(result.length);
+  });
+});
+
 describe('the store', () => {
   it("uses the platform's bytes for its rows' draws and digest key", async () => {
     const store = new SharingStore(folder(), {}, key);

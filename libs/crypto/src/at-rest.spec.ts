@@ -27,6 +27,11 @@ describe('atRest', () => {
     expect(hex(opened)).toBe(hex(secret));
   });
 
+  it('draws a new nonce for every blob', () => {
+    const nonces = ['a', 'a', 'b', 'a'].map((context) => hex(storeKey.seal(secret, context).subarray(1, 25)));
+    expect(new Set(nonces).size).toBe(4);
+  });
+
   it.each(released.cases)(
     'stays compatible with blobs from the last release: $context',
     ({ context, plaintext, blob }) => {

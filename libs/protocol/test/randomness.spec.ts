@@ -60,6 +60,14 @@ it('uses separate random bytes for every key and seed', async () => {
   expect(new Set(positions).size).toBe(5 + 2 + 6);
 });
 
+it('draws new keys for each epoch of one member', () => {
+  const fleet = quietFleet(1, 1, 1);
+  fleet.startEpoch(now);
+  fleet.startEpoch(now);
+  const keys = [...fleet.members[0].state.seats.values()].flatMap(({ secrets }) => Object.values(secrets!));
+  expect(new Set(keys.map(String)).size).toBe(4);
+});
+
 it.each([
   ['without', () => new Scenario(quietFleet(1, 1, 2), { privacy: { ...plan.privacy, rho: 0.5 } })],
   ['with', () => new MinimumRound()],

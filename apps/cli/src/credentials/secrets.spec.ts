@@ -118,6 +118,12 @@ describe("the platform's generator", () => {
   });
 });
 
+it("draws a new nonce for each of an operator's requests", async () => {
+  const drawNonce = async () =>
+    operatorRequestMessage.decode((await signRequest(operator, { action: 'reload' })).body).nonce;
+  expect(await drawNonce()).not.toEqual(await drawNonce());
+});
+
 describe('no loaded key remains', () => {
   beforeEach(async () => {
     await createNextIdentity(file, {});

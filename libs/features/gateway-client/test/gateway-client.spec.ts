@@ -38,6 +38,11 @@ describe('the gateway client', () => {
     });
   });
 
+  it('sends a new tag with each call', async () => {
+    for (let i = 0; i < 2; i++) await client.complete('better', request);
+    expect(new Set(JSON.stringify(mock.calls).match(/secagg-[\da-f]{16}-/g)).size).toBe(2);
+  });
+
   it('omits those fields if another gateway rejects them', async () => {
     mock.override = (call) =>
       call.body.cache ? { status: 400, body: { error: 'Unknown parameter: cache' } } : 'Hello';
