@@ -3,8 +3,8 @@
  * could otherwise be wrong only for a layout with presence or quotas, for example.
  */
 import { type InputTerms, verifiedWordBits } from '@secagg/crypto';
-import { defaultFields, type FieldSpec, type RoundLayout, type SignedLayout, wordBitsFor } from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout, SIGNED_MEASURES } from '@secagg/schema/internal';
+import { defaultFields, type FieldSpec, type RoundLayout, wordBitsFor } from '@secagg/schema';
+import { buildWatchKeys, createSignedLayout, SIGNED_MEASURES, type SignedLayout } from '@secagg/schema/internal';
 import { worstCaseUnits } from '../src';
 import { readInputTerms } from '../src/core/verified-inputs/terms';
 import { type Changes, createRound } from './support/altered-announcement';

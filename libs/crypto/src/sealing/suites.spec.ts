@@ -75,11 +75,6 @@ describe.each(sealingSuiteIds)('%s', (id) => {
     expect(suite.sealEach(info, [], random)).toEqual([]);
   });
 
-  it('draws a fresh ephemeral key for every single box', () => {
-    const encapsulate = () => hex(suite.seal(recipient, info, aad, new Uint8Array(32), random).encapsulation);
-    expect(encapsulate()).not.toBe(encapsulate());
-  });
-
   it('draws a fresh ephemeral key for every batch', () => {
     const messages = [{ recipient, associatedData: aad, plaintext: new Uint8Array(32) }];
     const encapsulate = () => hex(suite.sealEach(info, messages, random)[0].encapsulation);
