@@ -1,13 +1,14 @@
 /**
  * Copies a committee member's files at the moment at which it sends each signed statement. A member that restarts from
  * such a copy must not contradict the statement. Each conflicting request comes from another history of the same fleet,
- * in which the member accepted it. crash.spec.ts covers contributions, and key-files.spec.ts covers renewal requests.
+ * in which the member accepted it. crash.spec.ts kills a router while it sends a contribution, and key-files.spec.ts
+ * covers the key of a renewal request.
  */
 import { cpSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createStoreKey } from '@secagg/host';
-import { LocalFleet, type RoundPlan, roundKey, startEpoch } from '@secagg/protocol';
+import { contribute, LocalFleet, type RoundPlan, roundKey, roundOf, startEpoch } from '@secagg/protocol';
 import {
   answerBodyMessage,
   defaultFields,
@@ -29,6 +30,7 @@ import { seat, sign } from '../src/committee/epochs';
 import { type Member } from '../src/committee/member';
 import { OpenedRounds } from '../src/committee/opened-rounds';
 import { type CommitteeStore, openCommitteeStore } from '../src/store/committee/committee-store';
+import { openRouterStore } from '../src/store/router/router-store';
 
 /**
  * A new kind of work fails the type check until `DELIVERIES` lists it. Arrivals need no signature. Transfers and
@@ -211,5 +213,34 @@ describe.each(['events', 'snapshot'])('a member that crashes while it sends, and
   it('is bound to the contributions of a vote that preceded its report', async () => {
     const voted = await handle(copyDisk(opened['sign-epoch'].disk), opened.vote);
     await expect(restart(voted, otherRouters.report)).rejects.toMatchObject({ details: { check: 'report.once' } });
+  });
+});
+
+describe.each([
+  ['events', 512],
+  ['snapshot', 1],
+])('a router that restarts from its %s', (_, eventsPerSnapshot) => {
+  it('retains its contribution and charge, and signs no second contribution', () => {
+    const { authority, cluster, coordinator, routers, view } = opened.seat.fleet;
+    const { verified: round } = roundOf(coordinator.state, roundKey(cluster, 1));
+    const open = (dataDir: string) => openRouterStore({ dataDir, eventsPerSnapshot }, authority.publicKey, ignore);
+    const contributeFrom = ({ journal }: ReturnType<typeof open>): Uint8Array =>
+      journal.commit((state) =>
+        contribute(state, routers[0], round, new Float64Array(round.dimension), random, START_MS),
+      );
+    const dataDir = mkdtempSync(join(root, 'router-'));
+    const store = open(dataDir);
+    store.journal.append([{ type: 'fleet-updated', documents: view.documents }]);
+    const bytes = contributeFrom(store);
+    const restarted = open(copyDisk(dataDir));
+    try {
+      const { participations, ledger, highestEpoch } = restarted.journal.state;
+      expect(participations.get(round.key)?.bytes).toEqual(bytes);
+      expect([ledger, highestEpoch]).toEqual([store.journal.state.ledger, round.config.epoch]);
+      expect(() => contributeFrom(restarted)).toThrow('not above the highest round contributed to');
+    } finally {
+      store.close();
+      restarted.close();
+    }
   });
 });
