@@ -7,6 +7,7 @@ import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type WorkerFeature } from '@secagg/node-feature/worker';
 import { LocalFleet, type RoundState } from '@secagg/protocol';
 import { defaultFields } from '@secagg/schema';
+import { createSignedLayout, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { configSchema } from '../../src/config';
 import { openFeatures } from '../../src/features/worker';
 import { OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
@@ -16,6 +17,7 @@ import { openObservationStore } from '../../src/worker/observation-store';
 
 const STEP_MS = 600_000;
 const STEPS_PER_ROUND = 36;
+const PERIOD_MS = STEPS_PER_ROUND * STEP_MS;
 const ROUNDS = 28;
 /** The model's success rate falls from 0.95 to 0.5 in the middle of this round's period. */
 const CHANGE_ROUND = 14;
@@ -44,15 +46,32 @@ function readUsedBytes(path: string): number {
   return (pages - freePages) * pageSize;
 }
 
-/**
- * @param scale divides the rate of 200 requests a second and the default limits
- * @param idEvery one request in this many has an id
- */
-export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: number): Promise<RoundRecord[]> {
+interface WeekOptions {
+  /** Divides the rate of 200 requests a second, the limit on ids, and the limits of a store without quotas. */
+  readonly scale: number;
+  /** One request in this many has an id. */
+  readonly idEvery: number;
+  /** Whether the policy signs periods, and the limit and the quota of `--owners several`. */
+  readonly quotas: boolean;
+}
+
+export async function simulateBusyWeek(
+  dataDir: string,
+  { scale, idEvery, quotas }: WeekOptions,
+): Promise<RoundRecord[]> {
   let nowMs = Date.UTC(2026, 0, 1);
   const random = (length: number) => new Uint8Array(randomBytes(length));
-  const fleet = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random, nowMs });
-  fleet.startEpoch(nowMs);
+  const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: REQUESTS_PER_PAIR.several, quotas } });
+  const fleet = new LocalFleet({
+    routers: 3,
+    committee: { size: 1, threshold: 1 },
+    random,
+    nowMs,
+    ...(quotas && {
+      policy: { protocol_versions: [1, 2, 3, 4] },
+      cluster: { layout, privacy_units: ['request'], periods: { min_ms: PERIOD_MS } },
+    }),
+  });
   const [{ identity }] = fleet.routers;
   const paths = { dataDir, identityKeyFile: 'unused', authorityKeyFile: 'unused' };
   const defaults = configSchema.parse({
@@ -64,8 +83,10 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
   const limits = getSampleLimits(defaults);
   const config = observationSettings({
     ...defaults,
-    maxObservations: limits.maxObservations / scale,
-    maxRequestsPerRound: limits.maxRequestsPerRound / scale,
+    ...(!quotas && {
+      maxObservations: limits.maxObservations / scale,
+      maxRequestsPerRound: limits.maxRequestsPerRound / scale,
+    }),
     maxRememberedRequests: defaults.maxRememberedRequests / scale,
   });
   // The contribution is encrypted, so record the vector before the node adds noise.
@@ -80,12 +101,15 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
     (host, settings) => ({ ...openFeatures(host, settings), recorder }),
     () => nowMs,
   );
-  const fields = defaultFields();
+  if (quotas) {
+    await service.setSignedPairs(layout.pairs);
+    await service.setPeriodTerms({ minMs: PERIOD_MS, layout });
+  }
   const plan = {
-    keys: ['m:t'],
-    fields,
+    keys: ['m:general'],
+    fields: defaultFields(),
     maxRequestsPerRouter: Math.max(400, 10_000 / scale),
-    minParticipantsPerGroup: 2,
+    minParticipantsPerGroup: 3,
     maxParticipants: 3,
     groups: 1,
     combination: 'sum',
@@ -93,14 +117,13 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
     sendDelayMs: 0,
     durationMs: 1000,
   } as const;
-  const announcedAtMs = nowMs;
 
   let sent = 0;
   async function sendStep(failEvery: number): Promise<void> {
     for (let left = (200 * STEP_MS) / 1000 / scale; left > 0; left -= 5000) {
       const rows = Array.from({ length: Math.min(left, 5000) }, () => {
         const id = ++sent % idEvery === 0 ? `"id":"request-${sent}",` : '';
-        return `{${id}"model":"m","task":"t","success":${sent % failEvery > 0},"latency_s":1}`;
+        return `{${id}"model":"m","task":"general","success":${sent % failEvery > 0},"latency_s":1}`;
       });
       const body = new TextEncoder().encode(`[${rows.join()}]`);
       const { answer } = await service.accept({ contentType: 'application/json', body, bounds: DEFAULT_BOUNDS });
@@ -118,12 +141,14 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
       memoryBytes = Math.max(memoryBytes, process.memoryUsage.rss());
     }
     const { sampling, waiting } = await service.status();
-    const { key } = fleet.announce(plan, announcedAtMs);
+    fleet.startEpoch(nowMs);
+    const { key } = fleet.announce({ ...plan, ...(quotas && { startMs: nowMs - PERIOD_MS }) }, nowMs);
     const { verified } = fleet.coordinator.state.rounds.get(key) as RoundState;
     fleet.coordinator.state.rounds.delete(key);
     const open = { announcement: verified.announcement, epoch_certificate: verified.epoch.certificate };
     const { observations } = await service.prepare({ open, secretKey: identity.secretKey, seenAtMs: nowMs });
     await service.settleClaim({ roundKey: key, outcome: 'published' });
+    const { fields } = verified.config.layout;
     const at = fields.findIndex(({ name }) => name === 'successes');
     records.push({
       successRate: (vector[at] / observations + fields[at].centre_units) / fields[at].scale,
@@ -141,7 +166,7 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
 }
 
 /** Returns the largest value of the last two days, divided by the largest value of the second and third days. */
-export function measureGrowth(records: readonly RoundRecord[], metric: 'diskMb' | 'retainedMb' | 'memoryMb'): number {
+export function measureGrowth(records: readonly RoundRecord[], metric: 'diskMb' | 'memoryMb'): number {
   const peak = (from: number, to: number) => Math.max(...records.slice(from, to).map((record) => record[metric]));
   return peak(20, 28) / peak(4, 12);
 }
