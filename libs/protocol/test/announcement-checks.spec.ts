@@ -1,6 +1,6 @@
 /**
  * Violates one rule of an announcement at a time. Many checks overlap and share the code `policy`, so only the message
- * shows that a particular check still exists. announcement-limits.spec.ts tests the numeric bounds under each layout.
+ * shows that a particular check still exists. announcement-limits.slow.spec.ts tests the numeric bounds under each layout.
  */
 import { emptyLedger } from '@secagg/dp-noise';
 import { type ClusterPolicy } from '@secagg/schema';

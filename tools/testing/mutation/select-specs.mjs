@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 
 /** These specs run built services or take minutes. A mutant exists only in the source that Jest loads. */
-const UNSUITABLE = /^apps\/[^/]+\/test\/(?!quotas\/)|\.(slow|scheduled)\.spec\.ts$/;
+const UNSUITABLE = /^apps\/[^/]+\/test\/(?!quotas\/)|\.scheduled\.spec\.ts$/;
 
 /**
  * Returns the paths in the table of each claim on the auditors' page.
@@ -26,7 +26,8 @@ function readClaims() {
 export function selectSpecs(file) {
   const project = `${file.split('/src/')[0]}/`;
   const listed = readClaims().flatMap((paths) => (paths.includes(file) ? paths : []));
-  return [...new Set([file.replace(/\.ts$/, '.spec.ts'), ...listed])].filter(
+  const adjacent = ['.spec.ts', '.slow.spec.ts'].map((suffix) => file.replace(/\.ts$/, suffix));
+  return [...new Set([...adjacent, ...listed])].filter(
     (path) => path.endsWith('.spec.ts') && path.startsWith(project) && !UNSUITABLE.test(path) && existsSync(path),
   );
 }

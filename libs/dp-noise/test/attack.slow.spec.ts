@@ -3,7 +3,7 @@
  *
  * The tests simulate 20,000 rounds for each of two neighbouring fleets. The attacker knows everything except the honest
  * routers' noise, so its best test compares a threshold with the projection of the sum onto the target's contribution.
- * `attack-over-rounds.spec.ts` covers several rounds.
+ * `attack-over-rounds.slow.spec.ts` covers several rounds.
  */
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
