@@ -8,9 +8,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { NODE_BUNDLE } from './node-bundle.mjs';
+import { TOOL_BUNDLE } from './node-bundle.mjs';
 
 const [entryPoint, outdir] = process.argv.slice(2);
 rmSync(outdir, { recursive: true, force: true });
-await build({ ...NODE_BUNDLE, entryPoints: [entryPoint], outdir, packages: 'external', sourcemap: true });
+await build({ ...TOOL_BUNDLE, entryPoints: [entryPoint], outdir, sourcemap: true });
 writeFileSync(join(outdir, 'package.json'), '{ "type": "module" }\n');

@@ -12,7 +12,7 @@ import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { root } from './declarations.mjs';
 import { exportedNames } from './exported-names.mjs';
-import { NODE_BUNDLE } from './node-bundle.mjs';
+import { NODE_BUNDLE, TOOL_BUNDLE } from './node-bundle.mjs';
 
 const git = (...args) => execFileSync('git', args, { cwd: root, maxBuffer: 2 ** 30 });
 
@@ -48,7 +48,7 @@ for (const project of ['apps/coordinator', 'apps/router-node', 'apps/parent', fi
   const entryPoints = readdirSync(source)
     .filter((name) => name === 'main.ts' || name.endsWith('-worker.ts'))
     .map((name) => join(source, name));
-  await addBundle(basename(project), { entryPoints, splitting: true });
+  await addBundle(basename(project), { entryPoints, splitting: true, banner: TOOL_BUNDLE.banner });
 }
 await addBundle('client', {
   entryPoints: [join(directory, 'libs/client/src/index.ts')],

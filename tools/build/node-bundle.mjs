@@ -14,12 +14,19 @@ export const NODE_BUNDLE = {
   format: 'esm',
 };
 
+/** The options for code that runs in the workspace. It needs `require`, with which the journal loads SQLite. */
+export const TOOL_BUNDLE = {
+  ...NODE_BUNDLE,
+  packages: 'external',
+  banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+};
+
 /** Bundles and imports a TypeScript module. The bundle is written inside the workspace so that its imports resolve. */
 export async function importSource(path) {
   const directory = mkdtempSync(join(root, 'node_modules/.secagg-source-'));
   const outfile = join(directory, 'bundle.mjs');
   try {
-    await build({ ...NODE_BUNDLE, entryPoints: [path], outfile, packages: 'external' });
+    await build({ ...TOOL_BUNDLE, entryPoints: [path], outfile });
     return await import(pathToFileURL(outfile).href);
   } finally {
     rmSync(directory, { recursive: true, force: true });

@@ -24,8 +24,9 @@ import {
   syncPath,
   decodeTextFile,
 } from '@secagg/host';
+import { openSqlite } from '@secagg/journal/sqlite';
 import { decodeHexKey } from '@secagg/schema/internal';
-import Database from 'libsql';
+import type Libsql from 'libsql';
 import { CommandError } from './output';
 
 /** Returns true if a file exists and is not empty. An interrupted command or a full disk can leave an empty file. */
@@ -146,7 +147,7 @@ export async function withFileLock<T>(
     chmodSync(lockFile, statSync(directory).mode & 0o666);
     copyOwner(lockFile, directory);
   }
-  const lock = new Database(lockFile, { timeout: 0 });
+  const lock = openSqlite(lockFile, { timeout: 0 });
   try {
     for (const sinceMs = performance.now(); !tryLock(lock); await pause(LOCK_POLL_MS))
       if (performance.now() - sinceMs > timeoutMs) throw new HostFault(exitCodes.inUse, busyMessage);
@@ -159,7 +160,7 @@ export async function withFileLock<T>(
 
 /** Returns true if another process holds the SQLite lock on a file. */
 export function isLocked(file: string): boolean {
-  const lock = new Database(file, { timeout: 0 });
+  const lock = openSqlite(file, { timeout: 0 });
   try {
     return !tryLock(lock);
   } finally {
@@ -168,7 +169,7 @@ export function isLocked(file: string): boolean {
   }
 }
 
-function tryLock(lock: InstanceType<typeof Database>): boolean {
+function tryLock(lock: Libsql.Database): boolean {
   try {
     // Keep the journal in memory, so that no journal file is created.
     lock.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');

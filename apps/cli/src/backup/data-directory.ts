@@ -7,13 +7,13 @@
  */
 import { chmodSync, copyFileSync, existsSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import Database from 'libsql';
 import { nextIdentityFile, shellQuote } from '@secagg/host';
+import { openSqlite } from '@secagg/journal/sqlite';
 import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../files';
 import { addWarnings, CommandError, UsageError } from '../output';
 import { appendDigest, type BackupFormat, readRange, verifyDigest } from './digest';
 
-type SqliteDatabase = InstanceType<typeof Database>;
+type SqliteDatabase = ReturnType<typeof openSqlite>;
 /**
  * A database that will be renamed must not prepare statements. The driver holds the file open until they are
  * garbage-collected, and Windows cannot rename an open database.
@@ -199,7 +199,7 @@ function identifyService(backup: SqliteDatabase): Kind {
 }
 
 function withDatabase<T>(path: string, act: (database: SqliteDatabase) => T): T {
-  const database = new Database(path, { timeout: TIMEOUT_MS });
+  const database = openSqlite(path, { timeout: TIMEOUT_MS });
   try {
     return act(database);
   } finally {

@@ -3,9 +3,10 @@
  * their tables, but a replica lists contributions by their headers and finishes rounds through its task queue.
  */
 import { isArrayBuffer } from 'node:util/types';
+import { openSqlite } from '@secagg/journal/sqlite';
 import { acceptedContribution } from '@secagg/protocol';
 import { type Kysely, sql } from 'kysely';
-import Libsql from 'libsql';
+import type Libsql from 'libsql';
 import { encodeEntry } from '../journal/journal-entries';
 import { type Migration, migrate, migrations, postgresTypes, rejectUnknownVersions } from '../store/migrations';
 import { type Tables } from '../store/tables';
@@ -26,7 +27,7 @@ const MARK_TABLE = 'backup_mark';
  * @throws ConfigError if a newer release wrote the backup
  */
 export async function importBackup(url: string, file: string, assumedRounds?: number): Promise<number> {
-  const backup = new Libsql(file);
+  const backup = openSqlite(file);
   try {
     // Read one snapshot, in case the file is not a backup but the database of a running coordinator.
     backup.exec('BEGIN');

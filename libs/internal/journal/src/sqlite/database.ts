@@ -4,8 +4,9 @@ import { basename } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { exitCodes, failpoint, toHostFault, HostFault, ensurePrivateDatabase, syncPath } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
-import Libsql from 'libsql';
+import type Libsql from 'libsql';
 import { closeAfterFailure, closeConnection, retryClose } from './close-connection';
+import { openSqlite } from './driver';
 
 export type SqlValue = string | number | Uint8Array | null;
 /** A row's values in the order of the selected columns. Byte strings are `Uint8Array`s. */
@@ -51,7 +52,7 @@ export class Database {
     ensurePrivateDatabase(path, groupAccess);
     retryClose(path);
     const unlock = readable ? lock(path) : () => undefined;
-    const db = new Libsql(path, { timeout: OPEN_TIMEOUT_MS });
+    const db = openSqlite(path, { timeout: OPEN_TIMEOUT_MS });
     try {
       // Set this before enabling WAL, so that the first access takes the lock permanently.
       if (!readable) db.pragma('locking_mode=EXCLUSIVE');
@@ -80,7 +81,7 @@ export class Database {
 
   /** Creates a database that writes no file, so that even a killed process leaves no data behind. */
   static openInMemory(migrations: readonly Migration[]): Database {
-    const db = new Libsql(IN_MEMORY);
+    const db = openSqlite(IN_MEMORY);
     db.pragma('temp_store=MEMORY');
     const database = new Database(db, IN_MEMORY, () => undefined, false);
     database.migrate(IN_MEMORY, migrations);
@@ -284,7 +285,7 @@ function lock(path: string): () => void {
   // The file stays empty, so it does not matter that earlier releases made it world-readable. Do not open an existing
   // file here, because closing any descriptor for a file frees all of the process's locks on it (fcntl(2)).
   if (!existsSync(file)) closeSync(openSync(file, 'a', 0o600));
-  const guard = new Libsql(file, { timeout: OPEN_TIMEOUT_MS });
+  const guard = openSqlite(file, { timeout: OPEN_TIMEOUT_MS });
   try {
     guard.exec('BEGIN EXCLUSIVE');
   } catch (error) {
