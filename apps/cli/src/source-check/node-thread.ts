@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { type SignalReplay, type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
 import { type SpanCount, type SpanCountRequest } from '@secagg/gateway-formats/span-count';
+import { loadSqlite } from '@secagg/journal/sqlite';
 import { requireProgram } from '../programs';
 import { deferStopSignals } from './stop-signals';
 
@@ -16,6 +17,8 @@ export const replaySignals = (request: SignalReplayRequest, onProgress: Progress
   runThread(request, onProgress);
 
 async function runThread<Result extends object>(request: object, onProgress?: ProgressListener): Promise<Result> {
+  // The thread opens a database, and its error would arrive here without its class and be reported as a bug.
+  loadSqlite();
   const script = join(dirname(requireProgram('router-node')), 'source-check-worker.js');
   const worker = new Worker(script, { workerData: request });
   let result: Result | undefined;

@@ -64,6 +64,19 @@ describe("without SQLite's binary", () => {
     expectAdvice(runCommand(line, configFile));
   });
 
+  it('names the remedy in secagg check-source', () => {
+    const signals = [1, 2, 3].map((hour) => ({
+      schema_version: 1,
+      aggregation_round: hour,
+      cluster_hash: 'production_cluster_EU',
+      participant_count: 1,
+      timestamp: new Date(Date.UTC(2025, 0, 1, hour)).toISOString(),
+      reward_signals: { 'a:chat': { success_rate: 1, avg_latency: 1, total_samples: 300 } },
+    }));
+    writeFileSync(at('signals.jsonl'), signals.map((signal) => JSON.stringify(signal)).join('\n'));
+    expectAdvice(runCommand('check-source --signals signals.jsonl'));
+  });
+
   it('names the remedy in secagg start', async () => {
     expectAdvice(runCommand(`start --port ${await freePort()}`));
   });
