@@ -112,8 +112,9 @@ describe.each([
   let runInProject: (line: string) => Promise<string>;
   beforeAll(async () => {
     const tools = await createProject(join(directory, tool.replace(/\W/g, '')), tool);
+    const resolution = tool === 'yarn@1' ? `${readFromPage(/the resolution `(.*?)`/)},` : '';
     const project = writeProject({
-      [file]: readBlock('pnpm and Yarn', language),
+      [file]: readBlock('pnpm and Yarn', language).replace('"resolutions": {', (start) => start + resolution),
       // Yarn has a default registry of its own, and Yarn 1 also checks its website for updates.
       '.yarnrc': `registry "${registry}"\ndisable-self-update-check true\nnetwork-timeout 600000\n`,
       '.yarnrc.yml': `npmRegistryServer: "${registry}"\n${readFromPage(/`(nodeLinker: .*?)`/)}\n`,
