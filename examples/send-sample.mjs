@@ -12,6 +12,8 @@ const STARTUP_WAIT_S = 120;
 /** A node accepts RFC 3339, and the forms of Python's `str(datetime)` and Java's `ZonedDateTime`. */
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)(?:\[[\w/+:-]+\])?$/;
 const MAX_TIME_LENGTH = 40;
+/** These errors concern a single signal, which the check's prediction also omits. */
+const SIGNAL_ERROR = /"code":"(invalid|malformed|policy|too_large)"/;
 
 /** Reads UTF-8 or UTF-16, with or without gzip. The name `-` selects standard input. */
 async function readText(file) {
@@ -75,8 +77,12 @@ async function waitUntilReady(url) {
   }
 }
 
-/** Gives each signal a new time and number, so that you can send the same period again for another round. */
+/**
+ * Gives each signal a new time and number, so that you can send the same period again for another round.
+ * Returns the number of signals that the node accepted.
+ */
 async function sendSignals(url, signals) {
+  const rejections = [];
   let endMs = 0;
   for (const signal of signals) {
     endMs = Math.max(Date.now(), endMs + 1);
@@ -89,8 +95,15 @@ async function sendSignals(url, signals) {
     const headers = { 'content-type': 'application/json' };
     const response = await fetch(`${url}/v1/signal`, { method: 'PUT', headers, body });
     const reply = await response.text();
-    if (!response.ok) throw new Error(`${url} rejected the signal of ${signal.timestamp}: ${reply}`);
+    if (response.ok) continue;
+    const rejection = `the signal of ${signal.timestamp}: ${reply}`;
+    if (!SIGNAL_ERROR.test(reply)) throw new Error(`${url} rejected ${rejection}`);
+    rejections.push(rejection);
   }
+  const summary = `${url} rejected ${rejections.length} of ${signals.length} signals, starting with ${rejections[0]}`;
+  if (rejections.length === signals.length) throw new Error(summary);
+  if (rejections.length > 0) console.error(`warning: ${summary}`);
+  return signals.length - rejections.length;
 }
 
 try {
@@ -104,8 +117,8 @@ try {
   const urls = values.ports.split(',').map((port) => `http://127.0.0.1:${Number(port)}`);
   for (const url of urls) await waitUntilReady(url);
   for (const url of urls) {
-    await sendSignals(url, signals);
-    console.log(`${url} accepted ${signals.length} ${signals.length === 1 ? 'signal' : 'signals'}`);
+    const accepted = await sendSignals(url, signals);
+    console.log(`${url} accepted ${accepted} ${accepted === 1 ? 'signal' : 'signals'}`);
   }
 } catch (error) {
   console.error(`cannot send the sample: ${error.cause?.message ?? error.message}`);

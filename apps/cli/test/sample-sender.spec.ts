@@ -12,6 +12,8 @@ import { readSample } from '../src/source-check/signals/read-sample';
 
 interface Signal {
   readonly reward_signals: object;
+  /** The error code with which the test's server responds. */
+  readonly rejection?: string;
 }
 
 const SENDER = join(__dirname, '../../../examples/send-sample.mjs');
@@ -21,7 +23,12 @@ const directory = mkdtempSync(join(tmpdir(), 'secagg-sender-'));
 const received: string[] = [];
 const server = createServer((request, response) => {
   if (request.method !== 'PUT') response.end();
-  else void json(request).then((body) => response.end(void received.push(getPair(body as Signal))));
+  else
+    void json(request).then((body) => {
+      const { rejection: code } = body as Signal;
+      if (code) response.writeHead(400).end(JSON.stringify({ code }));
+      else response.end(void received.push(getPair(body as Signal)));
+    });
 });
 let port: string;
 
@@ -112,4 +119,23 @@ it.each<[string, unknown]>([
   expect((await readSample(paths)).filter(({ signal }) => !signal)).toHaveLength(1);
   const err: unknown = expect.stringContaining(`invalid ${field} in signal 2 of ${paths[0]}`);
   expect(await send(paths)).toEqual({ status: 1, err, pairs: [] });
+});
+
+describe('if a node rejects a signal', () => {
+  const valid = createSignal(TO, 1);
+  const sendRejected = (rejection: string, ...others: Signal[]): ReturnType<typeof send> =>
+    send(saveFiles([JSON.stringify([{ ...createSignal(FROM, 0), rejection }, ...others])]));
+
+  it.each(['invalid', 'policy'])('reports the code %s, and sends the other signals', async (code) => {
+    const err: unknown = expect.stringMatching(`rejected 1 of 2 signals.*${FROM}.*${code}`);
+    expect(await sendRejected(code, valid)).toEqual({ status: 0, err, pairs: [getPair(valid)] });
+  });
+
+  it('fails if the node accepts no signal', async () => {
+    expect(await sendRejected('invalid')).toMatchObject({ status: 1 });
+  });
+
+  it('stops if the signal is not the cause', async () => {
+    expect(await sendRejected('internal', valid)).toMatchObject({ status: 1, pairs: [] });
+  });
 });
