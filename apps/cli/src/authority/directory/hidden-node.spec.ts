@@ -1,10 +1,12 @@
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listen } from '@secagg/test-support/ports';
 import { secagg } from '../../../test/support/secagg';
-import { authorityFile, coordinatorUrl, onlyCluster } from './fleet-lookup';
+import { formatFleetCommands } from '../../source-check/signals/commands';
+import { type Proposal } from '../../source-check/signals/propose-fleet';
+import { authorityFile, coordinatorUrl, getDefaultFleet, onlyCluster } from './fleet-lookup';
 
 const WARNING = 'used the fleet trial in the directory fleet, but the node berlin belongs to another fleet';
 const CLUSTER = 'ab'.repeat(32);
@@ -21,6 +23,11 @@ function addNode(id: string, fleet: string): void {
   copyFileSync(join(fleet, 'authority.pub'), join(id, 'authority.pub'));
 }
 
+function addStandaloneNode(): void {
+  mkdirSync('secagg-node');
+  writeFileSync('secagg-node/router-node.json', JSON.stringify({ standalone: true, dataDir: 'data' }), { mode: 0o600 });
+}
+
 const readErrors = async (line: string): Promise<string> => (await secagg(...line.split(' '))).err;
 
 beforeAll(async () => {
@@ -32,7 +39,7 @@ beforeAll(async () => {
 });
 beforeEach(() => {
   process.env = { ...env };
-  for (const id of ['berlin', 'accra']) rmSync(id, { recursive: true, force: true });
+  for (const id of ['berlin', 'accra', 'secagg-node']) rmSync(id, { recursive: true, force: true });
 });
 afterAll(() => {
   server.close();
@@ -56,11 +63,12 @@ describe('if a local node belongs to another fleet', () => {
   it.each<[string, () => void]>([
     ['alone', () => undefined],
     ['next to another node', () => addNode('accra', 'fleet')],
+    ['next to a standalone node', addStandaloneNode],
     ['in SECAGG_CONFIG', () => void (process.env.SECAGG_CONFIG = 'berlin/router-node.json')],
   ])('advises variables that select a node %s', async (_, prepare) => {
     prepare();
     const advice = await readErrors('round result');
-    for (const [, name, value] of advice.matchAll(/(SECAGG_\w+)=(\w+)/g)) process.env[name] = value;
+    for (const [, name, value] of advice.matchAll(/(SECAGG_\w+)=([\w./-]+)/g)) process.env[name] = value;
     expect([coordinatorUrl(undefined), onlyCluster(), authorityFile(undefined)]).toEqual([
       `${url}/berlin`,
       CLUSTER,
@@ -88,4 +96,51 @@ describe('if a local node belongs to another fleet', () => {
 it('does not warn about a node of the same fleet', async () => {
   addNode('berlin', 'fleet');
   expect(await readErrors('status')).not.toContain(WARNING);
+});
+
+describe("if SECAGG_FLEET_DIR selects a node's directory", () => {
+  const readFiles = (): string[][] =>
+    readdirSync('berlin').map((name) => [name, readFileSync(join('berlin', name), 'hex')]);
+
+  beforeEach(() => {
+    addNode('berlin', 'other');
+    process.env.SECAGG_FLEET_DIR = 'berlin';
+  });
+
+  it.each(['fleet init new --cluster eu', 'fleet roster', 'fleet show'])(
+    'rejects %s, and changes no file',
+    async (line) => {
+      const before = readFiles();
+      const errors = await readErrors(line);
+      expect(readFiles()).toEqual(before);
+      expect(errors).toContain('unset SECAGG_FLEET_DIR');
+    },
+  );
+
+  it('proposes another directory for a new fleet', () => {
+    const proposal = { options: { coordinator: url, nodes: ['accra'] } } as unknown as Proposal;
+    expect(formatFleetCommands(proposal, 'secagg').init).toContain('--dir');
+  });
+});
+
+describe('after two hand-overs', () => {
+  beforeAll(() => {
+    process.env = { ...env };
+    getDefaultFleet().handOver();
+    getDefaultFleet().handOver();
+  });
+
+  it.each(['authority-1.pub', 'authority-2.pub', 'authority.pub'])(
+    'does not warn about a node with %s',
+    async (name) => {
+      addNode('berlin', 'fleet');
+      copyFileSync(join('fleet', name), 'berlin/authority.pub');
+      expect(await readErrors('status')).not.toContain(WARNING);
+    },
+  );
+
+  it('still warns about a node of another fleet', async () => {
+    addNode('berlin', 'other');
+    expect(await readErrors('status')).toContain(WARNING);
+  });
 });

@@ -3,9 +3,16 @@ import { dirname, relative } from 'node:path';
 import { shellQuote } from '@secagg/host';
 import { handOverMessage } from '@secagg/schema';
 import { listNodeDirectories } from '../../node/local-node';
-import { readLocalSetUp } from '../../node/node-directory';
-import { isConfigured, type SetUp } from '../../service-set-up';
+import { getConfigPath, readLocalSetUp } from '../../node/node-directory';
+import { isConfigured, readServiceSetUp, type SetUp } from '../../service-set-up';
 import { type FleetDirectory, readAuthorityKey } from './fleet-directory';
+
+interface LocalNode {
+  /** Undefined if the configuration is invalid. */
+  readonly node: SetUp | undefined;
+  /** The variable that selects this node among several. */
+  readonly selection?: string | undefined;
+}
 
 /** A process runs one command at a time, so the lookups need no reference to their command. */
 let chosen: FleetDirectory | undefined;
@@ -25,8 +32,7 @@ export function takeHiddenNodeWarning(): string | undefined {
 }
 
 function describeHiddenNode(directory: FleetDirectory): string | undefined {
-  const nodes = listNodes();
-  for (const node of nodes) {
+  for (const { node, selection } of listNodes()) {
     const file = node?.authorityKeyFile;
     if (node?.cluster === undefined || file === undefined) continue;
     const key = tryRead(() => readAuthorityKey(file));
@@ -36,17 +42,25 @@ function describeHiddenNode(directory: FleetDirectory): string | undefined {
     return (
       `this command used the fleet ${directory.record().fleet} in the directory ${directory.path}, but the node ` +
       `${node.id} belongs to another fleet; to select the node, set SECAGG_FLEET_DIR=${path}` +
-      (nodes.length > 1 ? ` and SECAGG_ID=${node.id}` : '')
+      (selection ? ` and ${selection}` : '')
     );
   }
   return undefined;
 }
 
-/** Lists the candidates of `findLocalNode`, with undefined for an invalid configuration. */
-function listNodes(): (SetUp | undefined)[] {
+/** Lists the candidates of `findLocalNode`. */
+function listNodes(): LocalNode[] {
   const configured = readLocalSetUp();
-  if (isConfigured(configured)) return [configured];
-  return listNodeDirectories().map((path) => tryRead(() => readLocalSetUp(path)));
+  const defaultsToStandalone = configured.standalone && !isConfigured(readServiceSetUp(process.env));
+  if (isConfigured(configured) && !defaultsToStandalone) return [{ node: configured }];
+  const paths = listNodeDirectories();
+  return paths.map((path) => {
+    const node = tryRead(() => readLocalSetUp(path));
+    // The node of `secagg start` has precedence over SECAGG_ID.
+    if (defaultsToStandalone)
+      return { node, selection: `SECAGG_CONFIG=${shellQuote(relative(process.cwd(), getConfigPath(path)))}` };
+    return { node, selection: paths.length > 1 ? `SECAGG_ID=${node?.id}` : undefined };
+  });
 }
 
 /** Compares keys, because two fleets can have the same name and URL. A node's key can precede a hand-over. */

@@ -24,7 +24,7 @@ export function formatFleetCommands({ options, declarations }: Proposal, executa
   const { owners, coordinator, nodes } = options;
   const defaultFleet = getDefaultFleet();
   const hasOtherFleet = (defaultFleet.findRecord()?.fleet ?? FLEET_NAME) !== FLEET_NAME;
-  const dir = hasOtherFleet ? FLEET_NAME : undefined;
+  const dir = hasOtherFleet || defaultFleet.belongsToParty() ? FLEET_NAME : undefined;
   const path = dir ?? defaultFleet.path;
   // One owner has a single file of invitations, from which `join` selects by the name of the node's directory.
   const invitation =
