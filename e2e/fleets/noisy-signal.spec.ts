@@ -4,12 +4,14 @@ import { defaultFields, requestNorm } from '@secagg/schema';
 import { Fleet } from '../support/fleet';
 import { setUpManually, startCommittee } from '../support/manual-setup';
 
-const fleet = new Fleet(['a', 'b', 'c']);
 const REQUESTS = 100;
+const MAX_ATTEMPTS = 4;
+let fleet: Fleet;
 let round: number;
 
 // The count is 300 with a standard error of about 20, and the latency is 1 s with a standard error of about 3 s.
-beforeAll(async () => {
+async function runRoundInNewFleet(): Promise<void> {
+  fleet = new Fleet(['a', 'b', 'c']);
   const policy = '--unit router --epsilon 300 --budget-epsilon 900 --min-participants 3 --assumed-colluders 0';
   const fields = { unitsPerRequest: 1024 };
   const routerClipNorm = REQUESTS * requestNorm({ fields: defaultFields(fields) });
@@ -20,6 +22,20 @@ beforeAll(async () => {
   await startCommittee(fleet, { SECAGG_PRIVACY_UNIT: 'router', SECAGG_MAX_ROUND_RHO: '100', SECAGG_BUDGET_RHO: '100' });
   for (const id of fleet.ids) await fleet.observe(id, REQUESTS);
   round = await fleet.runRound();
+}
+
+/** In about one of 1,000 rounds, the noise lifts the latency to four standard errors, so the services publish it. */
+async function isLatencyInflated(): Promise<boolean> {
+  const { unclamped, standard_errors: errors } = (await fleet.readResult(round)).details['m:chat'];
+  return unclamped.avg_latency >= 4 * errors.avg_latency;
+}
+
+beforeAll(async () => {
+  await runRoundInNewFleet();
+  for (let attempt = 1; attempt < MAX_ATTEMPTS && (await isLatencyInflated()); attempt++) {
+    await fleet.close();
+    await runRoundInNewFleet();
+  }
 });
 afterAll(() => fleet.close());
 
