@@ -14,7 +14,7 @@ import { usePackedProject } from './packed-project';
 const WAIT_MS = 300_000;
 const NODES = 6;
 const [CHECK] = readGuideCommands('README', 'Check your own signals');
-/** Every value is far from the thresholds, so that the noise cannot change what a round publishes. */
+/** Every value is as far as possible from the thresholds for publication. */
 const PAIRS = {
   'large:chat': { success_rate: 0.75, avg_latency: 20, quality_score: 0.8, cost_efficiency: 5e-5, total_samples: 320 },
   "it's fast:chat": { success_rate: 1, avg_latency: 0.001, quality_score: 0.5, cost_efficiency: 0, total_samples: 320 },
@@ -138,7 +138,12 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
           .slice(-4)
           .map((cell) => cell.includes('±'));
       expect(listShown(report)).toEqual([true, true, key === 'large:chat', key === 'large:chat']);
-      expect(listShown(table)).toEqual(listShown(report));
+      // Noise lifts even a true zero above the threshold of four standard errors in one of 30,000 rounds.
+      const { unclamped, standard_errors: errors } = details[key];
+      const areAboveThreshold = (['avg_latency', 'cost_efficiency'] as const).map(
+        (field) => Number(unclamped[field]) >= 4 * Number(errors[field]),
+      );
+      expect(listShown(table)).toEqual([true, true, ...areAboveThreshold]);
     }
     const rare = withheld.find(({ key, measure }) => key === 'rare:chat' && !measure);
     expect(rare).toBeDefined();
