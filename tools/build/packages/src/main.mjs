@@ -1,6 +1,6 @@
 /** Builds a tarball for every published package. Run it with `npm run pack -- --out DIR`. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { scriptCommand } from '../../command.mjs';
 import { root } from '../../declarations.mjs';
@@ -30,3 +30,7 @@ for (const name of names) {
     process.exitCode = 1;
   }
 }
+
+const stale = readdirSync(out).filter((name) => /^secagg-.*\.tgz$/.test(name) && !names.includes(name));
+if (stale.length > 0)
+  console.log(`warning: *.tgz would also install other versions; remove these files from ${out}: ${stale.join(' ')}`);

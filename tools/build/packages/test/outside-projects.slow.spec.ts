@@ -48,11 +48,20 @@ function project(name: string, type: 'module' | 'commonjs'): string {
   return home;
 }
 
+let packOutput: string;
 beforeAll(() => {
-  run(workspace, 'npm', 'run', 'pack', '--', '--out', tarballs);
+  const stale = join(tarballs, 'secagg-0.1.0.tgz');
+  mkdirSync(tarballs, { recursive: true });
+  writeFileSync(stale, '');
+  packOutput = run(workspace, 'npm', 'run', 'pack', '--', '--out', tarballs);
+  rmSync(stale);
   installPackages();
 }, 900_000);
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+it("warns about an earlier version's tarball in the output directory", () => {
+  expect(packOutput).toMatch(/^warning: .*: secagg-0\.1\.0\.tgz$/m);
+});
 
 it.each([
   ['ES modules', 'module', ModuleKind.ESNext, (code: string) => code],
