@@ -17,6 +17,7 @@ import {
   settleFloor,
 } from './floors';
 import { gatewayBenchmarks } from './gateway/benchmarks';
+import { slotBenchmarks } from './gateway/slot-margins';
 import { historyBenchmarks } from './history';
 import { longestBlockMs } from './http/large-store';
 import { rankCpuRatio } from './http/paced-ranking';
@@ -137,6 +138,7 @@ export const figures: readonly Benchmark[] = [
   isolated('signal_backlog_cpu_ratio', { target: 1.5, stretch: 1.1 }, measureSignalBacklog),
   ...ingestionBenchmarks,
   ...gatewayBenchmarks,
+  ...slotBenchmarks,
   ...historyBenchmarks,
   ...verifiedInputBenchmarks,
   ...ownersProofBenchmarks,

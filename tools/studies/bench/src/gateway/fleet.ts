@@ -40,10 +40,16 @@ export function writeGatewayPolicy(fleet: BenchFleet, models: string[], quotas: 
 }
 
 /**
- * Starts the coordinator and every committee member except the gateway's node. The round has the default deadline.
+ * Starts the coordinator and every committee member except the gateway's node.
+ * @param durationMs replaces the default duration of a round
  * @returns the signed layout
  */
-export async function startGatewayFleet(fleet: BenchFleet, models: string[], quotas: boolean): Promise<SignedLayout> {
+export async function startGatewayFleet(
+  fleet: BenchFleet,
+  models: string[],
+  quotas: boolean,
+  durationMs?: number,
+): Promise<SignedLayout> {
   const { minParticipants, epsilon } = getTerms(quotas);
   for (const id of OTHER_MEMBERS) fleet.enrolNode(id, ['committee']);
   fleet.enrolNode(GATEWAY_NODE, ['router', 'committee']);
@@ -54,6 +60,7 @@ export async function startGatewayFleet(fleet: BenchFleet, models: string[], quo
     tasks: [GENERAL_TASK],
     minParticipantsPerGroup: minParticipants,
     privacy: { epsilon },
+    durationMs,
   };
   // Profile only the gateway's node.
   for (const name of ['coordinator', ...OTHER_MEMBERS]) fleet.processOptions.set(name, {});

@@ -19,18 +19,22 @@ interface GatewayOptions {
   readonly quotas: boolean;
   /** The number of the traffic's models that the first policy signs. Defaults to all. */
   readonly signedModels?: number;
+  /** Replaces the default duration of a round. */
+  readonly durationMs?: number;
+  /** Replaces some of the node's settings. */
+  readonly settings?: object;
 }
 
 /** Starts a new fleet, and runs a measurement on its gateway. */
 export function useGateway<T>(
   scripts: Scripts,
-  { traffic, quotas, signedModels }: GatewayOptions,
+  { traffic, quotas, signedModels, durationMs, settings }: GatewayOptions,
   measure: (gateway: Gateway) => Promise<T>,
 ): Promise<T> {
   return new BenchFleet(scripts, { routers: SIMULATED_ROUTERS }).use(async (fleet) => {
     const models = traffic.models.slice(0, signedModels).map(({ model }) => model);
-    const gateway = new Gateway(fleet, await startGatewayFleet(fleet, models, quotas), traffic);
-    await gateway.startNode();
+    const gateway = new Gateway(fleet, await startGatewayFleet(fleet, models, quotas, durationMs), traffic);
+    await gateway.startNode(settings);
     return measure(gateway);
   });
 }
@@ -56,7 +60,7 @@ export class Gateway {
   }
 
   /** Resolves once the node has a committee, and knows the policy's periods. */
-  async startNode(): Promise<void> {
+  async startNode(settings?: object): Promise<void> {
     const { fleet, layout, traffic } = this;
     const hasQuotas = layout.pairs?.quota !== undefined;
     const profiling = fleet.getProfilingOptions(`gateway-p${traffic.models.length}${hasQuotas ? '' : '-release'}`);
@@ -72,6 +76,7 @@ export class Gateway {
       maxRememberedRequests: Math.ceil(DEFAULT_LIMITS.ids / SCALE),
       // Without jitter, the node sends exactly at the end of the time that it allows for preparation.
       sendSpreadMs: 0,
+      ...settings,
     });
     await this.timer.untilWaiting();
     await fleet.waitForEpoch();
