@@ -37,7 +37,10 @@ async function fillStore(gateway: Gateway, getNames: GetNames): Promise<void> {
       Array.from({ length: BATCH_SIZE }, (_, i) => createRow(i)),
     );
   }
-  const { waiting } = (await gateway.fleet.router(GATEWAY_NODE).status()).observations;
+  // With a name for each row, the status can take longer than the client's default timeout.
+  const response = await fetch(`${await gateway.node.url}/v1/status`);
+  if (!response.ok) throw new Error(`the status failed: ${await response.text()}`);
+  const { waiting } = ((await response.json()) as { observations: { waiting: number } }).observations;
   if (waiting !== CAPACITY) throw new Error(`expected ${CAPACITY} waiting rows, got ${waiting}`);
 }
 
@@ -75,8 +78,8 @@ async function publishRound({ fleet }: Gateway, { round, ...open }: StartedRound
 /** The first round aborts, because only the node contributes. The retry is also charged for returning that round's rows. */
 async function measureRatios(gateway: Gateway, getNames: GetNames): Promise<{ first: number; retry: number }> {
   const { fleet } = gateway;
-  await fillStore(gateway, getNames);
   const markMs = await gateway.readMarkMs();
+  await fillStore(gateway, getNames);
   await connectRouters(fleet, markMs);
   const first = await prepareRound(gateway, gateway.readCpuMs());
   const cpuBeforeAbortMs = gateway.readCpuMs();
