@@ -3,9 +3,11 @@
  * could otherwise be wrong only for a layout with presence or quotas, for example.
  */
 import { type InputTerms, verifiedWordBits } from '@secagg/crypto';
+import { rhoToEpsilon } from '@secagg/dp-noise';
 import { defaultFields, type FieldSpec, type RoundLayout, wordBitsFor } from '@secagg/schema';
 import { buildWatchKeys, createSignedLayout, SIGNED_MEASURES, type SignedLayout } from '@secagg/schema/internal';
 import { worstCaseUnits } from '../src';
+import { unamplifiedUnits } from '../src/core/round/privacy';
 import { readInputTerms } from '../src/core/verified-inputs/terms';
 import { type Changes, createRound } from './support/altered-announcement';
 import { now } from './support/scenario';
@@ -124,17 +126,30 @@ function listRouterBounds({ config, view }: Round): Bound[] {
   ];
 }
 
+function listSamplingBounds(config: Round['config']): Bound[] {
+  // With a smaller budget, the best Rényi order is above 12, which the charge of a sampled round does not cover.
+  const minUnits = Math.ceil((-Math.log(12 * sampling.delta) / 11 ** 2) * 2 ** 40);
+  const getDrawnEpsilon = (excess: number) =>
+    rhoToEpsilon((unamplifiedUnits(config) - excess) / 2 ** 40, sampling.delta);
+  return [
+    ['sampling rate', (excess) => ({ privacy: { sampling_ppm: sampling.ppm - excess } })],
+    ['delta of at most', (excess) => ({ privacy: { delta_inverse: 1e6 - excess }, cluster: { min_delta_inverse: 2 } })],
+    ["this router's delta", (excess) => ({ limits: { sampling: { ...sampling, delta: 1 / (1e6 + excess) } } })],
+    [
+      'maxDrawnEpsilon',
+      (excess) => ({ limits: { sampling: { ...sampling, maxDrawnEpsilon: getDrawnEpsilon(excess) } } }),
+    ],
+    ['window is too small', (excess) => ({ cluster: { budget_rho_units: minUnits - excess } })],
+    [
+      'analysis of sampled rounds',
+      (excess) => ({ limits: { budget: { units: minUnits - excess, window: 'lifetime' } } }),
+    ],
+  ];
+}
+
 function listModeBounds({ config, policy }: Round): Bound[] {
   const bounds: Bound[] = [];
-  if (config.privacy.sampling_ppm)
-    bounds.push(
-      ['sampling rate', (excess) => ({ privacy: { sampling_ppm: sampling.ppm - excess } })],
-      [
-        'delta of at most',
-        (excess) => ({ privacy: { delta_inverse: 1e6 - excess }, cluster: { min_delta_inverse: 2 } }),
-      ],
-      ["this router's delta", (excess) => ({ limits: { sampling: { ...sampling, delta: 1 / (1e6 + excess) } } })],
-    );
+  if (config.privacy.sampling_ppm) bounds.push(...listSamplingBounds(config));
   else
     bounds.push(
       [
@@ -208,10 +223,43 @@ describe.each(Object.entries(ROUNDS))('with %s', (_, round) => {
     },
   );
 
+  it.each([
+    [0, 2 ** 32],
+    [1, 1 + 2 ** 20],
+  ])('a router that has seen epoch %d can reach epoch %d', (highestEpoch, last) => {
+    const check = (epoch: number) => round.checkAsRouter({ state: { highestEpoch }, round: { epoch: epoch as never } });
+    // The router checks the number before it compares the announcement with the epoch's certificate.
+    expect(() => check(last)).toThrow('different epoch');
+    expect(() => check(last + 1)).toThrow('too far above the highest epoch');
+  });
+
   for (const [problem, change] of listExactValues(round))
     it(`every party reports "${problem}" for both neighbours`, () => {
       for (const by of [-1, 1]) expect(() => round.verify(change(by))).toThrow(problem);
     });
+});
+
+// These rounds have little noise, so that the sums of the most participants fit in 36 bits.
+describe.each([
+  ['counts', createRound({}, { maxRequestsPerRouter: 1 })],
+  ['vectors', createRound({}, { ...vectors, privacy: { unit: 'router' } })],
+])('with a lattice suite and %s', (_, round) => {
+  const verify = (suite: Round['config']['suite'], word_bits: number, max_participants: number) =>
+    round.verify({
+      policy: { suites: [suite] },
+      round: { suite, max_participants },
+      layout: { word_bits, max_participants },
+    });
+
+  it('rlwe-2048 has words of at most 36 bits', () => {
+    expect(() => verify('rlwe-2048', 36, 5)).not.toThrow();
+    expect(() => verify('rlwe-2048', 37, 5)).toThrow('does not support');
+  });
+
+  it.each(['rlwe-2048', 'rlwe-4096'] as const)('%s has at most 32767 participants', (suite) => {
+    expect(() => verify(suite, 36, 32_767)).not.toThrow();
+    expect(() => verify(suite, 36, 32_768)).toThrow('does not support');
+  });
 });
 
 type OptionalKeys<T> = { [Key in keyof T]-?: undefined extends T[Key] ? Key : never }[keyof T];
