@@ -81,7 +81,7 @@ describe("a router's effective budget", () => {
     expect(statements[1]).toContain('Everything that a router sends');
     expect(statements[2]).not.toContain('days');
     expect(statements[3]).toContain('Any single request');
-    expect(statements[3]).toMatch(/one user.*`window`/);
+    expect(statements[3]).toMatch(/one user.*a window budget/);
     for (const statement of statements) expect(statement.match(/\.( |$)/g)).toHaveLength(1);
   });
 });
