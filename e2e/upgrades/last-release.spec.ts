@@ -114,6 +114,7 @@ const WITH_CURRENT_SCHEMA: readonly string[] = [
   '6ed3fe02',
   'e66573f6',
   '05eb19e3',
+  '9d10cc06',
 ];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {
