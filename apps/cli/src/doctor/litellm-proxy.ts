@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { parseServiceUrl } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { createDispatcher } from '@secagg/coordinator-api';
+import { ConnectionPool } from '@secagg/coordinator-api';
 import { readKeyFile } from '@secagg/host';
 import { decodeKeyText } from '@secagg/schema/internal';
 import { SecaggError } from '@secagg/schema';
@@ -48,23 +48,21 @@ async function send(
   timeoutMs: number,
   post?: { headers: Record<string, string>; body: string },
 ) {
-  const service = parseServiceUrl(url);
-  const dispatcher = createDispatcher(service, { connections: 1 });
+  const pool = new ConnectionPool(parseServiceUrl(url), { connections: 1 });
   try {
     const {
       statusCode: status,
       headers,
       body,
-    } = await dispatcher.request({
+    } = await pool.request({
       ...post,
-      origin: service.origin,
-      path: service.prefix + path,
+      path,
       method: post ? 'POST' : 'GET',
       signal: AbortSignal.timeout(timeoutMs),
     });
     return { ok: status < 300, status, headers, body: await body.text() };
   } finally {
-    await dispatcher.destroy();
+    await pool.destroy();
   }
 }
 

@@ -65,6 +65,8 @@ import {
   vectorSubmissionSchema,
 } from './vectors';
 
+/** A user's request waits for its ranking, so the ranking does not wait for a slow name server. */
+const RANK_CONNECT_TIMEOUT_MS = 5000;
 /** Many proxies time out a request after 30 seconds. */
 const VECTOR_POLL_MS = 25_000;
 const VECTOR_RETRY_MS = 1000;
@@ -299,7 +301,8 @@ export class RouterNodeClient extends PartyClient {
    * Ranks candidate models for a request. If the task is known, `LocalPriors` can do this without a network request.
    */
   async rank(request: RequestRank, call?: CallOptions): Promise<RequestRankAnswer> {
-    return parseJson(requestRankAnswerSchema, await this.sendJson('/v1/rank', request, call));
+    const body = await this.sendJson('/v1/rank', request, call, { connectTimeoutMs: RANK_CONNECT_TIMEOUT_MS });
+    return parseJson(requestRankAnswerSchema, body);
   }
 
   /** Returns the latest routing decisions, newest first. `limit` is 1 to 200, and 50 by default. */

@@ -12,9 +12,8 @@ import {
   toBody,
   toFields,
 } from '@secagg/comparison';
-import { createDispatcher, parseServiceUrl, readBody, type ServiceUrl, serviceUrl } from '@secagg/coordinator-api';
+import { ConnectionPool, parseServiceUrl, readBody, serviceUrl } from '@secagg/coordinator-api';
 import { exitCodes, HostFault } from '@secagg/host';
-import { type Dispatcher } from 'undici';
 import { lacksCachePrices, readModelGroups } from './price-list';
 import { type GatewayResponse, getErrorText, readResponse } from './read-response';
 
@@ -34,7 +33,7 @@ const LITELLM_FIELDS = {
 const LITELLM_FIELD_NAME = /\b(cache|disable_fallbacks|num_retries|drop_params|metadata)\b/;
 /** After these errors, the request has not been sent, and therefore costs nothing. */
 const CONNECT_ERROR =
-  /^(ECONNREFUSED|ENOTFOUND|ENOENT|EAI_AGAIN|E\w+UNREACH|UND_ERR_CONNECT_TIMEOUT)$|CERT|^UNABLE_TO_/;
+  /^(ECONNREFUSED|ENOTFOUND|ENOENT|EAI_AGAIN|E\w+UNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_PROXY_TUNNEL)$|CERT|^UNABLE_TO_/;
 
 export const gatewayUrl = serviceUrl.refine((url) => !/^https?:\/\/[^/]*@/i.test(url), {
   error: 'must not contain credentials, because the gateway key uses the same header',
@@ -71,8 +70,7 @@ export class GatewayClient {
   prices: Prices;
   /** The URL without `/v1`. */
   readonly baseUrl: string;
-  private readonly service: ServiceUrl;
-  private readonly dispatcher: Dispatcher;
+  private readonly pool: ConnectionPool;
   private readonly apiPath: string;
   /** For each model, the factor by which its bills have exceeded the highest cost at its list price. */
   private readonly surcharges = new Map<string, number>();
@@ -82,8 +80,7 @@ export class GatewayClient {
     const [suffix] = /(\/v1)?(\/chat\/completions)?\/*$/.exec(options.url)!;
     this.baseUrl = options.url.slice(0, options.url.length - suffix.length);
     this.apiPath = suffix.startsWith('/chat') ? '' : '/v1';
-    this.service = parseServiceUrl(this.baseUrl);
-    this.dispatcher = createDispatcher(this.service, { connections: options.isolatesCalls ? 1024 : 8 });
+    this.pool = new ConnectionPool(parseServiceUrl(this.baseUrl), { connections: options.isolatesCalls ? 1024 : 8 });
     this.prices = options.prices ?? new Map();
   }
 
@@ -125,7 +122,7 @@ export class GatewayClient {
 
   /** Closes all connections. Calls in progress fail at their highest cost. */
   close(): Promise<void> {
-    return this.dispatcher.destroy();
+    return this.pool.destroy();
   }
 
   private fitOutput(model: string, request: ChatRequest): ChatRequest {
@@ -160,9 +157,8 @@ export class GatewayClient {
   ): Promise<GatewayResponse | string> {
     const signal = AbortSignal.timeout(LIMITS[method].timeoutMs);
     try {
-      const response = await this.dispatcher.request({
-        origin: this.service.origin,
-        path: this.service.prefix + path,
+      const response = await this.pool.request({
+        path,
         method,
         headers: {
           authorization: `Bearer ${this.options.key}`,

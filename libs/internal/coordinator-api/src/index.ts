@@ -3,6 +3,7 @@
  * all clients share. The coordinator imports this library, so it must not depend on the node or on a feature.
  * `@secagg/client` bundles it, and re-exports the public names.
  */
+export { ConnectionPool } from './connection/connection-pool';
 export { CoordinatorClient, type CoordinatorClientOptions, type WorkReply } from './coordinator/coordinator-client';
 export { computeFleetEtag } from './coordinator/fleet-etag';
 export {
@@ -39,7 +40,7 @@ export { CALL_OPTIONS, checkCall } from './http/options';
 export { readBody } from './http/response-body';
 export { type FleetDocuments, ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from './http/service-client';
 export { parseServiceUrl, type ServiceUrl, serviceUrl } from './http/service-url';
-export { type CallOptions, createDispatcher, type Request, type TransportOptions } from './http/transport';
+export { type CallOptions, type Request, type TransportOptions } from './http/transport';
 export { ParentClient, type ParentCohorts, parentCohortsSchema } from './parent/parent-client';
 export {
   countPublished,

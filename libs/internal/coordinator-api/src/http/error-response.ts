@@ -1,5 +1,6 @@
 /** Converts error responses, from a service or from a proxy in front of it, to coded errors. */
 import { type ProblemCode, problems, SecaggError } from '@secagg/schema';
+import { PROXY_CREDENTIALS_ADVICE } from '../connection/proxy';
 
 export const isBusyStatus = (status: number): boolean => status >= 500 || status === 429 || status === 408;
 
@@ -44,9 +45,6 @@ function parseObject(body: Uint8Array): Record<string, unknown> | undefined {
     return undefined;
   }
 }
-
-export const PROXY_CREDENTIALS_ADVICE =
-  "put the proxy's user name and password in HTTPS_PROXY or HTTP_PROXY, with % written as %25";
 
 /** Returns the likely fix for a status that the service did not send. */
 function suggestFix(status: number, requestBytes: number): string {

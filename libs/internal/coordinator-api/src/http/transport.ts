@@ -4,13 +4,16 @@
  */
 import { SecaggError } from '@secagg/schema';
 import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
-import { type Dispatcher, Pool, ProxyAgent } from 'undici';
+import { type Dispatcher } from 'undici';
 import { version } from '../../package.json';
+import { createConnectTimeout } from '../connection/connection-error';
+import { ConnectionPool, type PoolRequest } from '../connection/connection-pool';
+import { HostLookup } from '../connection/host-lookup';
 import { backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
-import { problemToError, PROXY_CREDENTIALS_ADVICE } from './error-response';
+import { problemToError } from './error-response';
 import { planTimeouts, sendHedged, type Timeouts } from './hedging';
+import { toUnreachableError } from './network-error';
 import { CALL_OPTIONS, type CallOptions, checkCall, checkTransportOptions, type TransportOptions } from './options';
-import { type Environment, findProxy } from './proxy';
 import { ReadSigner } from './read-signer';
 import { readBody } from './response-body';
 import { parseServiceUrl, type ServiceUrl } from './service-url';
@@ -29,6 +32,8 @@ export interface Request {
   readonly idempotent: boolean;
   /** Replaces the client's timeout unless the call sets its own. It restarts while the response makes progress. */
   readonly defaultTimeoutMs?: number;
+  /** Limits the time to connect, including the lookup, for a request that must not wait for a slow name server. */
+  readonly connectTimeoutMs?: number;
 }
 
 export interface Reply {
@@ -37,6 +42,8 @@ export interface Reply {
   readonly body: Uint8Array;
   readonly etag?: string;
 }
+
+type Control = Pick<PoolRequest, 'signal' | 'onStage'>;
 
 /**
  * Connections are replaced after this time even if they are busy, because the host name may now resolve to a different
@@ -54,12 +61,13 @@ const isTransient = (error: unknown): boolean =>
   error instanceof SecaggError && ['unavailable', 'overloaded', 'too_slow'].includes(error.code);
 
 export class Transport {
-  private dispatcher: Dispatcher;
+  private readonly lookup = new HostLookup();
+  private pool: ConnectionPool;
   private connectedMs = performance.now();
   /** The CA certificates used by the current connections. */
   private trusted: string | undefined;
-  /** Replaced dispatchers that still have requests in progress. */
-  private readonly replaced = new Set<Dispatcher>();
+  /** Replaced pools that still have requests in progress. */
+  private readonly replaced = new Set<ConnectionPool>();
   private isClosed = false;
   private readonly service: ServiceUrl;
   private readonly authorization: string | undefined;
@@ -75,7 +83,7 @@ export class Transport {
       throw new SecaggError('invalid', 'cannot use both URL credentials and a token: they share one header');
     this.authorization = token === undefined ? authorization : `Bearer ${token}`;
     this.signer = options.signRead && new ReadSigner(options.signRead);
-    this.dispatcher = this.connect();
+    this.pool = this.connect();
   }
 
   /**
@@ -112,7 +120,7 @@ export class Transport {
   /** Closes all connections. Requests in progress and later requests fail, and are not retried. */
   async close(): Promise<void> {
     this.isClosed = true;
-    await Promise.all([this.dispatcher, ...this.replaced].map((pool) => pool.destroy()));
+    await Promise.all([this.pool, ...this.replaced].map((pool) => pool.destroy()));
   }
 
   private assertOpen(): void {
@@ -120,10 +128,10 @@ export class Transport {
     throw new SecaggError('unavailable', `the ${this.options.name} client has been closed`, { unreachable: true });
   }
 
-  private connect(): Dispatcher {
-    const { connections = 8 } = this.options;
+  private connect(): ConnectionPool {
+    const { connections = 8, environment } = this.options;
     this.trusted = this.readAuthorities();
-    return createDispatcher(this.service, { connections, ca: this.trusted }, this.options.environment);
+    return new ConnectionPool(this.service, { connections, ca: this.trusted, environment, lookup: this.lookup });
   }
 
   private readAuthorities(): string | undefined {
@@ -138,8 +146,8 @@ export class Transport {
   private replaceStalePool(): void {
     const isOld = performance.now() - this.connectedMs >= MAX_CONNECTION_AGE_MS;
     if (!isOld && this.readAuthorities() === this.trusted) return;
-    const old = this.dispatcher;
-    this.dispatcher = this.connect();
+    const old = this.pool;
+    this.pool = this.connect();
     this.connectedMs = performance.now();
     this.replaced.add(old);
     const forget = () => this.replaced.delete(old);
@@ -168,8 +176,9 @@ export class Transport {
     const limitMs = timeouts.totalMs;
     const limit = new AbortController();
     const cancel = () => limit.abort();
+    let stage: string | undefined;
     const timer = setTimeout(
-      () => limit.abort(new Error(`no response within ${limitMs} ms`)),
+      () => limit.abort(stage ? createConnectTimeout(limitMs, stage) : new Error(`no response within ${limitMs} ms`)),
       Math.min(limitMs, MAX_TIMER_MS),
     );
     // Connections are dead after a system sleep, so abort the request instead of waiting for its full timeout.
@@ -182,19 +191,15 @@ export class Transport {
     try {
       const maxBytes = Math.min(request.maxBytes, call.maxBytes ?? Infinity);
       const onProgress = fixedMs === undefined ? () => void timer.refresh() : undefined;
-      return await this.exchange({ ...request, maxBytes }, timeouts, limit.signal, onProgress);
+      const control: Control = { signal: limit.signal, onStage: (current) => (stage = current) };
+      return await this.exchange({ ...request, maxBytes }, timeouts, control, onProgress);
     } catch (error) {
       call.signal?.throwIfAborted();
       if (error instanceof SecaggError) throw error;
       const cause: unknown = limit.signal.aborted ? limit.signal.reason : error;
-      const network = getNetworkCode(cause);
-      if (limit.signal.aborted || SILENCE.test(network.network ?? '')) this.expirePool();
-      const description = cause instanceof Error ? cause.message : 'unknown error';
-      const advice = suggestNetworkFix(description, network.network);
-      throw new SecaggError('unavailable', `cannot reach the ${this.options.name}: ${description}${advice}`, {
-        unreachable: true,
-        ...network,
-      });
+      const failure = toUnreachableError(cause, { name: this.options.name, hasOwnCa: this.trusted !== undefined });
+      if (limit.signal.aborted || SILENCE.test(String(failure.details.network))) this.expirePool();
+      throw failure;
     } finally {
       clearTimeout(timer);
       clearInterval(sleepCheck);
@@ -202,15 +207,13 @@ export class Transport {
     }
   }
 
-  private dispatch(request: Request, timeouts: Timeouts, signal: AbortSignal): Promise<Dispatcher.ResponseData> {
-    const { method, path, query, body, headers } = request;
-    const { origin, prefix } = this.service;
+  private dispatch(request: Request, timeouts: Timeouts, control: Control): Promise<Dispatcher.ResponseData> {
+    const { method, path, query, body, headers, connectTimeoutMs } = request;
     const { authorization } = this;
     this.replaceStalePool();
-    return this.dispatcher.request({
-      origin,
+    return this.pool.request({
       method,
-      path: prefix + path + formatQuery(query),
+      path: path + formatQuery(query),
       headers: {
         // Earlier coordinators reject unknown query parameters, so this header reports the highest round version.
         'user-agent': `secagg/${version} secagg-round/${LAYOUT_V2_ROUND_VERSION}`,
@@ -220,19 +223,20 @@ export class Transport {
       body,
       headersTimeout: timeouts.headersMs,
       bodyTimeout: timeouts.bodyMs,
-      signal,
+      connectTimeoutMs,
+      ...control,
     });
   }
 
   private async exchange(
     request: Request,
     timeouts: Timeouts,
-    signal: AbortSignal,
+    { signal, onStage }: Control,
     onProgress?: () => void,
   ): Promise<Reply> {
     const send = (cancelled: AbortSignal, isCopy = false) => {
       if (isCopy) this.expirePool();
-      return this.dispatch(request, timeouts, cancelled);
+      return this.dispatch(request, timeouts, { signal: cancelled, onStage });
     };
     const response = await (timeouts.hedgeMs === undefined ? send(signal) : sendHedged(send, timeouts.hedgeMs, signal));
     const dateMs = Date.parse(String(response.headers.date));
@@ -265,45 +269,9 @@ export class Transport {
 const getBodyBytes = ({ body = '' }: Request): number => Buffer.byteLength(body);
 
 const SILENCE = /^UND_ERR_(HEADERS|BODY)_TIMEOUT$/;
-/** OpenSSL error codes for a certificate that does not chain to a trusted CA. */
-const UNKNOWN_AUTHORITY = /^(SELF_SIGNED_CERT_IN_CHAIN|DEPTH_ZERO_SELF_SIGNED_CERT|UNABLE_TO_(GET|VERIFY)_.*)$/;
-
-function suggestNetworkFix(description: string, code = ''): string {
-  if (UNKNOWN_AUTHORITY.test(code)) return ' (to trust a private CA, set NODE_EXTRA_CA_CERTS to its certificate file)';
-  // undici reports a proxy's demand for credentials only in the text of an error.
-  return description.includes('(407)') ? ` (${PROXY_CREDENTIALS_ADVICE})` : '';
-}
-
-/** Extracts the system, TLS or HTTP parser error code, such as ECONNREFUSED or CERT_HAS_EXPIRED. */
-function getNetworkCode(error: unknown): { network?: string } {
-  const { code } = (error ?? {}) as { code?: unknown };
-  return typeof code === 'string' ? { network: code } : {};
-}
 
 function formatQuery(query: Request['query']): string {
   const params = new URLSearchParams();
   for (const [name, value] of Object.entries(query ?? {})) if (value !== undefined) params.set(name, String(value));
   return params.size === 0 ? '' : `?${params.toString()}`;
-}
-
-/**
- * Creates a connection pool for one service. It connects directly, over a Unix socket, or through the proxy set in the
- * environment.
- * @param ca PEM-encoded CA certificates to use instead of the system's.
- * @param environment Supplies HTTPS_PROXY, HTTP_PROXY and NO_PROXY, in upper or lower case.
- * @throws SecaggError `invalid` if the proxy variable that applies to this service is invalid.
- */
-export function createDispatcher(
-  { origin, socketPath }: ServiceUrl,
-  { connections, ca }: { readonly connections: number; readonly ca?: string },
-  environment: Environment = process.env,
-): Dispatcher {
-  const tls = ca === undefined ? {} : { ca };
-  // Close idle connections before the service or a proxy does, to avoid reusing a connection that is being closed.
-  const common = { connections, pipelining: 1, keepAliveMaxTimeout: 50_000 };
-  const connect = { timeout: 5000, ...tls, socketPath };
-  const proxy = socketPath === undefined ? findProxy(origin, environment) : undefined;
-  if (proxy === undefined) return new Pool(origin, { ...common, connect });
-  // Only tunnel TLS traffic, because proxies commonly reject CONNECT requests to other ports.
-  return new ProxyAgent({ ...common, ...proxy, connect, requestTls: tls, proxyTunnel: false });
 }

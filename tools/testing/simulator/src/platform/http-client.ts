@@ -61,7 +61,8 @@ export function clientModule(scheduler: Scheduler, network: Network): unknown {
       });
     }
   }
-  return { Pool, ProxyAgent: Pool };
+  // The simulated pool opens no connections, so it uses neither a client nor a connector.
+  return { Pool, Client: class {}, buildConnector: () => undefined };
 }
 
 /** Builds an undici-style response, whose body may be truncated. */

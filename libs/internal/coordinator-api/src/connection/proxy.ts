@@ -3,12 +3,15 @@ import { SecaggError } from '@secagg/schema';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-interface Proxy {
+export interface Proxy {
   /** The proxy's scheme, host and port. */
   readonly uri: string;
   /** The value of the Proxy-Authorization header, if the variable has credentials. */
   readonly token?: string;
 }
+
+export const PROXY_CREDENTIALS_ADVICE =
+  "put the proxy's user name and password in HTTPS_PROXY or HTTP_PROXY, with % written as %25";
 
 /**
  * Matches `localhost` and the loopback and unspecified addresses, in the form to which `URL` normalises them. Proxying

@@ -4,12 +4,12 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createSocketDirectory, needsPosix } from '@secagg/test-support/platform';
 import { freePort, getPort } from '@secagg/test-support/ports';
-import { type Dispatcher } from 'undici';
-import { parseServiceUrl } from './service-url';
-import { createDispatcher, Transport } from './transport';
+import { parseServiceUrl } from '../http/service-url';
+import { Transport } from '../http/transport';
+import { ConnectionPool } from './connection-pool';
 
 const servers: Server[] = [];
-const dispatchers: Dispatcher[] = [];
+const pools: ConnectionPool[] = [];
 /** The requests that the proxy received. */
 let proxyRequests: string[];
 
@@ -43,10 +43,9 @@ const service = (): Promise<number> =>
   startListening(createServer((incoming, outgoing) => outgoing.end(`here ${incoming.headers.host}`)));
 
 async function fetchText(url: string, environment: Record<string, string>): Promise<string> {
-  const { origin } = parseServiceUrl(url);
-  const dispatcher = createDispatcher(parseServiceUrl(url), { connections: 2 }, environment);
-  dispatchers.push(dispatcher);
-  const { body } = await dispatcher.request({ origin, path: '/v1/fleet', method: 'GET' });
+  const pool = new ConnectionPool(parseServiceUrl(url), { connections: 2, environment });
+  pools.push(pool);
+  const { body } = await pool.request({ path: '/v1/fleet', method: 'GET', signal: new AbortController().signal });
   return body.text();
 }
 
@@ -54,7 +53,7 @@ beforeEach(() => {
   proxyRequests = [];
 });
 afterEach(async () => {
-  await Promise.all(dispatchers.splice(0).map((dispatcher) => dispatcher.destroy()));
+  await Promise.all(pools.splice(0).map((pool) => pool.destroy()));
   for (const server of servers) server.closeAllConnections();
   await Promise.all(servers.splice(0).map((server) => new Promise((resolve) => server.close(resolve))));
 });
@@ -108,7 +107,8 @@ it('bypasses the proxy for hosts in NO_PROXY', async () => {
 
 it('rejects an invalid proxy URL without revealing it', () => {
   const here = parseServiceUrl('https://coordinator.invalid');
-  const act = () => createDispatcher(here, { connections: 1 }, { HTTPS_PROXY: 'socks5://user:secret@proxy' });
+  const environment = { HTTPS_PROXY: 'socks5://user:secret@proxy' };
+  const act = () => new ConnectionPool(here, { connections: 1, environment });
   expect(act).toThrow('HTTPS_PROXY');
   expect(act).not.toThrow('secret');
 });

@@ -1,0 +1,173 @@
+/**
+ * Opens connections in up to five stages: the lookup, TCP, TLS with a proxy, the proxy's tunnel, and TLS with the
+ * service. Unlike undici's own connector, it can be cancelled in every stage.
+ */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { buildConnector } from 'undici';
+import { type ServiceUrl } from '../http/service-url';
+import { createConnectTimeout } from './connection-error';
+import { type HostLookup } from './host-lookup';
+import { type Proxy } from './proxy';
+import { raceAddresses } from './race-addresses';
+import { openTunnel } from './tunnel';
+import { untilAborted } from './until-aborted';
+
+/** Limits the stages after the lookup, which has the resolver's own limits. It leaves time for a proxy's slow lookup. */
+const HANDSHAKE_TIMEOUT_MS = 10_000;
+
+export interface Route extends Pick<ServiceUrl, 'origin' | 'socketPath'> {
+  readonly proxy?: Proxy | undefined;
+  /** PEM-encoded CA certificates to use for the service instead of those of Node.js. */
+  readonly ca?: string | undefined;
+}
+
+/** The request that needs a connection. */
+export interface Demand {
+  /** Cancels the request. If its connection is not open yet, the sockets are closed too. */
+  readonly signal: AbortSignal;
+  /** Limits the time to connect, including the lookup. */
+  readonly connectTimeoutMs?: number | undefined;
+  /** Receives the current stage, such as "looking up HOST", and undefined once the connection is open. */
+  readonly onStage?: ((stage: string | undefined) => void) | undefined;
+}
+
+/** Only TLS traffic is tunnelled, because proxies commonly reject CONNECT requests to other ports. */
+export const isForwarded = ({ origin, proxy }: Route): boolean =>
+  proxy !== undefined && origin.startsWith('http:') && proxy.uri.startsWith('http:');
+
+export class Connector {
+  private readonly attempts = new Set<Attempt>();
+  private readonly serviceTls: buildConnector.connector;
+  private readonly proxyTls: buildConnector.connector;
+
+  constructor(
+    private readonly route: Route,
+    private readonly lookup: HostLookup,
+  ) {
+    // undici adds the server name, checks the certificate, and resumes TLS sessions.
+    this.serviceTls = buildConnector({ timeout: 0, keepAlive: false, ca: route.ca });
+    this.proxyTls = buildConnector({ timeout: 0, keepAlive: false });
+  }
+
+  /** @throws ConnectionError, the error of the resolver or of TLS, or the reason of the demand's signal */
+  async open(demand: Demand): Promise<Socket> {
+    demand.signal.throwIfAborted();
+    const attempt = new Attempt(demand);
+    this.attempts.add(attempt);
+    try {
+      const socket = await untilAborted(this.runStages(attempt), attempt.signal);
+      demand.onStage?.(undefined);
+      return socket;
+    } catch (error) {
+      attempt.cancel(error);
+      throw error;
+    } finally {
+      attempt.finish();
+      this.attempts.delete(attempt);
+    }
+  }
+
+  /** Closes the connections that are not open yet. */
+  cancelAll(): void {
+    for (const attempt of this.attempts) attempt.cancel(new Error('the client has been closed'));
+  }
+
+  private async runStages(attempt: Attempt): Promise<Socket> {
+    const { origin, socketPath, proxy } = this.route;
+    if (socketPath !== undefined) return this.connectLocally(socketPath, attempt);
+    const service = new URL(origin);
+    const via = proxy && new URL(proxy.uri);
+    let socket = await this.connectTcp(via ?? service, attempt);
+    if (via) socket = await secure(socket, via, this.proxyTls, attempt);
+    if (via && !isForwarded(this.route)) {
+      attempt.enter(`waiting for the proxy ${via.host} to respond to CONNECT`);
+      await openTunnel(socket, proxy, `${service.hostname}:${getPort(service)}`);
+    }
+    return secure(socket, service, this.serviceTls, attempt);
+  }
+
+  private async connectLocally(path: string, attempt: Attempt): Promise<Socket> {
+    attempt.enter(`connecting to ${path}`);
+    attempt.limit(HANDSHAKE_TIMEOUT_MS);
+    const socket = attempt.own(connect(path));
+    await once(socket, 'connect');
+    return socket;
+  }
+
+  private async connectTcp(url: URL, attempt: Attempt): Promise<Socket> {
+    attempt.enter(`looking up ${url.hostname}`);
+    const addresses = await this.lookup.resolve(getHost(url));
+    attempt.limit(HANDSHAKE_TIMEOUT_MS);
+    const report = (attempts: string): void => attempt.enter(`connecting to ${attempts}`);
+    return attempt.own(await raceAddresses(addresses, getPort(url), attempt.signal, report));
+  }
+}
+
+/** One attempt to open a connection, with its timers and the sockets that a cancellation closes. */
+class Attempt {
+  private readonly controller = new AbortController();
+  readonly signal = this.controller.signal;
+  private readonly timers: ReturnType<typeof setTimeout>[] = [];
+  private readonly sockets: Socket[] = [];
+  private stage = '';
+  private readonly onAbort = (): void => this.cancel(this.demand.signal.reason);
+
+  constructor(private readonly demand: Demand) {
+    demand.signal.addEventListener('abort', this.onAbort, { once: true });
+    if (demand.connectTimeoutMs !== undefined) this.limit(demand.connectTimeoutMs);
+  }
+
+  enter(stage: string): void {
+    if (this.signal.aborted) return;
+    this.stage = stage;
+    this.demand.onStage?.(stage);
+  }
+
+  /** Cancels the attempt unless it finishes within this time from now. */
+  limit(ms: number): void {
+    this.signal.throwIfAborted();
+    this.timers.push(setTimeout(() => this.cancel(createConnectTimeout(ms, this.stage)), ms));
+  }
+
+  own(socket: Socket): Socket {
+    // Between two stages, no other listener would handle an error.
+    this.sockets.push(socket.on('error', () => undefined));
+    if (this.signal.aborted) socket.destroy();
+    this.signal.throwIfAborted();
+    return socket;
+  }
+
+  cancel(reason: unknown): void {
+    this.controller.abort(reason);
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  finish(): void {
+    this.demand.signal.removeEventListener('abort', this.onAbort);
+    for (const timer of this.timers) clearTimeout(timer);
+  }
+}
+
+/** Performs a TLS handshake on the socket if the URL has the scheme https. */
+async function secure(
+  socket: Socket,
+  url: URL,
+  connector: buildConnector.connector,
+  attempt: Attempt,
+): Promise<Socket> {
+  const { host, protocol } = url;
+  if (protocol !== 'https:') return socket;
+  attempt.signal.throwIfAborted();
+  attempt.enter(`waiting for the TLS handshake with ${host}`);
+  const options = { hostname: getHost(url), host, protocol, port: String(getPort(url)), httpSocket: socket };
+  const secured = await new Promise<Socket>((resolve, reject) => {
+    connector(options, (error, result) => (error ? reject(error) : resolve(result)));
+  });
+  return attempt.own(secured);
+}
+
+/** Returns the host name, or the address without the brackets of IPv6. */
+const getHost = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, '$1');
+
+const getPort = ({ port, protocol }: URL): number => Number(port || (protocol === 'https:' ? 443 : 80));
