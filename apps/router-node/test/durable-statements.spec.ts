@@ -29,6 +29,7 @@ import { RoundWork } from '../src/committee/committee';
 import { seat, sign } from '../src/committee/epochs';
 import { type Member } from '../src/committee/member';
 import { OpenedRounds } from '../src/committee/opened-rounds';
+import { RetryWaits } from '../src/connection/retry-waits';
 import { type CommitteeStore, openCommitteeStore } from '../src/store/committee/committee-store';
 import { openRouterStore } from '../src/store/router/router-store';
 
@@ -109,7 +110,7 @@ async function handle(dataDir: string, request: Request, source: RandomBytes = r
     misbehaviour: { check: ignore },
     metrics: { contributionChecked: ignore },
     log: pino({ level: 'silent' }),
-    contact: { ask: async (_what: string, call: () => unknown) => call() },
+    contact: { ask: async (_what: string, call: () => unknown) => call(), waits: new RetryWaits(() => nowMs) },
     client: { ...senders, views: () => memberViewsMessage.decode(views!) },
   } as unknown as Member;
   const certificates = work.epoch_certificates.map((bytes) => epochCertificateMessage.decode(bytes));

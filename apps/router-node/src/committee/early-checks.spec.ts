@@ -4,8 +4,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { LocalFleet, roundOf } from '@secagg/protocol';
 import { defaultFields, type MemberIndex, type MemberViews, memberViewsMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
+import { EarlyChecks } from './early-checks';
 import { type Member } from './member';
-import { EarlyChecks } from './opened-rounds';
 
 const nowMs = Date.UTC(2026, 0, 1);
 const fleet = new LocalFleet({
@@ -42,12 +42,19 @@ const member = members.find(({ identity }) => identity.id === round.epoch.body.m
 const shown = memberViewsMessage.decode(coordinator.arrivals(key, index, 0));
 
 /** @param arrivals returns the coordinator's response for a given offset */
-function createChecks(arrivals: (from: number) => MemberViews) {
+function createChecks(arrivals: (from: number) => MemberViews, prepareMs = 0) {
   const asked: number[] = [];
+  const startMs = Date.now();
   const node = {
+    config: { prepareMs, maxObservations: 1000, maxRequestsPerRound: 10 },
     store: { journal: { state: member?.state } },
     log: { debug: () => undefined },
-    contact: { ask: <T>(_what: string, call: () => Promise<T>) => call() },
+    contact: {
+      ask: <T>(_what: string, call: () => Promise<T>) => call(),
+      get coordinatorNowMs() {
+        return nowMs + Date.now() - startMs;
+      },
+    },
     client: {
       arrivals: (_cluster: string, _round: number, _member: number, from: number) => {
         asked.push(from);
@@ -85,4 +92,35 @@ it('limits the number of rounds that it follows', () => {
   for (const configHash of hashes) checks.follow({ ...round, configHash }, index, stop.signal);
   expect(hashes.filter((hash) => checks.isFollowing(hash))).toHaveLength(32);
   stop.abort();
+});
+
+describe('when contributions are due after 22 s', () => {
+  const stop = new AbortController();
+  beforeEach(() => jest.useFakeTimers({ doNotFake: ['setImmediate'] }));
+  afterEach(() => jest.useRealTimers());
+  afterAll(() => stop.abort());
+
+  /** Returns the second in which each poll was sent. */
+  async function listPolls(seconds: number, arrivesAtS = Infinity): Promise<number[]> {
+    const startMs = Date.now();
+    const polls: number[] = [];
+    const respond = (from: number): MemberViews => {
+      polls.push((Date.now() - startMs) / 1000);
+      return { ...shown, views: polls[polls.length - 1] >= arrivesAtS ? shown.views.slice(from, 1) : [] };
+    };
+    createChecks(respond, 22_000).checks.follow(round, index, stop.signal);
+    for (let step = 0; step < 10 * seconds; step++) {
+      await jest.advanceTimersByTimeAsync(100);
+      await new Promise(setImmediate);
+    }
+    return polls.map(Math.floor);
+  }
+
+  it('polls every 5 s until then, and twice a second afterwards', async () => {
+    expect(await listPolls(23.8)).toEqual([0, 5, 10, 15, 20, 22, 22, 23, 23]);
+  });
+
+  it('polls twice a second after an early contribution', async () => {
+    expect(await listPolls(6.8, 3)).toEqual([0, 5, 5, 5, 6, 6]);
+  });
 });

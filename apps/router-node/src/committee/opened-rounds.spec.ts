@@ -15,6 +15,7 @@ import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { AuditCache } from './audit-cache';
+import { RetryWaits } from '../connection/retry-waits';
 import { Committee } from './committee';
 import { type Member } from './member';
 import { OpenedRounds } from './opened-rounds';
@@ -84,7 +85,7 @@ function closeRound() {
     misbehaviour: { check: ignore },
     metrics: { contributionChecked: ignore },
     log: pino({ level: 'silent' }),
-    contact: { ask: (_what: string, call: () => unknown) => call() },
+    contact: { ask: (_what: string, call: () => unknown) => call(), waits: new RetryWaits(Date.now) },
     client: { views: () => list, arrivals: () => list },
   };
   const shown = { announcement: round.announcement, certificates: [round.epoch.certificate] };

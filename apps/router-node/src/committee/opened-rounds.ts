@@ -2,14 +2,12 @@
  * Caches the rounds that this member has opened: it has verified the announcement, fetched the views, decrypted the
  * boxes and made its report. Entries exist only in memory. They are wiped when idle and can be rebuilt from the views.
  */
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import {
   checkClosing,
   checkFresh,
   checkLimits,
   configHash,
   deriveEpoch,
-  EarlyViews,
   epochHash,
   namedView,
   type OpenedViews,
@@ -21,7 +19,6 @@ import {
   sameBytes,
   type VerifiedRound,
   verifyAnnouncement,
-  viewChecker,
   wipeSeeds,
 } from '@secagg/protocol';
 import {
@@ -32,8 +29,8 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { pause } from '@secagg/client';
 import { MINUTE_MS } from '@secagg/schema/internal';
+import { EarlyChecks } from './early-checks';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';
 import { getStepMs, WorkPollTiming } from '../connection/step-deadlines';
@@ -185,6 +182,7 @@ export class OpenedRounds {
     checkLimits(round, member.context.limits);
     member.misbehaviour.check(state.view, config.coordinator);
     this.pollTiming.observe(config);
+    member.contact.waits.beginRound(config);
     // A second opening needs the epoch's secrets for longer.
     const endMs = config.deadline_ms + (config.layout.pair_minimum ? member.config.epochGraceMs / 2 : 0);
     this.deadlines.set(config.epoch, Math.max(endMs, this.deadlines.get(config.epoch) ?? 0));
@@ -220,88 +218,3 @@ function findCertificate({ epoch, epoch_hash, round }: RoundConfig, certificates
   if (!certificate) throw new SecaggError('wrong_epoch', `the certificate of epoch ${epoch} is missing`, { round });
   return certificate;
 }
-
-const POLL_INTERVAL_MS = 500;
-/** How long the results of early checks are retained after a round's deadline. */
-const RETENTION_MS = MINUTE_MS;
-/** The maximum number of rounds that are checked concurrently, however many the coordinator announces. */
-const MAX_FOLLOWED = 32;
-
-interface EarlyCheck {
-  readonly stopped: AbortController;
-  readonly views: EarlyViews;
-  readonly epoch: number;
-  readonly untilMs: number;
-}
-
-/**
- * Checks contributions in the background while their round is open, so that the member can report soon after it closes.
- * Errors are only logged here, because the check after the close finds and reports them.
- */
-export class EarlyChecks {
-  /** Keyed by the hexadecimal hash of the round's announcement. */
-  private readonly running = new Map<string, EarlyCheck>();
-
-  constructor(private readonly member: Member) {}
-
-  isFollowing = (configHash: Uint8Array): boolean => this.running.has(getHashKey({ configHash }));
-
-  follow(round: VerifiedRound, index: MemberIndex, signal: AbortSignal): void {
-    if (this.running.size >= MAX_FOLLOWED) return;
-    const { epoch, deadline_ms } = round.config;
-    const untilMs = deadline_ms + RETENTION_MS;
-    const checking: EarlyCheck = { stopped: new AbortController(), views: new EarlyViews(), epoch, untilMs };
-    this.running.set(getHashKey(round), checking);
-    this.check(round, index, checking.views, AbortSignal.any([signal, checking.stopped.signal])).catch(
-      (error: unknown) => {
-        const { code, message } = error instanceof SecaggError ? error : { code: 'internal', message: String(error) };
-        if (!checking.stopped.signal.aborted)
-          this.member.log.debug(
-            { round: round.config.round, code, detail: message },
-            'stopped checking contributions early',
-          );
-      },
-    );
-  }
-
-  take(round: VerifiedRound): EarlyViews {
-    const name = getHashKey(round);
-    const checking = this.running.get(name);
-    this.running.delete(name);
-    checking?.stopped.abort();
-    return checking?.views ?? new EarlyViews();
-  }
-
-  /** Stops and wipes the checks of expired rounds and of all rounds in the given epochs. */
-  sweep(nowMs: number, erasedEpochs: readonly number[] = []): void {
-    for (const [name, { stopped, views, epoch, untilMs }] of this.running) {
-      if (nowMs <= untilMs && !erasedEpochs.includes(epoch)) continue;
-      stopped.abort();
-      views.wipe();
-      this.running.delete(name);
-    }
-  }
-
-  private async check(round: VerifiedRound, index: MemberIndex, early: EarlyViews, signal: AbortSignal) {
-    const { client, contact } = this.member;
-    const { cluster, round: number, epoch, max_participants: most } = round.config;
-    const check = viewChecker(round, index, getEpochSecrets(this.member, epoch).kemSecret);
-    // At most one view per router is retained, however many the coordinator sends.
-    for (let from = 0; from < most;) {
-      const { views } = await contact.ask('arrivals', () =>
-        client.arrivals(cluster, number, index, from, { signal, attempts: 1 }),
-      );
-      for (const entry of views) {
-        early.add(entry, check(entry));
-        // Yield to the event loop between views.
-        await yieldToEventLoop();
-        signal.throwIfAborted();
-      }
-      from += views.length;
-      if (views.length === 0) await pause(POLL_INTERVAL_MS, signal);
-    }
-  }
-}
-
-const getHashKey = ({ configHash }: Pick<VerifiedRound, 'configHash'>): string =>
-  Buffer.from(configHash).toString('hex');

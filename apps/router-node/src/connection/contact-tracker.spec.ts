@@ -1,5 +1,5 @@
-import { SecaggError } from '@secagg/schema';
-import { computeRetryDelay, ContactTracker } from './contact-tracker';
+import { type ClusterHash, type RoundNumber, SecaggError } from '@secagg/schema';
+import { ContactTracker } from './contact-tracker';
 
 it('trusts its clock only if the coordinator confirmed it recently', async () => {
   const HOUR_MS = 3_600_000;
@@ -19,33 +19,95 @@ it('trusts its clock only if the coordinator confirmed it recently', async () =>
   expect(contact.isClockConfirmed).toBe(false);
 });
 
-describe('the retry delay', () => {
-  it.each([
-    ['the coordinator requests no delay', 100, -5000, Infinity, 100],
-    ['the coordinator requests a longer delay', 100, 3000, Infinity, 3000],
-    ['the coordinator requests a shorter delay', 400, 300, Infinity, 400],
-    ['the requested delay would miss the deadline', 100, 30_000, 8000, 6000],
-    ['the deadline has passed', 100, 30_000, -1, 30_000],
-    ['the requested delay meets the deadline', 100, 3000, 8000, 3000],
-  ])('is correct when %s', (_, ownMs, askedMs, leftMs, expected) =>
-    expect(computeRetryDelay(ownMs, askedMs, leftMs, 0.5)).toBe(expected),
-  );
+describe('after a response with Retry-After: 120', () => {
+  const cluster = 'ab'.repeat(32) as ClusterHash;
+  let contact: ContactTracker;
+  let controller: AbortController;
+  /** Returns a round of 30 s that starts now. Each of its steps has 15 s. */
+  const announce = (round = 1) => ({
+    cluster,
+    round: round as RoundNumber,
+    round_time_ms: Date.now(),
+    deadline_ms: Date.now() + 30_000,
+  });
+  const reject = () =>
+    contact.track(Promise.reject(new SecaggError('unavailable', 'busy', { retryAfterMs: 120_000 }))).catch(() => null);
 
-  it('honours the requested delay unless a deadline is near', async () => {
-    const contact = new ContactTracker(() => 1_000_000, 1);
-    const refused = (retryAfterMs: number) =>
-      contact.track(Promise.reject(new SecaggError('unavailable', 'busy', { retryAfterMs })));
-    await expect(refused(60_000)).rejects.toThrow('busy');
-    const controller = new AbortController();
+  /** Returns how long the next retry waits. */
+  async function measureWait(beforeMs?: number, meanwhile?: () => void): Promise<number> {
+    await reject();
+    const startMs = Date.now();
+    const waited = contact.backOff(1, controller.signal, beforeMs).then(() => Date.now() - startMs);
+    meanwhile?.();
+    await jest.runAllTimersAsync();
+    return waited;
+  }
+
+  beforeEach(() => {
+    jest.useFakeTimers();
+    // This value adds 600 ms of jitter to Retry-After, and selects four fifths of a limit.
+    jest.spyOn(Math, 'random').mockReturnValue(0.6);
+    contact = new ContactTracker(() => Date.now(), 5000);
+    controller = new AbortController();
+  });
+  afterEach(() => {
+    jest.restoreAllMocks();
+    jest.useRealTimers();
+  });
+
+  it('honours the header if nothing is in progress', async () => {
+    expect(await measureWait()).toBe(120_600);
+  });
+
+  it("waits for less than a quarter of a round's step", async () => {
+    contact.waits.beginRound(announce());
+    expect(await measureWait()).toBe(3000);
+  });
+
+  it("waits for less than a quarter of a setup's step", async () => {
+    contact.waits.beginSetup();
+    expect(await measureWait()).toBe(1500);
+  });
+
+  it("leaves half of the time before a contribution's deadline", async () => {
+    contact.waits.beginRound(announce());
+    expect(await measureWait(Date.now() + 20_000)).toBe(8000);
+  });
+
+  it('does not retry rapidly just before a deadline', async () => {
+    expect(await measureWait(Date.now() + 1)).toBe(160);
+  });
+
+  it('stops waiting when a new round is verified', async () => {
+    expect(await measureWait(undefined, () => contact.waits.beginRound(announce()))).toBe(0);
+  });
+
+  it('keeps waiting when the same round is verified again', async () => {
+    const round = announce();
+    contact.waits.beginRound(round);
+    expect(await measureWait(undefined, () => contact.waits.beginRound(round))).toBe(3000);
+  });
+
+  it('keeps the limit if only an earlier round is settled', async () => {
+    contact.waits.beginRound(announce(2));
+    contact.waits.endRound(announce(1));
+    expect(await measureWait()).toBe(3000);
+  });
+
+  it.each([
+    ['the round is settled', () => (contact.waits.beginRound(announce()), contact.waits.endRound(announce()))],
+    ['the round is abandoned', () => (contact.waits.beginRound(announce()), jest.advanceTimersByTime(330_000))],
+    ['the epoch is signed', () => (contact.waits.beginSetup(), contact.waits.endSetup())],
+    ['the setup is abandoned', () => (contact.waits.beginSetup(), jest.advanceTimersByTime(60_000))],
+  ])('honours the header again once %s', async (_, act) => {
+    act();
+    expect(await measureWait()).toBe(120_600);
+  });
+
+  it('rejects with the reason of the signal', async () => {
+    await reject();
     const waiting = contact.backOff(1, controller.signal);
-    const first = await Promise.race([
-      waiting.then(() => 'over'),
-      new Promise((resolve) => setTimeout(() => resolve('waiting'), 50)),
-    ]);
-    expect(first).toBe('waiting');
     controller.abort(new Error('stopping'));
     await expect(waiting).rejects.toThrow('stopping');
-    // An imminent deadline shortens the delay.
-    await contact.backOff(1, new AbortController().signal, 1_000_010);
   });
 });

@@ -1,8 +1,9 @@
 /** Tracks whether the coordinator is reachable and what its clock shows, to inform the operator and to time retries. */
 import { SecaggError } from '@secagg/schema';
-import { backoffDelay, pause, waitAfter } from '@secagg/client';
+import { backoffDelay, waitAfter } from '@secagg/client';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { ClockMonitor } from './clock-monitor';
+import { RetryWaits } from './retry-waits';
 
 /** Caps the wait that the coordinator requests, so that setting the clock back cannot stall the node indefinitely. */
 const MAX_REQUESTED_WAIT_MS = 121_000;
@@ -12,6 +13,7 @@ const CLOCK_TOLERANCE_MS = HOUR_MS;
 
 export class ContactTracker {
   readonly clock = new ClockMonitor(() => this.now());
+  readonly waits = new RetryWaits(() => this.now());
   reachable = false;
   lastContactMs: number | undefined;
   lastProblem: string | undefined;
@@ -66,30 +68,19 @@ export class ContactTracker {
   }
 
   /**
-   * Waits before a retry. The delay grows with `attempt` (counted from 1) and honours the coordinator's retry delay.
-   * @param beforeMs the deadline for the retry. If the coordinator's delay would miss it, the retry happens at a random
-   * point in the second half of the remaining time.
+   * Waits before a retry. The delay grows with `attempt` (counted from 1), and honours Retry-After within the limits of
+   * {@link RetryWaits}.
+   * @param beforeMs the deadline for the retry
    */
-  backOff(attempt: number, signal: AbortSignal, beforeMs = Infinity): Promise<void> {
-    const nowMs = this.now();
+  backOff(attempt: number, signal: AbortSignal, beforeMs?: number): Promise<void> {
     // eslint-disable-next-line no-restricted-properties -- jitter
     const ownMs = backoffDelay({ firstMs: 100, mostMs: this.retryMaxMs }, attempt, Math.random());
-    const askedMs = Math.min(MAX_REQUESTED_WAIT_MS, this.notBeforeMs - nowMs);
-    // eslint-disable-next-line no-restricted-properties -- jitter
-    return pause(computeRetryDelay(ownMs, askedMs, beforeMs - nowMs, Math.random()), signal);
+    const requestedMs = Math.min(MAX_REQUESTED_WAIT_MS, this.notBeforeMs - this.now());
+    return this.waits.wait(Math.max(ownMs, requestedMs), signal, beforeMs);
   }
 
   private recordContact(): void {
     this.reachable = true;
     this.lastContactMs = this.now();
   }
-}
-
-/**
- * Returns the delay before a retry. All times are in milliseconds from now.
- * @param uniform a random number in [0, 1)
- */
-export function computeRetryDelay(ownMs: number, askedMs: number, leftMs: number, uniform: number): number {
-  const inTime = leftMs > 0 && askedMs > leftMs ? leftMs * (0.5 + uniform / 2) : askedMs;
-  return Math.max(ownMs, inTime);
 }

@@ -3,7 +3,7 @@
  *
  * Polls are conditional. A false 304 is no worse than a replay of old documents, which freshness statements detect.
  */
-import { type CoordinatorClient } from '@secagg/client';
+import { type CallOptions, type CoordinatorClient } from '@secagg/client';
 import {
   type FleetDocuments,
   type FleetUpdated,
@@ -23,8 +23,13 @@ import { type Logger } from 'pino';
 import { isReadDenied } from '@secagg/schema/internal';
 import { assertSecaggError, type CoordinatorContact } from './coordinator-contact';
 
-/** A round may be waiting for the documents, and its deadline cannot be verified without them. */
+/**
+ * Applies if a round or an epoch is waiting for the documents, because its own deadline cannot be verified without them.
+ * Other requests for documents have no deadline, so they honour Retry-After.
+ */
 const DOCUMENTS_DUE_MS = 10_000;
+
+type Call = Pick<CallOptions, 'dueInMs'> & { readonly signal: AbortSignal };
 
 interface KnownFleet {
   readonly view: FleetView;
@@ -41,6 +46,7 @@ export interface FleetJournal {
 export class FleetTracker {
   private readonly journals: FleetJournal[] = [];
   private refreshing: Promise<void> | undefined;
+  private catchingUp: Promise<void> | undefined;
   /** Called when documents are rejected, because the error may contain evidence of misbehaviour. */
   onRejected: (error: unknown, view: FleetView) => void = () => undefined;
   /** Called when newer documents are accepted. */
@@ -100,8 +106,7 @@ export class FleetTracker {
 
   /** Fetches the documents and freshness statement from the coordinator. Concurrent calls share one request. */
   refresh(signal: AbortSignal): Promise<void> {
-    this.refreshing ??= this.fetch(signal).finally(() => (this.refreshing = undefined));
-    return this.refreshing;
+    return this.catchingUp ?? (this.refreshing ??= this.fetch({ signal }).finally(() => (this.refreshing = undefined)));
   }
 
   /** Fetches the documents if a round or an epoch names newer versions than the given view has. */
@@ -110,7 +115,10 @@ export class FleetTracker {
     named: { readonly policy_version: number; readonly roster_version: number },
     signal: AbortSignal,
   ): Promise<void> {
-    if (named.policy_version > policy.version || named.roster_version > roster.version) await this.refresh(signal);
+    if (named.policy_version <= policy.version && named.roster_version <= roster.version) return;
+    // Do not share a request without a deadline, which may be waiting for minutes to retry.
+    this.catchingUp ??= this.fetch({ signal, dueInMs: DOCUMENTS_DUE_MS }).finally(() => (this.catchingUp = undefined));
+    await this.catchingUp;
   }
 
   /** Like {@link refresh}, but records failures for readiness. Intended for callers that retry until they succeed. */
@@ -146,13 +154,14 @@ export class FleetTracker {
   /** Requests a newer freshness statement if the current one is not fresh. */
   async renewStatementIfDue(signal: AbortSignal): Promise<void> {
     const state = this.freshness()?.state;
-    if (state !== undefined && state !== 'fresh' && state !== 'not_required') await this.requestStatement(signal);
+    if (state !== undefined && state !== 'fresh' && state !== 'not_required')
+      await this.requestStatement(signal, DOCUMENTS_DUE_MS);
   }
 
   /** Requests a freshness statement. Returns the error if that fails. */
-  async requestStatement(signal: AbortSignal): Promise<SecaggError | undefined> {
+  async requestStatement(signal: AbortSignal, dueInMs?: number): Promise<SecaggError | undefined> {
     try {
-      await this.fetchStatement(signal);
+      await this.fetchStatement({ signal, dueInMs });
       return undefined;
     } catch (error) {
       assertSecaggError(error, signal);
@@ -181,24 +190,22 @@ export class FleetTracker {
     }
   }
 
-  private async fetch(signal: AbortSignal): Promise<void> {
-    const documents = await this.fetchDocuments(signal);
+  private async fetch(call: Call): Promise<void> {
+    const documents = await this.fetchDocuments(call);
     await this.unlocked();
     this.take(documents);
-    await this.fetchStatement(signal);
+    await this.fetchStatement(call);
     this.contact.polls.succeeded('documents');
   }
 
-  private fetchDocuments(signal: AbortSignal): Promise<FleetDocuments> {
+  private fetchDocuments(call: Call): Promise<FleetDocuments> {
     const known = this.view?.documents;
-    return this.contact.ask('fleet', () => this.client.fleet({ known, signal, dueInMs: DOCUMENTS_DUE_MS }));
+    return this.contact.ask('fleet', () => this.client.fleet({ known, ...call }));
   }
 
   /** Fetches the freshness statement, and also the documents if the statement names newer ones. */
-  private async fetchStatement(signal: AbortSignal): Promise<void> {
-    const proof = await this.contact.ask('freshness', () =>
-      this.client.freshness({ signal, dueInMs: DOCUMENTS_DUE_MS }),
-    );
+  private async fetchStatement(call: Call): Promise<void> {
+    const proof = await this.contact.ask('freshness', () => this.client.freshness(call));
     const { known } = this;
     if (!proof || !known) return;
     await this.unlocked();
@@ -212,10 +219,10 @@ export class FleetTracker {
     // Accept the statement even if the documents are withheld, because it shows that this node is out of date.
     if (isBehind) {
       try {
-        this.take(await this.fetchDocuments(signal));
+        this.take(await this.fetchDocuments(call));
         this.contact.polls.succeeded('documents');
       } catch (error) {
-        assertSecaggError(error, signal);
+        assertSecaggError(error, call.signal);
         this.recordFailure(error);
         this.log.debug({ detail: describe(error) }, 'failed to update the fleet documents');
       }

@@ -17,6 +17,7 @@ import {
   checkOf,
   evidenceOfSecondAnnouncement,
   isAnnounced,
+  ofRoundKey,
   openAnnouncement,
 } from '@secagg/protocol';
 import { type OpenRound, type RoundConfig, roundConfigMessage, SecaggError, unlessRefused } from '@secagg/schema';
@@ -125,7 +126,9 @@ export class Participant {
     const { router } = this;
     for (const [key, { outcome, announcement }] of getRouterState(router).participations) {
       if (outcome) continue;
-      const slot = chooseResumedSlot(roundConfigMessage.decode(announcement.body), router.config, router.now());
+      const config = roundConfigMessage.decode(announcement.body);
+      router.contact.waits.beginRound(config);
+      const slot = chooseResumedSlot(config, router.config, router.now());
       this.tasks.start(`round ${key}`, () => this.deliverAndSettle(key, slot, signal), signal);
     }
   }
@@ -187,6 +190,7 @@ export class Participant {
       const entered = await enterRound(router, open, seenAtMs, signal);
       this.cursor.recordStarted(round);
       this.pollTiming.observe(config, { ...router.config, pairs: router.periods.pairs });
+      router.contact.waits.beginRound(config);
       this.preparing.add(round);
       this.lastRejection = undefined;
       this.declined = undefined;
@@ -267,6 +271,7 @@ export class Participant {
     if (follower.isSettled()) return;
     await deliverContribution(this.router, key, slot, signal);
     await follower.run(signal);
+    this.router.contact.waits.endRound(ofRoundKey(key));
     this.undecided.delete(key);
   }
 

@@ -35,7 +35,16 @@ export {
   waitingEnrolmentsSchema,
 } from './coordinator/replies';
 export { describedSignalSchema } from './described-signal';
-export { type Backoff, backoffDelay, parseRetryAfter, pause, waitAfter } from './http/backoff';
+export {
+  type Backoff,
+  backoffDelay,
+  limitWait,
+  parseRetryAfter,
+  pause,
+  Pauses,
+  STEP_WAIT_SHARE,
+  waitAfter,
+} from './http/backoff';
 export { CALL_OPTIONS, checkCall } from './http/options';
 export { readBody } from './http/response-body';
 export { type FleetDocuments, ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from './http/service-client';

@@ -45,6 +45,42 @@ function timer(delayMs: number, signal: AbortSignal | undefined): Promise<void> 
   });
 }
 
+/** Pauses that can all be ended early. */
+export class Pauses {
+  private readonly pending = new Set<AbortController>();
+
+  /** Like {@link pause}, but also resolves when {@link endAll} is called. */
+  async wait(delayMs: number, signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
+    const controller = new AbortController();
+    const end = (): void => controller.abort();
+    this.pending.add(controller);
+    signal?.addEventListener('abort', end, { once: true });
+    await pause(delayMs, controller.signal).catch(() => undefined);
+    signal?.removeEventListener('abort', end);
+    this.pending.delete(controller);
+    signal?.throwIfAborted();
+  }
+
+  endAll(): void {
+    for (const controller of this.pending) controller.abort();
+  }
+}
+
+/** A wait uses at most this share of a step's time, so that several attempts fit into the step. */
+export const STEP_WAIT_SHARE = 1 / 4;
+/** Prevents rapid retries just before a deadline. */
+const MIN_WAIT_LIMIT_MS = 200;
+
+/**
+ * Returns `waitMs` if it is within the limit, and otherwise a random time between half of the limit and the limit.
+ * @param uniform A random number in [0, 1).
+ */
+export function limitWait(waitMs: number, limitMs: number, uniform: number): number {
+  const maxMs = Math.max(MIN_WAIT_LIMIT_MS, limitMs);
+  return waitMs <= maxMs ? waitMs : maxMs * (0.5 + uniform / 2);
+}
+
 // Retry-After handling (RFC 9110 section 10.2.3).
 
 /** Longer Retry-After values are capped at this delay. */

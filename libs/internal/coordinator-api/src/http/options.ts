@@ -54,7 +54,8 @@ export interface CallOptions {
   /**
    * Time in milliseconds until the response is needed. If no response has begun after a fraction of this time, the
    * client sends a copy on a new connection and uses the first response. A large upload may exceed `timeoutMs` until
-   * this time. Ignored for requests that are not idempotent. Do not set it for long polls.
+   * this time. A retry waits for at most a quarter of it, even if Retry-After is longer. Ignored for requests that are
+   * not idempotent. Do not set it for long polls.
    */
   readonly dueInMs?: number;
   /**

@@ -9,7 +9,16 @@ import { version } from '../../package.json';
 import { createConnectTimeout } from '../connection/connection-error';
 import { ConnectionPool, type PoolRequest } from '../connection/connection-pool';
 import { HostLookup } from '../connection/host-lookup';
-import { backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
+import {
+  backoffDelay,
+  defaultBackoff,
+  limitWait,
+  MAX_TIMER_MS,
+  parseRetryAfter,
+  Pauses,
+  STEP_WAIT_SHARE,
+  waitAfter,
+} from './backoff';
 import { problemToError } from './error-response';
 import { planTimeouts, sendHedged, type Timeouts } from './hedging';
 import { toUnreachableError } from './network-error';
@@ -68,6 +77,7 @@ export class Transport {
   private trusted: string | undefined;
   /** Replaced pools that still have requests in progress. */
   private readonly replaced = new Set<ConnectionPool>();
+  private readonly pauses = new Pauses();
   private isClosed = false;
   private readonly service: ServiceUrl;
   private readonly authorization: string | undefined;
@@ -102,11 +112,7 @@ export class Transport {
         return await this.sendSigned(request, call);
       } catch (error) {
         if (attempt >= attempts || !isTransient(error)) throw error;
-        await this.waitToRetry(
-          // eslint-disable-next-line no-restricted-properties -- jitter
-          waitAfter(error, backoffDelay(this.options.backoff ?? defaultBackoff, attempt, Math.random()), Math.random()),
-          call.signal,
-        );
+        await this.waitToRetry(this.planRetry(error, attempt, call), call.signal);
       }
     }
   }
@@ -114,13 +120,23 @@ export class Transport {
   /** @throws the reason of `signal` if it aborts, or SecaggError `unavailable` if the transport is closed. */
   async waitToRetry(ms: number, signal?: AbortSignal): Promise<void> {
     this.assertOpen();
-    await pause(ms, signal);
+    await this.pauses.wait(ms, signal);
+    this.assertOpen();
   }
 
   /** Closes all connections. Requests in progress and later requests fail, and are not retried. */
   async close(): Promise<void> {
     this.isClosed = true;
+    this.pauses.endAll();
     await Promise.all([this.pool, ...this.replaced].map((pool) => pool.destroy()));
+  }
+
+  /** Returns the delay before a retry. It honours Retry-After, unless that would endanger the call's deadline. */
+  private planRetry(error: unknown, attempt: number, { dueInMs = 0 }: CallOptions): number {
+    // eslint-disable-next-line no-restricted-properties -- jitter
+    const uniform = Math.random();
+    const waitMs = waitAfter(error, backoffDelay(this.options.backoff ?? defaultBackoff, attempt, uniform), uniform);
+    return limitWait(waitMs, dueInMs > 0 ? dueInMs * STEP_WAIT_SHARE : Infinity, uniform);
   }
 
   private assertOpen(): void {
