@@ -13,8 +13,8 @@ export const epochCommand = () =>
       .argument(...urlArgument)
       .option(...operatorOption)
       .option('--wait-s <n>', 'seconds to wait', positiveCount, 60)
-      .action((url, { operator, waitS }) =>
-        withCoordinator(url, { operator }, (client) => startEpoch(client, operator, waitS)),
+      .action((url, { operator, waitS }, output) =>
+        withCoordinator(url, { operator }, (client) => startEpoch(client, operator, waitS, (text) => output.err(text))),
       ),
     command('show', 'show the active epoch, as reported by the coordinator', ROUND_FORMS['epoch show'])
       .argument(...urlArgument)

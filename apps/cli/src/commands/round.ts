@@ -64,10 +64,11 @@ export const roundCommand = () =>
             client.startRound(cluster, await signRequest(findOperatorDirectory(operator), start)),
           );
         const opened = await (wait ? startWhenReady(announce, report) : announce());
-        const { round, deadline_ms, epoch, layout } = roundConfigMessage.decode(opened.announcement.body);
+        const config = roundConfigMessage.decode(opened.announcement.body);
+        const { round, deadline_ms, epoch, layout } = config;
         if (findKey)
           return withCoordinator(url, { operator }, async (client) => {
-            await followRound(client, cluster, round, report);
+            await followRound(client, config, { report, warn });
             return showResult({ client, cluster, findKey, warn }, round, { isReadable });
           });
         return {
@@ -85,12 +86,12 @@ export const roundCommand = () =>
       .option(...numberOption)
       .option('--wait-s <n>', 'wait up to this many seconds for the round to start and finish', positiveCount)
       .addOption(tokenFile())
-      .action((url, { cluster = onlyCluster(), round, waitS, ...credentials }) =>
+      .action((url, { cluster = onlyCluster(), round, waitS, ...credentials }, output) =>
         withCoordinator(url, credentials, async (client) => {
           const found =
             waitS === undefined
               ? await client.roundStatus(cluster, await resolveRound(client, cluster, round))
-              : await waitForRound(client, cluster, round, waitS);
+              : await waitForRound(client, cluster, round, waitS, (text) => output.err(text));
           if (!found) throw new CommandError('the coordinator returned no status');
           const { phase, contributions, decision } = found;
           const body = decision && voteBodyMessage.decode(decision.body);
@@ -120,7 +121,8 @@ export const roundCommand = () =>
           const findKey = createKeyFinder(authority, (text) => output.err(text));
           const source: ResultSource = { client, cluster, findKey, warn: (text) => output.err(text) };
           const shown = { ...format, isReadable: output.isReadable };
-          const awaited = waitS === undefined ? undefined : await waitForRound(client, cluster, round, waitS);
+          const awaited =
+            waitS === undefined ? undefined : await waitForRound(client, cluster, round, waitS, source.warn);
           const selected = round ?? awaited?.round;
           if (selected !== undefined) return showResult(source, selected, shown);
           const latest = await fetchLatestRound(client, cluster);

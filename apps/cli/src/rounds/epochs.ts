@@ -1,12 +1,13 @@
 /** Reads the committee's active epoch, and starts the next one. */
-import { type CoordinatorClient, pause } from '@secagg/client';
+import { type CallOptions, type CoordinatorClient, pause } from '@secagg/client';
 import { epochMessage } from '@secagg/schema';
 import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { signRequest } from '../authority/signing/operator';
+import { PollRetries } from './poll-retries';
 
-export async function fetchCurrentEpoch(client: CoordinatorClient) {
-  const certificate = await client.currentEpoch();
+export async function fetchCurrentEpoch(client: CoordinatorClient, call?: CallOptions) {
+  const certificate = await client.currentEpoch(call);
   if (!certificate) return undefined;
   const { epoch, members, threshold, sealing_suite, not_after_ms } = epochMessage.decode(certificate.body);
   return {
@@ -18,11 +19,16 @@ export async function fetchCurrentEpoch(client: CoordinatorClient) {
   };
 }
 
-export async function startEpoch(client: CoordinatorClient, operator: string | undefined, waitS: number) {
+export async function startEpoch(
+  client: CoordinatorClient,
+  operator: string | undefined,
+  waitS: number,
+  warn: (text: string) => void,
+) {
   const before = (await fetchCurrentEpoch(client))?.epoch ?? 0;
   await client.startEpoch(await signRequest(findOperatorDirectory(operator), { action: 'start-epoch' }));
-  for (const deadline = Date.now() + waitS * 1000; Date.now() < deadline; await pause(250)) {
-    const now = await fetchCurrentEpoch(client);
+  for (const polls = new PollRetries(waitS * 1000, warn); polls.remainingMs > 0; await pause(250)) {
+    const now = await polls.send((call) => fetchCurrentEpoch(client, call));
     if (now && now.epoch > before) return now;
   }
   throw new CommandError(

@@ -1,10 +1,14 @@
 /** The waiting that `round start --wait` does before and after the announcement. */
 import { type CoordinatorClient, pause } from '@secagg/client';
-import { type ClusterHash, SecaggError, voteBodyMessage } from '@secagg/schema';
+import { type RoundConfig, SecaggError, voteBodyMessage } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { CommandError, pluralise } from '../output';
+import { PollRetries } from './poll-retries';
 
 const POLL_INTERVAL_MS = 500;
 const COMMITTEE_WAIT_S = 60;
+/** The coordinator's default `undecidedTimeoutMs`. */
+const DECISION_MS = 5 * MINUTE_MS;
 
 type Progress = (text: string) => void;
 
@@ -24,17 +28,18 @@ export async function startWhenReady<Round>(start: () => Promise<Round>, report:
 }
 
 /**
- * Reports each change of a round until it is published.
+ * Reports each change of a round that has just started, until it is published.
  * @throws CommandError if the round finishes without a result
+ * @throws SecaggError if a poll fails permanently, or more than five minutes after the round's deadline
  */
 export async function followRound(
   client: CoordinatorClient,
-  cluster: ClusterHash,
-  round: number,
-  report: Progress,
+  { cluster, round, round_time_ms, deadline_ms }: RoundConfig,
+  { report, warn }: { readonly report: Progress; readonly warn: Progress },
 ): Promise<void> {
+  const polls = new PollRetries(deadline_ms - round_time_ms + DECISION_MS, warn);
   for (let previous = ''; ; await pause(POLL_INTERVAL_MS)) {
-    const status = await client.roundStatus(cluster, round);
+    const status = await polls.send((call) => client.roundStatus(cluster, round, {}, call));
     if (!status) continue;
     const { phase, contributions, decision } = status;
     if (phase === 'published') return;

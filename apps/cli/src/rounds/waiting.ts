@@ -3,6 +3,7 @@ import { type CoordinatorClient, pause } from '@secagg/client';
 import { type ClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { CommandError } from '../output';
+import { PollRetries } from './poll-retries';
 
 const POLL_INTERVAL_MS = 1000;
 const MAX_LONG_POLL_MS = 25_000;
@@ -24,6 +25,7 @@ export const resolveRound = async (client: CoordinatorClient, cluster: ClusterHa
 /**
  * Waits for a round to start and to finish, and returns its status.
  * @param round defaults to the latest round, or to the first if none has started
+ * @param warn receives the cause while polls fail and are retried
  * @throws SecaggError `no_round` if the round has not started in time
  * @throws CommandError if the round has not finished in time
  */
@@ -32,23 +34,26 @@ export async function waitForRound(
   cluster: ClusterHash,
   round: number | undefined,
   waitS: number,
+  warn: (text: string) => void,
 ): Promise<RoundStatus> {
-  const endMs = performance.now() + waitS * 1000;
-  const getRemainingMs = (): number => Math.max(0, Math.ceil(endMs - performance.now()));
-  let latest = await client.latestRound(cluster);
+  const polls = new PollRetries(waitS * 1000, warn);
+  const pollLatest = () => polls.send((call) => client.latestRound(cluster, call));
+  let latest = await pollLatest();
   while (!latest || latest.round < (round ?? 0)) {
-    if (getRemainingMs() === 0) {
+    if (polls.remainingMs === 0) {
       const subject = round === undefined ? 'the first round' : `round ${round}`;
       throw new SecaggError('no_round', `${subject} has not started after ${waitS} s`);
     }
-    await pause(Math.min(POLL_INTERVAL_MS, getRemainingMs()));
-    latest = await client.latestRound(cluster);
+    await pause(Math.min(POLL_INTERVAL_MS, polls.remainingMs));
+    latest = await pollLatest();
   }
   const number = round ?? latest.round;
   for (;;) {
-    const found = await client.roundStatus(cluster, number, { waitMs: Math.min(MAX_LONG_POLL_MS, getRemainingMs()) });
+    const found = await polls.send((call) =>
+      client.roundStatus(cluster, number, { waitMs: Math.min(MAX_LONG_POLL_MS, polls.remainingMs) }, call),
+    );
     if (found && isFinalPhase(found.phase)) return found;
-    if (getRemainingMs() === 0)
+    if (polls.remainingMs === 0)
       throw new CommandError(`round ${number} has not finished after ${waitS} s${found ? `: ${found.phase}` : ''}`);
   }
 }
