@@ -261,6 +261,7 @@ export const COORDINATOR_SCENARIOS: readonly Scenario[] = [
       await fleet.enrol();
     },
     cases: [
+      { reason: 'no_epoch', commands: ['doctor'], owner: 'router-0', isFix: false },
       {
         reason: 'small_committee',
         commands: ['fleet policy', 'fleet publish'],

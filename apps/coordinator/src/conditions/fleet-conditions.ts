@@ -1,6 +1,7 @@
 /** The conditions of the fleet's membership, committee and documents. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { formatDate, formatList, formatMissing, formatNames } from './format';
+import { DIAGNOSE_NODE } from './router-conditions';
 
 interface FirstSteps {
   /** The number of admitted routers. */
@@ -92,6 +93,7 @@ export const noEpoch = defineCondition({
         'start each committee candidate that has a valid certificate, with a store key; ' +
         `an epoch begins once ${needed} of them have taken a seat`,
     },
+    DIAGNOSE_NODE,
     REPLACE_CANDIDATES,
   ],
 });
@@ -148,12 +150,12 @@ const CERTIFY_CANDIDATES: Remedy = {
 };
 
 function adviseOnSilentMembers({ count, certified, canDecide }: FailingMembers): Remedy[] {
-  const restart = (text: string): Remedy[] => (certified > 0 ? [{ actor: 'node_owner', text }] : []);
+  const start = (text: string): Remedy[] => (certified > 0 ? [{ actor: 'node_owner', text }, DIAGNOSE_NODE] : []);
   if (certified < count)
-    return [...restart('restart each member that has a valid certificate'), CERTIFY_CANDIDATES, REPLACE_CANDIDATES];
+    return [...start('start each stopped member that has a valid certificate'), CERTIFY_CANDIDATES, REPLACE_CANDIDATES];
   return canDecide
-    ? restart('restart each member; rounds continue, but fewer additional failures can be tolerated')
-    : [...restart('restart each member, because too few remain to decide a round'), REPLACE_CANDIDATES];
+    ? start('start each stopped member, because rounds can now tolerate fewer failures')
+    : [...start('start each stopped member, because too few remain to decide a round'), REPLACE_CANDIDATES];
 }
 
 export const membersSilent = defineCondition({

@@ -1,7 +1,7 @@
 /** The conditions of a cluster's last round, and of the terms under which its rounds run. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
-import { CHECK_NODE_STATUS } from './router-conditions';
+import { CHECK_NODE_STATUS, DIAGNOSE_NODE } from './router-conditions';
 
 export const insufficientParticipants = defineCondition({
   reason: 'insufficient_participants',
@@ -45,7 +45,7 @@ export const undecided = defineCondition({
   summary: 'Too few committee members voted on the last round.',
   severity: 'due',
   detail: () => 'the committee did not reach a quorum in time',
-  remedies: () => [{ actor: 'node_owner', text: 'restart each unreachable member' }],
+  remedies: () => [{ actor: 'node_owner', text: 'start each stopped member' }, DIAGNOSE_NODE],
 });
 
 export const implausible = defineCondition({

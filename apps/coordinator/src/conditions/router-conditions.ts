@@ -9,6 +9,13 @@ export const CHECK_NODE_STATUS: Remedy = {
   command: ['status'],
 };
 
+/** A restart cannot help a node whose network blocks the coordinator, and only its own machine can see the cause. */
+export const DIAGNOSE_NODE: Remedy = {
+  actor: 'node_owner',
+  text: 'if a missing node is already running, diagnose the connection on its machine',
+  command: ['doctor'],
+};
+
 export const rosterTooSmall = defineCondition({
   reason: 'roster_too_small',
   summary: 'The cluster has fewer routers than a round needs.',
@@ -41,8 +48,8 @@ export const tooFewRouters = defineCondition({
   detail: describeShortage,
   remedies: () => [
     { actor: 'node_owner', text: 'start each missing node' },
+    DIAGNOSE_NODE,
     { actor: 'authority', text: 'revoke and replace those that will not return' },
-    CHECK_NODE_STATUS,
   ],
 });
 
@@ -62,6 +69,7 @@ export const routersMissing = defineCondition({
     `${connected} of ${admitted} routers are connected, and a round needs ${needed}${formatMissing(missing)}`,
   remedies: () => [
     { actor: 'node_owner', text: 'start each missing node, because results lack its requests' },
+    DIAGNOSE_NODE,
     { actor: 'authority', text: 'revoke those that will not return' },
   ],
 });

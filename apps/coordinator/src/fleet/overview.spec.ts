@@ -100,10 +100,10 @@ describe('when a candidate is revoked', () => {
     ]);
   });
 
-  it('does not advise restarting it while it retains its seat', () => {
+  it('does not advise starting it while it retains its seat', () => {
     const facts = fleet({ epoch: createEpoch(true, true, false, true) });
-    expect(listFleetActions(facts, true)[0].action).toContain('restart');
-    expect(listFleetActions({ ...facts, view: revoked }, true)[0].action).not.toContain('restart');
+    expect(listFleetActions(facts, true)[0].action).toMatch(/start each stopped member.*secagg doctor/);
+    expect(listFleetActions({ ...facts, view: revoked }, true)[0].action).not.toMatch(/start each|secagg doctor/);
   });
 
   it('omits the candidate from the nodes to start', () => {

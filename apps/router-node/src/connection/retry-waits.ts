@@ -31,7 +31,7 @@ export class RetryWaits {
   }
 
   /** Records that the node has a verified outcome of the round. */
-  endRound({ cluster, round }: Pick<Round, 'cluster' | 'round'>): void {
+  endRound({ cluster, round }: { readonly cluster: string; readonly round: number }): void {
     const latest = this.rounds.get(cluster);
     if (latest?.round === round) latest.isSettled = true;
   }

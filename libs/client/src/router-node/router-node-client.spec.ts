@@ -1,3 +1,4 @@
+import dns from 'node:dns';
 import { createServer } from 'node:http';
 import { listen } from '@secagg/test-support/ports';
 import { RouterNodeClient } from './router-node-client';
@@ -16,5 +17,20 @@ it('stops waiting for a vector result when the client closes', async () => {
   } finally {
     server.closeAllConnections();
     server.close();
+  }
+});
+
+it('does not let a ranking wait for a slow name server', async () => {
+  jest.useFakeTimers();
+  jest.spyOn(dns, 'lookup').mockImplementation((() => undefined) as unknown as typeof dns.lookup);
+  const client = new RouterNodeClient({ url: 'http://node.invalid', attempts: 1, environment: {} });
+  try {
+    const failure = client.rank({ task: 'code', candidates: ['a'] }).catch((error: Error) => error.message);
+    await jest.advanceTimersByTimeAsync(10_000);
+    expect(await failure).toContain('timed out after 5000 ms while looking up node.invalid');
+  } finally {
+    await client.close();
+    jest.restoreAllMocks();
+    jest.useRealTimers();
   }
 });

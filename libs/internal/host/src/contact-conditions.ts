@@ -22,8 +22,11 @@ export const CONTACT_CONDITIONS = {
     () => [
       {
         actor: 'node_owner',
-        text: `use the certificate's host name in ${url()}, or add its CA to ${named('coordinatorCaFile')} or NODE_EXTRA_CA_CERTS`,
+        text:
+          `if the CA is private or a proxy inspects TLS, add the CA's certificate to ${named('coordinatorCaFile')}, or ` +
+          "to NODE_EXTRA_CA_CERTS if that setting is absent, because the system's store is ignored",
       },
+      { actor: 'node_owner', text: `if the certificate is for another name, use that name in ${url()}` },
       { actor: 'operator', text: "renew the server's certificate if it has expired" },
     ],
   ),

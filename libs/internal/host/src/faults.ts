@@ -1,7 +1,4 @@
-import { type Condition } from '@secagg/conditions';
-import { type ProblemCode, type RouterNodeReason, SecaggError } from '@secagg/schema';
-import { CONTACT_CONDITIONS } from './contact-conditions';
-import { certificateRevoked } from './fleet-conditions';
+import { type ProblemCode, SecaggError } from '@secagg/schema';
 
 /** Collects startup errors and reports them together, so that the operator can fix them all before restarting. */
 export class Faults {
@@ -204,56 +201,6 @@ export function getErrorMessage(error: unknown): string {
   const message = getErrorField(error, 'message');
   return typeof message === 'string' ? message : String(error);
 }
-
-/**
- * The likely cause of a failed request to the coordinator. Responses are unsigned, so this is only a hint for the
- * operator and never affects a node's behaviour.
- */
-type ContactReason = Extract<RouterNodeReason, `coordinator_${string}` | 'certificate_revoked'>;
-
-export function contactProblem(error: SecaggError): Condition {
-  const reason = classifyContactError(error);
-  const detail = `${error.code}: ${error.message}`.slice(0, 300);
-  if (reason === 'certificate_revoked') return certificateRevoked({ detail, owner: 'node_owner' });
-  return CONTACT_CONDITIONS[reason](detail);
-}
-
-function classifyContactError({
-  code,
-  details: { unreachable, network, foreign, status },
-}: SecaggError): ContactReason {
-  if (unreachable === true) return classifyNetworkError(typeof network === 'string' ? network : '');
-  const isBusy = typeof status === 'number' && (status >= 500 || status === 429 || status === 408);
-  if (isBusy) return 'coordinator_unavailable';
-  if (foreign === true)
-    return [401, 403, 407].includes(status as number) ? 'coordinator_refuses' : 'coordinator_not_secagg';
-  if (status === undefined) {
-    // The response was successful, but its body could not be decoded or verified.
-    if (['malformed', 'not_canonical', 'too_large'].includes(code)) return 'coordinator_not_secagg';
-    // The message is complete and correctly encoded, but does not match this release's schema.
-    if (code === 'invalid') return 'coordinator_other_release';
-    return ['bad_signature', 'bad_certificate'].includes(code) ? 'coordinator_other_fleet' : 'coordinator_outdated';
-  }
-  // If only members can read the roster, this response is how a node learns of its revocation.
-  if (code === 'revoked') return 'certificate_revoked';
-  // A different Secagg service would not have any of the coordinator's routes.
-  return code === 'not_found' || code === 'method_not_allowed' ? 'coordinator_not_secagg' : 'coordinator_refuses';
-}
-
-function classifyNetworkError(network: string): ContactReason {
-  if (CERTIFICATE.test(network)) return 'coordinator_certificate';
-  if (HANDSHAKE.test(network)) return 'coordinator_tls';
-  return network.startsWith('HPE_') ? 'coordinator_not_secagg' : 'coordinator_unreachable';
-}
-
-/** Node and OpenSSL error codes for an untrusted certificate and for a failed TLS handshake. */
-const CERTIFICATE =
-  /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_.*|CERT_.*|ERR_TLS_CERT_.*|HOSTNAME_MISMATCH|INVALID_(CA|PURPOSE)|ERROR_IN_CERT_.*|PATH_LENGTH_EXCEEDED)$/;
-const HANDSHAKE = /^(EPROTO|ERR_SSL_.*|ERR_TLS_.*)$/;
-
-/** Returns true if a connection error code indicates a TLS problem, which retrying will not fix. */
-export const isTlsCode = (code: string | undefined): boolean =>
-  code !== undefined && (CERTIFICATE.test(code) || HANDSHAKE.test(code));
 
 const FILE_ERROR_HINTS: Readonly<Record<string, string | undefined>> = {
   EISDIR: 'expected a file, got a directory',

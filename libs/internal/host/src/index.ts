@@ -13,7 +13,6 @@ export {
   startService,
 } from './start-service';
 export {
-  contactProblem,
   type ExitCode,
   describeFileError,
   describeSystemError,
@@ -22,7 +21,6 @@ export {
   getErrorMessage,
   HostFault,
   isDiskFault,
-  isTlsCode,
   readStoredState,
   toHostFault,
   toStartupFault,
@@ -100,3 +98,4 @@ export { startTraces, type Traces } from './traces';
 export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';
 export { decodeText, parseJson, parseJsonBody } from './json-text';
 export { CONTACT_CONDITIONS } from './contact-conditions';
+export { contactProblem, isTlsCode } from './contact-problem';

@@ -2,7 +2,7 @@
 import { type Condition } from '@secagg/conditions';
 import { type SecaggError } from '@secagg/schema';
 import { CONTACT_CONDITIONS } from './contact-conditions';
-import { contactProblem } from './faults';
+import { contactProblem } from './contact-problem';
 
 const ATTEMPTS = 3;
 

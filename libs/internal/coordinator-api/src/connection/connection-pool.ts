@@ -58,11 +58,10 @@ export class ConnectionPool {
     path,
     headers,
     ...rest
-  }: PoolRequest): Promise<Dispatcher.ResponseData> {
+  }: PoolRequest): Promise<Dispatcher.ResponseData<unknown>> {
     const demand: Demand = { signal, connectTimeoutMs, onStage };
     const options = { path: this.pathPrefix + path, headers: { ...headers, ...this.proxyHeaders }, signal };
-    const response = this.pool.request({ ...rest, ...options, opaque: demand });
-    return untilAborted(response as Promise<Dispatcher.ResponseData>, signal);
+    return untilAborted(this.pool.request<unknown>({ ...rest, ...options, opaque: demand }), signal);
   }
 
   /** Closes the connections once their requests have finished. */

@@ -19,7 +19,7 @@ export async function openTunnel(socket: Socket, { uri, token }: Proxy, target: 
   const client = new Client(origin, { connect: (_, callback) => queueMicrotask(() => callback(null, socket)) });
   const headers = { host: target, 'proxy-connection': 'keep-alive', 'proxy-authorization': token };
   const { statusCode: status } = await client
-    .connect({ origin, path: target, headers })
+    .connect({ path: target, headers })
     .catch((error: Error) => {
       // undici would reconnect endlessly, and never fail the request, if this error retained the code UND_ERR_SOCKET.
       const message = `${subject} did not respond to CONNECT (${error.message})`;

@@ -6,33 +6,45 @@ export const isBusyStatus = (status: number): boolean => status >= 500 || status
 
 /** Standard fields of a problem response, which are not copied into the error's details. */
 const STANDARD_FIELDS = new Set(['type', 'title', 'status', 'detail', 'code', 'instance']);
+/** Only the client sets these details, because commands print them as their own diagnosis. */
+const CLIENT_FIELDS = new Set(['problem', 'advice']);
 
 /**
  * Converts a problem response (RFC 9457) back to the original error.
  *
  * Any other response, such as a proxy's error page or a truncated body, sets `details.foreign`. Its code is
  * `unavailable` for status 408, 429 or 5xx, and `malformed` otherwise. `details.status` is always the HTTP status, and
- * `details.retryAfterMs` is the Retry-After delay, if any. `details.advice` is the likely fix for a foreign response.
+ * `details.retryAfterMs` is the Retry-After delay, if any. For a foreign response, `details.problem` describes it,
+ * and `details.advice` is the likely fix.
  */
 export function problemToError(
   status: number,
   contentType: string,
   body: Uint8Array,
   requestBytes: number,
-  retryAfterMs?: number,
+  { retryAfterMs, location }: { readonly retryAfterMs?: number; readonly location?: string | string[] } = {},
 ): SecaggError {
   const responseDetails = retryAfterMs === undefined ? { status } : { status, retryAfterMs };
   const problem = contentType.startsWith('application/problem+json') ? parseObject(body) : undefined;
   if (typeof problem?.code === 'string' && Object.hasOwn(problems, problem.code)) {
     const code = problem.code as ProblemCode;
-    const details = Object.fromEntries(Object.entries(problem).filter(([name]) => !STANDARD_FIELDS.has(name)));
+    const isCopied = (name: string): boolean => !STANDARD_FIELDS.has(name) && !CLIENT_FIELDS.has(name);
+    const details = Object.fromEntries(Object.entries(problem).filter(([name]) => isCopied(name)));
     const text = typeof problem.detail === 'string' ? problem.detail : problems[code].title;
     return new SecaggError(code, text.slice(0, 2000), { ...details, ...responseDetails });
   }
   const code = isBusyStatus(status) ? 'unavailable' : 'malformed';
   const advice = suggestFix(status, requestBytes);
-  const message = `a proxy or another server responded with status ${status}; ${advice}`;
-  return new SecaggError(code, message, { ...responseDetails, foreign: true, advice });
+  const cause = `a proxy or another server responded with status ${status}${describeRedirect(location)}`;
+  return new SecaggError(code, `${cause}; ${advice}`, { ...responseDetails, foreign: true, problem: cause, advice });
+}
+
+const MAX_LOCATION_LENGTH = 200;
+
+/** Names only the origin, because the rest of a login page's URL can contain a token. */
+function describeRedirect(location: string | string[] | undefined): string {
+  const isAbsolute = typeof location === 'string' && /^https?:\/\//i.test(location) && URL.canParse(location);
+  return isAbsolute ? ` and a redirect to ${new URL(location).origin.slice(0, MAX_LOCATION_LENGTH)}` : '';
 }
 
 function parseObject(body: Uint8Array): Record<string, unknown> | undefined {

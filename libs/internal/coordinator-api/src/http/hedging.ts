@@ -46,10 +46,10 @@ export function planTimeouts(
  * finds the service busy is ignored, because the original may still succeed.
  */
 export function sendHedged(
-  send: (signal: AbortSignal, isCopy: boolean) => Promise<Dispatcher.ResponseData>,
+  send: (signal: AbortSignal, isCopy: boolean) => Promise<Dispatcher.ResponseData<unknown>>,
   hedgeMs: number,
   signal: AbortSignal,
-): Promise<Dispatcher.ResponseData> {
+): Promise<Dispatcher.ResponseData<unknown>> {
   return new Promise((resolve, reject) => {
     const requests: AbortController[] = [];
     let timer: ReturnType<typeof setTimeout>;

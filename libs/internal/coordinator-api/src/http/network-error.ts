@@ -14,7 +14,8 @@ const OWN_CA_ADVICE =
 
 /**
  * Returns an `unavailable` error with `details.unreachable`. If they are known, `details.network` is the code of the
- * system, TLS or the HTTP parser, such as ECONNREFUSED, and `details.advice` is the likely fix.
+ * system, TLS or the HTTP parser, such as ECONNREFUSED, and `details.advice` is the likely fix for
+ * `details.problem`.
  * @param service the service's name, and whether the client trusts only its own CA certificates
  */
 export function toUnreachableError(cause: unknown, service: { name: string; hasOwnCa: boolean }): SecaggError {
@@ -25,13 +26,8 @@ export function toUnreachableError(cause: unknown, service: { name: string; hasO
   const trustAdvice = service.hasOwnCa ? OWN_CA_ADVICE : TRUST_ADVICE;
   const connectionAdvice = cause instanceof ConnectionError ? cause.advice : undefined;
   const advice = UNKNOWN_AUTHORITY.test(network ?? '') ? trustAdvice : connectionAdvice;
-  return new SecaggError(
-    'unavailable',
-    `cannot reach the ${service.name}: ${description}${advice ? `; ${advice}` : ''}`,
-    {
-      unreachable: true,
-      ...(network !== undefined && { network }),
-      ...(advice !== undefined && { advice }),
-    },
-  );
+  const problem = `cannot reach the ${service.name}: ${description}`;
+  const details = { unreachable: true, ...(network !== undefined && { network }) };
+  if (advice === undefined) return new SecaggError('unavailable', problem, details);
+  return new SecaggError('unavailable', `${problem}; ${advice}`, { ...details, problem, advice });
 }

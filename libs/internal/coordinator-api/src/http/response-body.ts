@@ -19,7 +19,7 @@ const PROGRESS_BYTES = 16 * 1024;
  * @throws SecaggError `too_large` if the body or its declared length exceeds `maxBytes`.
  */
 export async function readBody(
-  { body, headers }: Dispatcher.ResponseData,
+  { body, headers }: Dispatcher.ResponseData<unknown>,
   maxBytes: number,
   onProgress?: () => void,
 ): Promise<Uint8Array> {

@@ -223,7 +223,7 @@ export class Transport {
     }
   }
 
-  private dispatch(request: Request, timeouts: Timeouts, control: Control): Promise<Dispatcher.ResponseData> {
+  private dispatch(request: Request, timeouts: Timeouts, control: Control): Promise<Dispatcher.ResponseData<unknown>> {
     const { method, path, query, body, headers, connectTimeoutMs } = request;
     const { authorization } = this;
     this.replaceStalePool();
@@ -268,13 +268,10 @@ export class Transport {
         if (error instanceof SecaggError) return new Uint8Array();
         throw error;
       });
-      throw problemToError(
-        response.statusCode,
-        type,
-        problem,
-        getBodyBytes(request),
-        parseRetryAfter(response.headers['retry-after'], Date.now()),
-      );
+      throw problemToError(response.statusCode, type, problem, getBodyBytes(request), {
+        retryAfterMs: parseRetryAfter(response.headers['retry-after'], Date.now()),
+        location: response.headers.location,
+      });
     }
     const bytes = await readBody(response, request.maxBytes, onProgress);
     const { etag } = response.headers;

@@ -1,0 +1,76 @@
+/** Tests the diagnosis of a network that responds in the coordinator's place. */
+import dns from 'node:dns';
+import { createServer, type OutgoingHttpHeaders } from 'node:http';
+import { freePort, listen } from '@secagg/test-support/ports';
+import { checkCoordinator } from './coordinator';
+
+let reply: { status: number; headers?: OutgoingHttpHeaders; body?: string };
+let requests: number;
+let url: string;
+const server = createServer((_, response) => {
+  requests += 1;
+  response.writeHead(reply.status, { 'content-type': 'text/html', ...reply.headers }).end(reply.body ?? '<h1>No</h1>');
+});
+
+beforeAll(async () => void (url = await listen(server)));
+beforeEach(() => void (requests = 0));
+afterEach(() => jest.restoreAllMocks());
+afterAll(() => void server.close());
+
+async function diagnose(at = url) {
+  const keys = { identity: undefined, authorityKey: undefined };
+  const [finding] = await checkCoordinator(at, { owner: 'node_owner' }, keys);
+  return finding;
+}
+
+it.each([
+  [403, 'coordinator_refuses', /^allow this client.*ask the fleet's operator to correct it there$/],
+  [413, 'coordinator_not_secagg', /^raise the proxy's request body limit/],
+  [429, 'coordinator_unavailable', /^raise the proxy's rate limit/],
+  [502, 'coordinator_unavailable', /^ask the fleet's operator to check that the service is running/],
+  [404, 'coordinator_not_secagg', /path prefix/],
+])('names the remedy for a page with the status %i', async (status, check, action) => {
+  reply = { status };
+  expect(await diagnose()).toMatchObject({
+    check,
+    detail: expect.stringMatching(new RegExp(`a proxy or another server responded with status ${status}$`)),
+    action: expect.stringMatching(action),
+  });
+});
+
+describe('when the server redirects', () => {
+  beforeEach(() => void (reply = { status: 308, headers: { location: `${url}/login?token=secret` } }));
+
+  it('names only the origin of the target', async () => {
+    const finding = await diagnose();
+    expect(finding).toMatchObject({
+      detail: expect.stringContaining(`status 308 and a redirect to ${url}`),
+      action: expect.stringContaining('use the final URL'),
+    });
+    expect(JSON.stringify(finding)).not.toContain('secret');
+  });
+
+  it('does not follow the redirect', async () => {
+    await diagnose();
+    expect(requests).toBe(1);
+  });
+});
+
+it("does not print a server's text as its own remedy", async () => {
+  const body = JSON.stringify({ code: 'policy', detail: 'rejected', problem: 'forged', advice: 'forged' });
+  reply = { status: 403, headers: { 'content-type': 'application/problem+json' }, body };
+  expect(JSON.stringify(await diagnose())).not.toContain('forged');
+});
+
+it("reports the cause for each of the coordinator's addresses", async () => {
+  const addresses = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  const port = await freePort();
+  const resolve = (_host: string, _options: unknown, callback: (...result: unknown[]) => void) =>
+    callback(null, addresses);
+  jest.spyOn(dns, 'lookup').mockImplementation(resolve as unknown as typeof dns.lookup);
+  const { detail } = await diagnose(`http://coordinator.localhost:${port}`);
+  expect(detail).toMatch(/\[::1\]:\d+ \(E[A-Z]+\), 127\.0\.0\.1:\d+ \(ECONNREFUSED\)$/);
+});
