@@ -120,7 +120,11 @@ describe('when contributions are due after 22 s', () => {
     expect(await listPolls(23.8)).toEqual([0, 5, 10, 15, 20, 22, 22, 23, 23]);
   });
 
-  it('polls twice a second after an early contribution', async () => {
-    expect(await listPolls(6.8, 3)).toEqual([0, 5, 5, 5, 6, 6]);
+  it('polls often after an early contribution, and again when others are due', async () => {
+    expect(await listPolls(23.8, 3)).toEqual([0, 5, 5, 5, 6, 6, 7, 8, 10, 12, 16, 21, 22, 22, 23, 23]);
+  });
+
+  it('polls less again once contributions have stopped arriving', async () => {
+    expect((await listPolls(44, 22)).slice(5)).toEqual([22, 22, 22, 23, 23, 24, 25, 27, 29, 33, 38, 43]);
   });
 });

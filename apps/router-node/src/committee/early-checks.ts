@@ -11,9 +11,9 @@ import { preparationMs } from '../rounds/slot';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';
 
-const POLL_INTERVAL_MS = 500;
-/** The interval before contributions are due. Polls continue, because a node with lower limits sends earlier. */
-const IDLE_POLL_INTERVAL_MS = 5000;
+const MIN_POLL_INTERVAL_MS = 500;
+/** Polls never stop completely, because a node with other settings sends at another time. */
+const MAX_POLL_INTERVAL_MS = 5000;
 /** How long the results of early checks are retained after a round's deadline. */
 const RETENTION_MS = MINUTE_MS;
 /** The maximum number of rounds that are checked concurrently, however many the coordinator announces. */
@@ -75,6 +75,7 @@ export class EarlyChecks {
     const { cluster, round: number, epoch, max_participants: most } = round.config;
     const check = viewChecker(round, index, getEpochSecrets(this.member, epoch).kemSecret);
     const dueMs = this.predictFirstArrival(round.config);
+    let lastArrivalMs: number | undefined;
     // At most one view per router is retained, however many the coordinator sends.
     for (let from = 0; from < most;) {
       const { views } = await contact.ask('arrivals', () =>
@@ -87,9 +88,8 @@ export class EarlyChecks {
         signal.throwIfAborted();
       }
       from += views.length;
-      if (views.length > 0) continue;
-      const idleMs = from === 0 ? dueMs - contact.coordinatorNowMs : 0;
-      await pause(Math.min(IDLE_POLL_INTERVAL_MS, Math.max(POLL_INTERVAL_MS, idleMs)), signal);
+      if (views.length > 0) lastArrivalMs = contact.coordinatorNowMs;
+      else await pause(choosePollInterval(contact.coordinatorNowMs, dueMs, lastArrivalMs), signal);
     }
   }
 
@@ -100,6 +100,14 @@ export class EarlyChecks {
     const neededMs = preparationMs(config, { ...this.member.config, pairs });
     return Math.max(config.send_from_ms, config.round_time_ms + neededMs);
   }
+}
+
+/** Polls often when contributions are due and while they arrive. At other times, frequent polls could trip a rate limit. */
+function choosePollInterval(nowMs: number, dueMs: number, lastArrivalMs: number | undefined): number {
+  const clamp = (ms: number): number => Math.min(MAX_POLL_INTERVAL_MS, Math.max(MIN_POLL_INTERVAL_MS, ms));
+  if (lastArrivalMs === undefined) return clamp(dueMs - nowMs);
+  const sinceArrivalMs = nowMs - lastArrivalMs;
+  return clamp(Math.min(sinceArrivalMs / 2, nowMs < dueMs ? dueMs - nowMs : (nowMs - dueMs) / 2));
 }
 
 const getHashKey = ({ configHash }: Pick<VerifiedRound, 'configHash'>): string =>
