@@ -21,7 +21,7 @@ it('stops waiting for a vector result when the client closes', async () => {
 });
 
 it('does not let a ranking wait for a slow name server', async () => {
-  jest.useFakeTimers();
+  jest.useFakeTimers({ doNotFake: ['nextTick', 'queueMicrotask'] });
   jest.spyOn(dns, 'lookup').mockImplementation((() => undefined) as unknown as typeof dns.lookup);
   const client = new RouterNodeClient({ url: 'http://node.invalid', attempts: 1, environment: {} });
   try {

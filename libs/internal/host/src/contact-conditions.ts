@@ -11,7 +11,12 @@ export const CONTACT_CONDITIONS = {
   coordinator_unreachable: defineContactCondition(
     'coordinator_unreachable',
     'The coordinator does not respond.',
-    () => [{ actor: 'node_owner', text: `check ${url()}, the network, and that the coordinator is running` }],
+    () => [
+      {
+        actor: 'node_owner',
+        text: `check ${url()}, the network with its name servers and any proxy, and that the coordinator is running`,
+      },
+    ],
   ),
   coordinator_tls: defineContactCondition('coordinator_tls', 'The TLS handshake fails.', () => [
     { actor: 'node_owner', text: `check the scheme and port in ${url()}, and the server's TLS requirements` },

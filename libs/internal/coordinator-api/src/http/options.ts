@@ -28,7 +28,7 @@ export interface TransportOptions {
    */
   readonly signRead?: (target: string, atMs: number) => string;
   /**
-   * PEM-encoded CA certificates to use instead of the system's. A function is called before every request, and a
+   * PEM-encoded CA certificates to use instead of those of Node.js. A function is called before every request, and a
    * changed value applies to new connections.
    */
   readonly ca?: string | (() => string);
