@@ -4,6 +4,7 @@
  * undici ignores a request's signal until the request has a connection. This pool ends the request immediately, and
  * closes the unfinished connection.
  */
+import { EventEmitter } from 'node:events';
 import { Client, type Dispatcher, Pool } from 'undici';
 import { type ServiceUrl } from '../http/service-url';
 import { Connector, type Demand, isForwarded, type Route } from './connector';
@@ -61,7 +62,10 @@ export class ConnectionPool {
   }: PoolRequest): Promise<Dispatcher.ResponseData<unknown>> {
     const demand: Demand = { signal, connectTimeoutMs, onStage };
     const options = { path: this.pathPrefix + path, headers: { ...headers, ...this.proxyHeaders }, signal };
-    return untilAborted(this.pool.request<unknown>({ ...rest, ...options, opaque: demand }), signal);
+    const response = this.pool.request<unknown>({ ...rest, ...options, opaque: demand }).catch((error: unknown) => {
+      throw error instanceof ConnectFailure ? error.cause : error;
+    });
+    return untilAborted(response, signal);
   }
 
   /** Closes the connections once their requests have finished. */
@@ -90,7 +94,7 @@ class CancellableClient extends Client {
       connect: (_, callback) => {
         connector.open(current.demand as Demand).then(
           (socket) => callback(null, socket),
-          (error: unknown) => callback(toConnectError(error), null),
+          (error: unknown) => callback(new ConnectFailure('failed to connect', { cause: error }), null),
         );
       },
     });
@@ -101,8 +105,12 @@ class CancellableClient extends Client {
     this.current.demand = options.opaque;
     return super.dispatch(options, handler);
   }
+
+  /** On `connectionError`, undici's pool would forget this client, but still pass queued requests to it. */
+  override emit(event: string, ...args: unknown[]): boolean {
+    return event !== 'connectionError' && EventEmitter.prototype.emit.call(this, event, ...args);
+  }
 }
 
-/** The reason of a signal can be any value, but undici reads the code of an error. */
-const toConnectError = (reason: unknown): Error =>
-  typeof reason === 'object' && reason !== null ? (reason as Error) : new Error('the request was cancelled');
+/** Hides the cause's code, because some codes make undici reconnect endlessly or leave the client unusable. */
+class ConnectFailure extends Error {}

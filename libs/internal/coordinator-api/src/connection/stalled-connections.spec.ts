@@ -148,6 +148,14 @@ it('times out while it waits for a free connection', async () => {
   expect((await failure).message).toContain('no response within 200 ms');
 });
 
+it("does not blame a hedged copy's connection if the original was sent", async () => {
+  create({ url: `http://${await stallAfter()}` });
+  const { failure } = await sendUntilStalled({ timeoutMs: 1500, dueInMs: 1500 });
+  dropHandshakes();
+  await jest.advanceTimersByTimeAsync(1500);
+  expect([(await failure).message, stalls]).toEqual(['cannot reach the coordinator: no response within 1500 ms', 2]);
+});
+
 it('fails once if the proxy closes the connection after CONNECT', async () => {
   create(viaProxy(await stallAfter()));
   const { failure } = await sendUntilStalled({});

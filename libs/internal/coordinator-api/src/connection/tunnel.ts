@@ -21,7 +21,6 @@ export async function openTunnel(socket: Socket, { uri, token }: Proxy, target: 
   const { statusCode: status } = await client
     .connect({ path: target, headers })
     .catch((error: Error) => {
-      // undici would reconnect endlessly, and never fail the request, if this error retained the code UND_ERR_SOCKET.
       const message = `${subject} did not respond to CONNECT (${error.message})`;
       throw new ConnectionError(TUNNEL_FAILED, message, 'check the scheme, host and port in HTTPS_PROXY or HTTP_PROXY');
     })

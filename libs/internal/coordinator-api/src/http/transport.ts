@@ -252,9 +252,10 @@ export class Transport {
   ): Promise<Reply> {
     const send = (cancelled: AbortSignal, isCopy = false) => {
       if (isCopy) this.expirePool();
-      return this.dispatch(request, timeouts, { signal: cancelled, onStage });
+      return this.dispatch(request, timeouts, { signal: cancelled, onStage: isCopy ? undefined : onStage });
     };
     const response = await (timeouts.hedgeMs === undefined ? send(signal) : sendHedged(send, timeouts.hedgeMs, signal));
+    onStage?.(undefined);
     const dateMs = Date.parse(String(response.headers.date));
     if (Number.isFinite(dateMs)) this.options.onDate?.(dateMs);
     const type = String(response.headers['content-type'] ?? '');
