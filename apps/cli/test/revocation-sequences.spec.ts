@@ -1,17 +1,19 @@
 /**
  * Checks random histories of a fleet against a model that has no serial numbers, dates or roster versions. The model
- * knows only the step at which each key's owner was invited, and at which each directory revoked each name.
+ * knows only the step at which each key's owner was invited, and at which each directory revoked each name. A revoked
+ * party must stay out, and a party that no directory has revoked must stay in.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FleetDocuments, hex } from '@secagg/protocol';
+import { rosterMessage } from '@secagg/schema';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { listUnrevoked } from '../src/authority/signing/documents';
 import { type Applicant, AuthorityCopy } from './support/authority-copy';
 
 const SEQUENCES = 8;
-const STEPS = 50;
+const STEPS = 60;
 const NAMES = ['lima', 'oslo'];
 const ACTIONS = [
   'renew',
@@ -24,6 +26,11 @@ const ACTIONS = [
   'merge',
   'maintain',
   'crash',
+  'share files',
+  'publish',
+  'admit another',
+  'lend',
+  'revoke the online key',
 ] as const;
 
 interface Site {
@@ -39,6 +46,7 @@ beforeAll(async () => {
   original.admit('lima');
   original.admit('bystander');
   firstApplicant = original.invite('oslo');
+  original.recordOptions();
 });
 afterAll(() => rmSync(root, { recursive: true }));
 
@@ -53,6 +61,8 @@ class History {
   private readonly invitedAt = new Map<string, number>();
   /** The keys of the parties that an operator admitted in place of a revoked one, and when each was last certified. */
   private readonly replacements = new Map<string, number>();
+  /** The names that any directory has revoked. */
+  private readonly everRevoked = new Set<string>();
   private readonly log: string[] = [];
 
   constructor(
@@ -74,7 +84,12 @@ class History {
       return (this.replacements.get(key) ?? 0) < revokedStep;
     });
     this.check(readmitted.length === 0, `readmitted ${readmitted.join(' ')}`);
-    this.check(copy.findKey('bystander') !== undefined, 'lost the bystander');
+    // The documented limit: a roster that lacks a new party revokes its number, and the directory warns about that.
+    for (const warning of copy.warnings.splice(0))
+      this.everRevoked.add(/^(party-\d+) is now revoked/.exec(warning)?.[1] ?? '');
+    const listed = new Set(['bystander', ...copy.directory.onRoster().map(({ id }) => id)]);
+    const lost = [...listed].filter((id) => !this.everRevoked.has(id) && copy.findKey(id) === undefined);
+    this.check(lost.length === 0, `lost ${lost.join(' ')}`);
   }
 
   /** Whatever has happened, a copy that has merged a revocation can replace the party. */
@@ -124,6 +139,7 @@ class History {
       case 'revoke':
         copy.revoke(id);
         revokedAt.set(id, step);
+        this.everRevoked.add(id);
         break;
       case 'invite': {
         const applicant = copy.invite(id);
@@ -150,7 +166,32 @@ class History {
         });
         break;
       case 'crash':
-        copy.interruptMerge(this.rosters[shown], draw.below(8));
+        copy.interruptMerge(this.rosters[shown], draw.below(16));
+        break;
+      case 'share files':
+        copy.receive(draw.pick([...this.backups, ...this.sites.filter((site) => site.copy !== copy)]).copy);
+        copy.renew('bystander');
+        break;
+      case 'publish': {
+        copy.publishOver(this.rosters[shown]);
+        const kept = copy.directory.listSignedRevocations();
+        const { revoked_serials: published } = rosterMessage.decode(this.rosters[shown].roster.body);
+        this.check(
+          published.every((serial) => kept.includes(serial)),
+          'undid a published revocation',
+        );
+        break;
+      }
+      case 'admit another':
+        copy.admit(`party-${step}`);
+        break;
+      case 'lend':
+        copy.lendNextSerial();
+        break;
+      case 'revoke the online key': {
+        const serial = copy.revokeOnlineKey();
+        this.check(serial === undefined || copy.directory.listSignedRevocations().includes(serial), 'kept the key');
+      }
     }
   }
 }
@@ -160,7 +201,7 @@ describe.each([
   ['two directories that sign concurrently', 2],
 ])('with %s', (_, siteCount) => {
   const seeds = Array.from({ length: SEQUENCES }, (_, i) => `${process.env.TEST_PROPERTY_SEED ?? 0}-${siteCount}-${i}`);
-  it.each(seeds)('readmits a party only after a later invitation (seed %s)', async (seed) => {
+  it.each(seeds)('excludes exactly the revoked parties (seed %s)', async (seed) => {
     const history = new History(new UnsafeDraw(seed), siteCount);
     for (let step = 1; step <= STEPS; step++) await history.advance(step);
     expect(() => history.checkReplacement()).not.toThrow();

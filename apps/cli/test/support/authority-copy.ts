@@ -7,12 +7,15 @@ import { askToEnrol, type FleetDocuments, hex, verifyFleet } from '@secagg/proto
 import { type EnrolmentRequest, type PartyId, rosterMessage } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { FleetDirectory } from '../../src/authority/directory/fleet-directory';
+import { readOnlineKeySerial, revokeOnlineSerial } from '../../src/authority/directory/revocations';
 import { runPass } from '../../src/authority/maintainer/pass';
 import { classifyRequests, issueAll } from '../../src/authority/membership/approve';
 import { signRenewals } from '../../src/authority/membership/certificates';
 import { issueInvitations } from '../../src/authority/membership/invitations';
+import { retainPublished } from '../../src/authority/publishing/checked-publication';
 import { mergePublished } from '../../src/authority/publishing/published-fleet';
 import { signNextRoster } from '../../src/authority/signing/documents';
+import { lend } from '../../src/authority/signing/online-key';
 import { completeRoster } from '../../src/authority/signing/renewals';
 import { readSecret } from '../../src/files';
 import { json } from './secagg';
@@ -42,6 +45,35 @@ export class AuthorityCopy {
     await json('fleet', 'issue', 'operator', '--roles', 'operator', '--dir', path);
     await json('fleet', 'roster', '--dir', path);
     return new AuthorityCopy(path);
+  }
+
+  /** Stores the invitations in fleet.json, as a fleet that was created with `--nodes` does. */
+  recordOptions(): void {
+    this.directory.writeRecord({ ...this.directory.record(), init_options: {} });
+  }
+
+  /** Overwrites this directory's files with those of another copy, as the manual instructs. */
+  receive({ directory }: AuthorityCopy, names = ['fleet.json', 'revocation-history.json']): void {
+    for (const name of names)
+      if (fs.existsSync(directory.at(name))) fs.copyFileSync(directory.at(name), this.directory.at(name));
+  }
+
+  lendOnlineKey(): void {
+    lend(this.directory, { days: 1 });
+  }
+
+  /** Returns the serial number of the revoked key, if one has been lent. */
+  revokeOnlineKey(): number | undefined {
+    const serial = readOnlineKeySerial(this.directory);
+    if (serial === undefined) return undefined;
+    revokeOnlineSerial(this.directory, serial);
+    signNextRoster(this.directory);
+    return serial;
+  }
+
+  /** Prepares the documents that `fleet publish` would send to a coordinator that has these. */
+  publishOver(documents: FleetDocuments): void {
+    retainPublished(this.directory, verifyFleet(this.directory.publicKey(), documents), this.warn);
   }
 
   copy(): AuthorityCopy {
@@ -111,8 +143,12 @@ export class AuthorityCopy {
     completeRoster(this.directory);
   }
 
-  /** Merges until the given number of files have been replaced, and returns whether that interrupted the merge. */
   interruptMerge(documents: FleetDocuments, writes: number): boolean {
+    return this.interrupt(() => this.merge(documents), writes);
+  }
+
+  /** Acts until the given number of files have been replaced, and returns whether that interrupted the action. */
+  interrupt(act: () => void, writes: number): boolean {
     const rename = fs.renameSync;
     let left = writes;
     const spy = jest.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
@@ -120,7 +156,7 @@ export class AuthorityCopy {
       rename(from, to);
     });
     try {
-      this.merge(documents);
+      act();
     } catch (error) {
       if (left >= 0) throw error;
     } finally {

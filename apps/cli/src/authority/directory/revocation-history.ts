@@ -9,7 +9,7 @@ import { hex } from '@secagg/protocol';
 import { type Certificate, certificateMessage, rosterMessage, type Signed } from '@secagg/schema';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../../files';
-import { CommandError } from '../../output';
+import { createDamageError, OWN_FILE, readOwn, writeOwn } from './own-record';
 
 const HISTORY_FILE = 'revocation-history.json';
 
@@ -40,27 +40,69 @@ export interface RevocationHistory {
   readonly renewed: Map<string, number[]>;
 }
 
-/**
- * @param path the fleet directory
- * @throws CommandError if the file is damaged
- */
-export function readRevocations(path: string): RevocationHistory {
-  const file = join(path, HISTORY_FILE);
-  if (!existsSync(file)) return { revoked: new Map(), renewed: new Map() };
-  const { success, data } = historySchema.safeParse(readJson(file));
-  if (!success) throw new CommandError(`${file} is damaged; restore it from a backup, and repeat later revocations`);
+const EMPTY = { revoked: [], renewed: [] };
+
+function decodeHistory(value: unknown, file: string): RevocationHistory {
+  const { success, data } = historySchema.safeParse(value);
+  if (!success) throw createDamageError(file);
   return { revoked: new Map(data.revoked), renewed: new Map(data.renewed) };
 }
 
-const encodeHistory = ({ revoked, renewed }: RevocationHistory): Uint8Array =>
-  jsonText({ revoked: [...revoked], renewed: [...renewed] });
+const encodeHistory = ({ revoked, renewed }: RevocationHistory): z.infer<typeof historySchema> => ({
+  revoked: [...revoked],
+  renewed: [...renewed],
+});
 
-/** Applies a change, and writes the file if its content differs. */
+/** Reads the file that another copy's version may have replaced. */
+function readShared(path: string): RevocationHistory {
+  const file = join(path, HISTORY_FILE);
+  return decodeHistory(existsSync(file) ? readJson(file) : EMPTY, file);
+}
+
+/** Returns the history as this directory last wrote it. For an earlier release's directory, that is the shared file. */
+function readLastWritten(path: string): RevocationHistory {
+  const { history } = readOwn(path);
+  return history === undefined ? readShared(path) : decodeHistory(history, join(path, OWN_FILE));
+}
+
+const isLater = (received: Revocation, own: Revocation | undefined): boolean =>
+  own === undefined || received.latest_ms > own.latest_ms;
+
+/** Returns the revocations in a received file that are later than the directory's own. */
+export function listReceived(path: string): Map<string, Revocation> {
+  const own = readLastWritten(path).revoked;
+  return new Map([...readShared(path).revoked].filter(([id, revocation]) => isLater(revocation, own.get(id))));
+}
+
+function combine(received: Revocation, own: Revocation | undefined): Revocation {
+  if (!own) return received;
+  const orderedAtMs = Math.max(own.ordered_at_ms ?? 0, received.ordered_at_ms ?? 0);
+  return {
+    ...(isLater(received, own) ? received : own),
+    ...(orderedAtMs > 0 && { ordered_at_ms: orderedAtMs }),
+    serials: [...new Set([...own.serials, ...received.serials])],
+    keys: [...new Set([...own.keys, ...received.keys])],
+  };
+}
+
+/**
+ * Returns the directory's own history, with the revocations of any file that it has received.
+ * @param path the fleet directory
+ * @throws CommandError if a file is damaged
+ */
+export function readRevocations(path: string): RevocationHistory {
+  const history = readLastWritten(path);
+  for (const [id, received] of readShared(path).revoked)
+    history.revoked.set(id, combine(received, history.revoked.get(id)));
+  return history;
+}
+
+/** Applies a change, and writes the files whose content differs. */
 export function updateRevocations(path: string, change: (history: RevocationHistory) => void): void {
   const history = readRevocations(path);
-  const before = encodeHistory(history);
   change(history);
-  const after = encodeHistory(history);
+  writeOwn(path, { history: encodeHistory(history) });
+  const [before, after] = [readShared(path), history].map((each) => jsonText(encodeHistory(each)));
   if (Buffer.compare(before, after) !== 0) replaceFile(join(path, HISTORY_FILE), after);
 }
 

@@ -1,13 +1,17 @@
 /** Records which parties are revoked, and decides whether another copy of the directory has admitted one again. */
 import { randomInt } from 'node:crypto';
-import { type FleetView, hex, isSignedBy, sameBytes } from '@secagg/protocol';
+import { type FleetView, hex, sameBytes } from '@secagg/protocol';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type Certificate, freshnessKeyMessage, rosterMessage } from '@secagg/schema';
 import { type FleetDirectory } from './fleet-directory';
+import { normaliseSerials } from './own-record';
+import { applyReceived } from './received-revocations';
 import { addRevoked, readRevocations, type Revocation, updateRevocations } from './revocation-history';
 
 /** A reserved witness is at least this far ahead of the counter, so that another copy is unlikely to use it. */
 const WITNESS_DISTANCE = 100_000;
+/** The online keys' name in the history. No party can have it, because it contains a space. */
+const ONLINE_KEYS = 'online keys';
 
 const drawWitness = (directory: FleetDirectory): number =>
   directory.record().next_serial + randomInt(WITNESS_DISTANCE, 2 * WITNESS_DISTANCE);
@@ -28,11 +32,8 @@ function estimateRevocationTime(directory: FleetDirectory, { id, serial, not_bef
   const signed = directory.document('roster');
   if (!signed) return directory.now();
   const { revoked_serials: revoked, issued_at_ms: signedAtMs } = rosterMessage.decode(signed.body);
-  if (!revoked.includes(serial)) {
-    // A copy that follows a hand-over receives fleet.json, with revocations that its own operator did not order.
-    const isCopied = !isSignedBy(rosterMessage, directory.record().fleet, signed, directory.publicKey());
-    return isCopied ? signedAtMs : directory.now();
-  }
+  // A command was interrupted before it signed the roster.
+  if (!revoked.includes(serial)) return directory.now();
   // A roster that was imported from an offline authority can already list the replacement.
   const listed = directory.onRoster().find((certificate) => certificate.id === id);
   const isReplaced = listed && listed.not_before_ms > fromMs && !revoked.includes(listed.serial);
@@ -40,11 +41,14 @@ function estimateRevocationTime(directory: FleetDirectory, { id, serial, not_bef
 }
 
 /**
- * Completes the revocations that an earlier release or an interrupted command recorded only by serial number, or only
- * by name. Call it before a revoked certificate or the roster is replaced.
+ * Completes the revocations that an earlier release, an interrupted command or another copy's files recorded only by
+ * serial number, or only by name. Call it before a revoked certificate or the roster is replaced.
  */
 export function completeRevocations(directory: FleetDirectory): void {
-  const { revoked_serials: serials, invitations = {} } = directory.record();
+  applyReceived(directory, readParties(directory));
+  const { revoked_serials: serials, invitations = {}, init_options: options } = directory.record();
+  // Only a fleet with options has its invitations in fleet.json, in which another copy's cancellations can arrive.
+  const ownInvitations = options ? (directory.ownRecord().invitations ?? {}) : invitations;
   const revoked = new Set(serials);
   const parties = readParties(directory);
   const invited = new Set(Object.values(invitations).flatMap(({ id, state }) => (state === 'cancelled' ? [] : id)));
@@ -57,8 +61,8 @@ export function completeRevocations(directory: FleetDirectory): void {
       if (isRecorded || !revoked.has(serial)) continue;
       addRevoked(history, certificate, estimateRevocationTime(directory, certificate));
     }
-    for (const { id } of Object.values(invitations))
-      if (!invited.has(id) && !parties.has(id) && !history.revoked.has(id))
+    for (const { id, state } of Object.values(ownInvitations))
+      if (state === 'cancelled' && !invited.has(id) && !parties.has(id) && !history.revoked.has(id))
         history.revoked.set(id, { latest_ms: directory.now(), serials: [], keys: [] });
   });
 }
@@ -89,6 +93,23 @@ export function recordRevocations(directory: FleetDirectory, ids: readonly strin
       });
     }
   });
+}
+
+/**
+ * Records the revocation of an online key. A party can have the same number from another copy or from before a
+ * restore, and then receives a new one.
+ */
+export function revokeOnlineSerial(directory: FleetDirectory, serial: number): void {
+  completeRevocations(directory);
+  if (!directory.record().revoked_serials.includes(serial))
+    for (const certificate of readParties(directory).values())
+      if (certificate.serial === serial) directory.reissue(certificate);
+  // The entry identifies the number in later merges, when another key may have been lent.
+  updateRevocations(directory.path, ({ revoked }) => {
+    const serials = normaliseSerials([...(revoked.get(ONLINE_KEYS)?.serials ?? []), serial]);
+    revoked.set(ONLINE_KEYS, { latest_ms: 0, serials, keys: [] });
+  });
+  directory.revoke([serial]);
 }
 
 /**

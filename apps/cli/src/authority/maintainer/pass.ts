@@ -12,7 +12,13 @@ import { warnAboutMembership } from '../membership/membership';
 import { decodeRequest, type RelayedRequest } from '../directory/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
-import { isBehind, listDropped, mergePublished, mergeRevokedParties } from '../publishing/published-fleet';
+import {
+  isBehind,
+  listDropped,
+  mergePublished,
+  mergeReplacements,
+  mergeRevokedParties,
+} from '../publishing/published-fleet';
 import { approveRequests } from './admissions';
 import { fetchLatestResults, type LatestResults } from './deferrals';
 import { completeRoster, confirmsDocuments, readStatement, renewDocuments, renewStatement } from '../signing/renewals';
@@ -124,6 +130,7 @@ function adoptLaterDocuments(directory: FleetDirectory, own: FleetView, publishe
       `the coordinator's older roster disagrees with ${directory.path} about ${disputed.join(', ')}; if you ` +
         'admitted or revoked them in another copy of the directory, merge the two with secagg fleet renew',
     );
+  mergeReplacements(directory, published, report.warn);
 }
 
 function findUnpublished(

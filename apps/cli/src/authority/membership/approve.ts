@@ -98,7 +98,8 @@ function checkUnrevoked(
   const state = getInvitationState(record, invitation);
   if (state === 'cancelled') throw new SecaggError('revoked', 'its invitation was cancelled or replaced');
   // A revocation cannot cancel the invitations of another copy, or those that a restored directory has forgotten.
-  if (!state && invitation.issued_at_ms < (readRevocations(directory.path).revoked.get(id)?.ordered_at_ms ?? 0))
+  const isOwn = state !== undefined && getInvitationState(directory.ownRecord(), invitation) !== undefined;
+  if (!isOwn && invitation.issued_at_ms < (readRevocations(directory.path).revoked.get(id)?.ordered_at_ms ?? 0))
     throw new SecaggError('revoked', 'it was revoked after its invitation was issued; invite it again');
 }
 
@@ -148,7 +149,7 @@ export function selectRequests(
 /** Issues the certificates. The caller must then sign a roster that includes them. */
 export function issueAll(directory: FleetDirectory, waiting: readonly PendingEnrolment[], days: number): void {
   const authority = directory.authority();
-  if (directory.record().revoked_serials.length > 0) completeRevocations(directory);
+  completeRevocations(directory);
   joinClusters(directory, authority, waiting);
   for (const { id, enrolment, invitation } of waiting) {
     const before = () => directory.certificates().find(({ certificate }) => certificate.id === id)?.certificate;

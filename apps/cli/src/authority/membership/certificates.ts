@@ -21,6 +21,7 @@ interface IssueOptions {
  */
 export function signRenewals(directory: FleetDirectory, names: readonly string[], days: number, next?: Uint8Array) {
   const authority = directory.authority();
+  completeRevocations(directory);
   const renewable = listUnrevoked(directory);
   const ids = renewable.map(({ id }) => id);
   const unknown = names.find((name) => !ids.some((id) => id === name));

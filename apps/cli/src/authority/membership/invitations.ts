@@ -13,7 +13,8 @@ import {
 } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { ignoreSecretsInGit } from '../../files';
-import { type FleetDirectory, type FleetRecord, type InvitationRecord } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetRecord, type InvitationRecord } from '../directory/fleet-record';
 import { clusterName } from '../directory/fleet-lookup';
 import { UsageError } from '../../output';
 import { completeRevocations } from '../directory/revocations';
@@ -130,7 +131,10 @@ function recordInvitations(
  * Returns undefined unless this directory issued exactly this invitation. The public key alone is not enough, because
  * an attacker with the operator's key could sign other terms for it.
  */
-export function getInvitationState(record: FleetRecord, invitation: Invitation): InvitationRecord['state'] | undefined {
+export function getInvitationState(
+  record: Pick<FleetRecord, 'invitations'>,
+  invitation: Invitation,
+): InvitationRecord['state'] | undefined {
   const recorded = record.invitations?.[hex(invitation.public_key)];
   return recorded?.sha256 === hashInvitation(invitation) ? recorded.state : undefined;
 }

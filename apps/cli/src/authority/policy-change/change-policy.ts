@@ -10,7 +10,8 @@
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterPolicy, type FleetPolicy, policyMessage } from '@secagg/schema';
 import { addWarnings, UsageError } from '../../output';
-import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetRecord } from '../directory/fleet-record';
 import { clusterName } from '../directory/fleet-lookup';
 import { completeRoster } from '../signing/renewals';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';

@@ -7,7 +7,6 @@ import { type PartyId } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { type Applicant, AuthorityCopy } from '../../../test/support/authority-copy';
-import { lend } from '../signing/online-key';
 import { withMergeWarnings } from './publish';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
@@ -117,7 +116,8 @@ describe('when serial numbers collide', () => {
   it.each<[string, () => unknown]>([
     ['a revoked party', () => [ours.renew('lima'), ours.revoke('lima')]],
     ['a replaced party', () => [ours.renew('lima'), replace(ours)]],
-    ['a revoked online key', () => ours.directory.revoke([lend(ours.directory, { days: 1 }).serial])],
+    ['a revoked online key', () => [ours.lendNextSerial(), ours.revokeOnlineKey()]],
+    ['an earlier online key', () => [ours.lendNextSerial(), ours.revokeOnlineKey(), ours.lendNextSerial()]],
   ])('admits the party that has the number of %s', (_, change) => {
     change();
     const before = ours.findKey('lima');

@@ -5,7 +5,7 @@
  * A serial number is revoked before its certificate is stored, so an interrupted merge readmits no party.
  */
 import { existsSync } from 'node:fs';
-import { type FleetView, sameBytes, sameDocument } from '@secagg/protocol';
+import { type FleetView, hex, sameBytes, sameDocument } from '@secagg/protocol';
 import { type Certificate, certificateMessage, type PartyId, rosterMessage, type Signed } from '@secagg/schema';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import {
@@ -15,7 +15,7 @@ import {
   updateRevocations,
 } from '../directory/revocation-history';
 import { completeRevocations, followsRevocation, readOnlineKeySerial, readParties } from '../directory/revocations';
-import { completeSerialMove, reissue, reissueTakenSerials, skipPublishedSerials } from './serial-collisions';
+import { completeSerialMove, isUnknownTo, reissueTakenSerials, skipPublishedSerials } from './serial-collisions';
 
 export type Warn = (text: string) => void;
 
@@ -104,7 +104,10 @@ function mergeUnrevoked(merge: Merge, theirs: Certificate, ours: Certificate | u
   const admitted = ours && !revoked.has(ours.serial) ? ours : undefined;
   if (isSameCertificate(theirs, admitted)) return store(merge, theirs);
   const revocation = history.revoked.get(theirs.id);
-  const isCollision = revoked.has(theirs.serial) && isRevokedForAnother(merge, theirs);
+  // A replacement can have the number that this directory gave to a renewal of the revoked key.
+  const isForOtherKey =
+    revocation?.serials.includes(theirs.serial) && !revocation.keys.includes(hex(theirs.public_key));
+  const isCollision = revoked.has(theirs.serial) && (isForOtherKey || isRevokedForAnother(merge, theirs));
   const isRevoked = revoked.has(theirs.serial) && !isCollision;
   // A copy without the key signs nothing, so it follows an offline authority that has admitted the same key again.
   const isImported =
@@ -115,8 +118,7 @@ function mergeUnrevoked(merge: Merge, theirs: Certificate, ours: Certificate | u
 
   const isReplaced = !admitted || isRevokedElsewhere(merge, admitted);
   if (isCollision) {
-    if (isReplaced || theirs.not_before_ms > admitted.not_before_ms)
-      reissue(directory, theirs, directory.reserveSerial());
+    if (isReplaced || theirs.not_before_ms > admitted.not_before_ms) directory.reissue(theirs);
   } else if (isReplaced || isAsRecent(theirs, ours)) store(merge, theirs, !admitted);
 }
 
@@ -138,7 +140,7 @@ function retainAdmitted(merge: Merge, theirs: Certificate, admitted: Certificate
   const { directory, revoked } = merge;
   const { id, serial } = theirs;
   if (isRevokedElsewhere(merge, admitted)) revokeOurs(merge, admitted);
-  else if (admitted.serial === serial) reissue(directory, admitted, directory.reserveSerial());
+  else if (admitted.serial === serial) directory.reissue(admitted);
   if (revoked.has(serial)) return;
   merge.warn(
     `revoked certificate ${serial} of ${id} on the coordinator's roster, because it may belong to the party that ` +
@@ -150,9 +152,11 @@ function retainAdmitted(merge: Merge, theirs: Certificate, admitted: Certificate
 /** Returns true if the published roster newly revokes the certificate, or one that it was renewed from. */
 function isRevokedElsewhere(merge: Merge, { id, serial }: Certificate): boolean {
   const { history, listed, published, revoked, holders } = merge;
-  return [serial, listed.get(id)?.serial ?? serial, ...(history.renewed.get(id) ?? [])].some(
-    (held) => published.revoked.has(held) && !revoked.has(held) && (holders.get(held) ?? id) === id,
-  );
+  const isNewlyRevoked = (held: number): boolean =>
+    published.revoked.has(held) && !revoked.has(held) && (holders.get(held) ?? id) === id;
+  const onRoster = listed.get(id);
+  if (onRoster && isNewlyRevoked(onRoster.serial) && !isUnknownTo(published, onRoster, history)) return true;
+  return [serial, ...(history.renewed.get(id) ?? [])].some(isNewlyRevoked);
 }
 
 /** Returns true if the directory revoked the certificate's serial number only for another party or the online key. */

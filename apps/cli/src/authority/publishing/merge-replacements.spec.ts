@@ -26,9 +26,9 @@ afterAll(() => rmSync(root, { recursive: true }));
 describe('when a copy follows a hand-over', () => {
   async function followHandOver(copy: AuthorityCopy): Promise<void> {
     await handOver(authority.directory, undefined, signedFile);
-    expect(() => copy.merge(authority.documents)).toThrow('copy authority.key, authority*.pub and fleet.json');
+    expect(() => copy.merge(authority.documents)).toThrow('authority*.pub, fleet.json and any revocation-history.json');
     for (const name of readdirSync(authority.directory.path))
-      if (/^(authority\.key|authority.*\.pub|fleet\.json)$/.test(name))
+      if (/^(authority\.key|authority.*\.pub|fleet\.json|revocation-history\.json)$/.test(name))
         copyFileSync(authority.directory.at(name), copy.directory.at(name));
     copy.merge(authority.documents);
   }
@@ -74,7 +74,7 @@ describe('when the authority is offline', () => {
     const online = copyWithoutKey();
     authority.admit('lima', secretKey);
     transfer(online);
-    rmSync(online.directory.at('revocation-history.json'));
+    for (const name of ['revocation-history.json', 'own-record.json']) rmSync(online.directory.at(name));
     online.catchUp(authority.documents);
     expectRotationAccepted(online, 'lima');
   });

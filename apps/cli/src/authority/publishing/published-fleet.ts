@@ -53,6 +53,21 @@ export function listDropped(directory: FleetDirectory, { certificates, revoked }
     .map(({ id }) => id);
 }
 
+/** Returns true if the local roster revokes a party, but not the certificate with which the published roster admits it. */
+export function hidesReplacement(directory: FleetDirectory, { certificates, revoked }: FleetView): boolean {
+  const signed = new Set(directory.listSignedRevocations());
+  return directory.onRoster().some(({ id, serial }) => {
+    const published = certificates.get(id)?.serial;
+    return signed.has(serial) && published !== undefined && !revoked.has(published) && !signed.has(published);
+  });
+}
+
+/** Lists the serial numbers that would become valid again if the local roster replaced the published one. */
+export function listUnrevokedSerials(directory: FleetDirectory, { revoked }: FleetView): number[] {
+  const kept = new Set(directory.listSignedRevocations());
+  return [...revoked].filter((serial) => !kept.has(serial));
+}
+
 /**
  * Merges the published documents into the fleet directory. A local certificate is reissued if another party has
  * received its serial number. If the published roster admits a revoked party, the next roster is signed in its place.
@@ -88,13 +103,29 @@ export function mergeRevokedParties(directory: FleetDirectory, published: FleetV
   completeRoster(directory);
 }
 
+/**
+ * Adopts the revocations of an older roster that lists no revoked certificate for them, because they concern an online
+ * key or a party that has been replaced. The caller must then sign a roster.
+ */
+export function mergeReplacements(directory: FleetDirectory, published: FleetView, warn: Warn): void {
+  const known = new Set(directory.record().revoked_serials);
+  const missing = new Set([...published.revoked].filter((serial) => !known.has(serial)));
+  if (missing.size === 0) return;
+  const { renewed } = readRevocations(directory.path);
+  const ids = listUnrevoked(directory).flatMap(({ id, serial }) =>
+    [serial, ...(renewed.get(id) ?? [])].some((held) => missing.has(held)) ? id : [],
+  );
+  mergeParties(directory, published, warn, ids);
+  directory.revoke([...missing]);
+}
+
 /** Follows a hand-over. A directory that has the replaced secret key could no longer sign, so it cannot follow. */
 function adoptAuthorityKey(directory: FleetDirectory, authorityKey: Uint8Array): void {
   if (sameBytes(authorityKey, directory.publicKey())) return;
   if (existsSync(directory.at('authority.key')))
     throw new CommandError(
       `the authority's key was replaced in another copy of ${directory.path}; copy authority.key, ` +
-        'authority*.pub and fleet.json from there',
+        'authority*.pub, fleet.json and any revocation-history.json from there',
     );
   directory.writeAuthorityKey(authorityKey);
 }

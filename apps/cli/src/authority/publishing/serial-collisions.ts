@@ -1,8 +1,15 @@
 /** Resolves serial numbers that two copies of the fleet directory have used for different parties. */
-import { type FleetView, signDocument } from '@secagg/protocol';
-import { type Certificate, certificateMessage } from '@secagg/schema';
-import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
-import { addRevoked, updateRevocations } from '../directory/revocation-history';
+import { type FleetView } from '@secagg/protocol';
+import { BACKDATED_MS } from '@secagg/protocol/internal';
+import { type Certificate } from '@secagg/schema';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { normaliseSerials } from '../directory/own-record';
+import {
+  addRevoked,
+  readRevocations,
+  type RevocationHistory,
+  updateRevocations,
+} from '../directory/revocation-history';
 
 /** Advances the directory's counter beyond every serial number that the published roster lists or revokes. */
 export function skipPublishedSerials(directory: FleetDirectory, { certificates, revoked }: FleetView): void {
@@ -12,28 +19,32 @@ export function skipPublishedSerials(directory: FleetDirectory, { certificates, 
   directory.writeRecord({ ...record, next_serial: Math.max(record.next_serial, highestSerial + 1) });
 }
 
+/** Returns true if a roster that omits the certificate's party must mean something else by its serial number. */
+export function isUnknownTo(published: FleetView, certificate: Certificate, { revoked }: RevocationHistory): boolean {
+  const { id, serial, not_before_ms: fromMs } = certificate;
+  if (published.certificates.has(id)) return false;
+  if (fromMs + BACKDATED_MS > published.roster.issued_at_ms) return true;
+  return [...revoked].some(([name, { serials }]) => name !== id && serials.includes(serial));
+}
+
 /** Reissues each local certificate whose serial number another copy of the directory has used for something else. */
 export function reissueTakenSerials(directory: FleetDirectory, published: FleetView): void {
   const holders = new Map([...published.certificates.values()].map(({ serial, id }) => [serial, id]));
   const localRoster = new Map(directory.onRoster().map(({ serial, id }) => [serial, id]));
   const revoked = new Set(directory.record().revoked_serials);
-  const isTaken = ({ serial, id }: Certificate): boolean => {
+  const history = readRevocations(directory.path);
+  const isTaken = (certificate: Certificate): boolean => {
+    const { serial, id } = certificate;
     if (holders.has(serial)) return holders.get(serial) !== id;
-    // The other copy can have revoked this certificate only if it knows the party, or a roster has listed it.
-    return published.revoked.has(serial) && !published.certificates.has(id) && localRoster.get(serial) !== id;
+    if (!published.revoked.has(serial) || published.certificates.has(id)) return false;
+    // A roster omits a revoked party if its directory was removed. An earlier roster must then have listed the party.
+    return localRoster.get(serial) !== id || (!revoked.has(serial) && isUnknownTo(published, certificate, history));
   };
   for (const { certificate } of directory.certificates()) {
     if (!isTaken(certificate)) continue;
     if (revoked.has(certificate.serial)) moveRevoked(directory, certificate);
-    else reissue(directory, certificate, directory.reserveSerial());
+    else directory.reissue(certificate);
   }
-}
-
-/** Changes only the serial number. A new date would make the certificate look like a later admission. */
-export function reissue(directory: FleetDirectory, certificate: Certificate, serial: number): void {
-  const { fleet, publicKey, secretKey } = directory.authority();
-  const signed = signDocument(certificateMessage, fleet, { ...certificate, serial }, secretKey);
-  directory.writeParty(certificate.id, signed, publicKey);
 }
 
 /** Reissues a revoked certificate. It stays revoked, even if the command is interrupted. */
@@ -46,7 +57,7 @@ function moveRevoked(directory: FleetDirectory, certificate: Certificate): void 
     moved_serial: { from: certificate.serial, to },
   });
   updateRevocations(directory.path, (history) => addRevoked(history, { ...certificate, serial: to }, 0));
-  reissue(directory, certificate, to);
+  directory.reissue(certificate, to);
   completeSerialMove(directory);
 }
 

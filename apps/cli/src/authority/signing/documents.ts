@@ -20,7 +20,8 @@ import {
 } from '@secagg/schema';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
-import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { normaliseSerials } from '../directory/own-record';
 import { readRevocations } from '../directory/revocation-history';
 import { CommandError } from '../../output';
 import { completeRevocations, recordRevocations, revokeWitnesses } from '../directory/revocations';
@@ -80,11 +81,11 @@ export function signNextRoster(
   days = 365,
   publishedVersion = 0,
 ) {
+  completeRevocations(directory);
   const issued = directory.certificates();
   const before = directory.document('roster');
   const certificates = issued.map(({ certificate }) => certificate);
   const newlyRevoked = findSerials(directory, certificates, revoke);
-  completeRevocations(directory);
   revokeWitnesses(directory, certificates);
   const serials = normaliseSerials([...directory.record().revoked_serials, ...newlyRevoked]);
   const now = directory.now();

@@ -1,0 +1,70 @@
+/** Applies the revocations that have arrived in another copy's fleet.json or revocation-history.json. */
+import { existsSync } from 'node:fs';
+import { BACKDATED_MS } from '@secagg/protocol/internal';
+import { type Certificate } from '@secagg/schema';
+import { type FleetDirectory } from './fleet-directory';
+import {
+  addRevoked,
+  listReceived,
+  readRevocations,
+  type Revocation,
+  type RevocationHistory,
+  updateRevocations,
+} from './revocation-history';
+
+interface Covered {
+  readonly certificate: Certificate;
+  readonly witness: number | undefined;
+  readonly latestMs: number;
+}
+
+/**
+ * Revokes the local certificates that the other copy's revocations cover, and reissues those that only have the number
+ * of another party. Nothing is written if no file has been received.
+ * @param parties each party's certificate in this directory
+ */
+export function applyReceived(directory: FleetDirectory, parties: ReadonlyMap<string, Certificate>): void {
+  const own = new Set(directory.ownRecord().revoked_serials);
+  const signed = new Set(directory.listSignedRevocations());
+  const serials = new Set(directory.record().revoked_serials.filter((held) => !own.has(held) && !signed.has(held)));
+  const revocations = listReceived(directory.path);
+  if (serials.size === 0 && revocations.size === 0) return;
+  const history = readRevocations(directory.path);
+  const named = new Set([...history.revoked.values()].flatMap((revocation) => revocation.serials));
+  const canSign = existsSync(directory.at('authority.key'));
+  const covered: Covered[] = [];
+  for (const certificate of parties.values()) {
+    const { id, serial } = certificate;
+    if (own.has(serial) || signed.has(serial)) continue;
+    const isForParty = (held: number): boolean =>
+      serials.has(held) && (!named.has(held) || history.revoked.get(id)?.serials.includes(held) === true);
+    const revocation = revocations.get(id);
+    const renewedFrom = history.renewed.get(id) ?? [];
+    const witness = revocation ? revocation.witness : [serial, ...renewedFrom].find(isForParty);
+    // fleet.json has no dates, so it shows only that the revocation followed the certificate with that number.
+    const latestMs = witness === serial ? certificate.not_before_ms + BACKDATED_MS : 0;
+    const isCovered = revocation ? !isReadmission(certificate, revocation, signed) : witness !== undefined;
+    if (isCovered) covered.push({ certificate, witness, latestMs });
+    else if (serials.has(serial) && canSign) directory.reissue(certificate);
+  }
+  // After an interruption between these writes, the revocations count as this directory's own, so no party returns.
+  const coveredSerials = covered.map(({ certificate }) => certificate.serial);
+  directory.revoke([...serials, ...coveredSerials]);
+  updateRevocations(directory.path, (next) => covered.forEach((entry) => addCovered(next, entry)));
+}
+
+/** Applies the first two conditions of docs/design/adr/0252-revocations-by-name.md to this directory's own roster. */
+const isReadmission = (
+  { not_before_ms: fromMs }: Certificate,
+  { latest_ms: latestMs, witness }: Revocation,
+  signed: ReadonlySet<number>,
+): boolean => fromMs + BACKDATED_MS > latestMs && witness !== undefined && signed.has(witness);
+
+/**
+ * Records a covered certificate. It must not receive today's date or become the witness, because the other copy may
+ * already have replaced the party, without knowing this certificate.
+ */
+function addCovered(history: RevocationHistory, { certificate, witness, latestMs }: Covered): void {
+  addRevoked(history, certificate, latestMs);
+  history.revoked.set(certificate.id, { ...(history.revoked.get(certificate.id) as Revocation), witness });
+}
