@@ -103,7 +103,9 @@ const series: Readonly<Record<string, string>> = {
   [result('success_ratio', 'code')]: always(1),
   [result('success_ratio', 'code', 'low')]: always(0.75),
   [result('success_ratio', 'chat')]: always(0.5),
+  [result('latency_mean_seconds', 'code')]: always(2.5),
   [result('latency_mean_seconds', 'code', 'low')]: always(2),
+  [result('latency_mean_seconds', 'code', 'high')]: always(3),
   [result('latency_mean_seconds', 'chat', 'low')]: always(6),
   // These values are withheld for the other task.
   [result('quality', 'code')]: always(0.75),
@@ -117,6 +119,8 @@ const series: Readonly<Record<string, string>> = {
   [result('requests', 'code', 'value', 's')]: always(900),
   [result('success_ratio', 'code', 'value', 's')]: always(0.25),
   [result('latency_median_seconds', 'code', 'value', 's')]: always(9),
+  [result('latency_mean_seconds', 'code', 'low', 's')]: always(8),
+  [result('latency_mean_seconds', 'chat', 'value', 's')]: always(9),
 };
 
 /** The expected results for each panel, in the order of its queries. */
@@ -164,11 +168,9 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
       ['{cluster="x", estimate="high", model="small", task="code"}', 56],
     ],
   ],
-  'Mean latency by model and task (at least)': [
-    [
-      ['{cluster="x", model="small", task="code"}', 2],
-      ['{cluster="x", model="small", task="chat"}', 6],
-    ],
+  'Mean latency by model and task': [
+    [['{cluster="x", model="small", task="code"}', 2.5]],
+    [['{cluster="x", model="small", task="chat"}', 6]],
   ],
   'Pairs missing from these panels': [[['{cluster="x"}', 2]]],
   'Privacy budget (epsilon)': [[['{cluster="x"}', 1.5]], [['{cluster="x"}', 4.5]]],
@@ -275,6 +277,12 @@ it.each(healthPanels)('queries only the present in $title', ({ targets }) =>
 
 it('shows the name of the reason that rounds wait for', () =>
   expect(healthPanels.find(({ title }) => title === 'Rounds waiting for')?.options?.textMode).toBe('name'));
+
+it('labels a lower bound of the mean latency, and draws it dashed', () =>
+  expect(panels.find(({ title }) => title === 'Mean latency by model and task')).toMatchObject({
+    targets: [{ legendFormat: '{{model}}: {{task}}' }, { refId: 'B', legendFormat: '{{model}}: {{task}} (at least)' }],
+    fieldConfig: { overrides: [{ matcher: { options: 'B' }, properties: [{ value: { fill: 'dash' } }] }] },
+  }));
 
 (promtool === undefined ? describe.skip : describe)('with promtool', () => {
   it('returns the expected result for every dashboard query', () => expectResults(queryPanels, MINUTES, expected));
