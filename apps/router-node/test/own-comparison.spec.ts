@@ -1,14 +1,14 @@
 /** Measures how often the comparison with other members is wrong, in seeded fleets with uneven traffic. */
-import { compareWithOthers } from '@secagg/node-routing/own-values/compare-with-others';
-import { listLowerModels } from '@secagg/node-routing/own-values/lower-models';
-import { type OwnDifference } from '@secagg/schema/internal';
 import {
   createRoundSimulator,
   type FleetOptions,
   type SimulatedRound,
   type Traffic,
   type Workload,
-} from './support/uneven-rounds';
+} from '@secagg/fixtures/uneven-rounds';
+import { compareWithOthers } from '@secagg/node-routing/own-values/compare-with-others';
+import { listLowerModels } from '@secagg/node-routing/own-values/lower-models';
+import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
 
 const TASKS = [
   { success: 0.98, quality: 0.9, latency: 1, cost: 2e-6 },
@@ -48,6 +48,7 @@ const EQUAL_MEMBERS: Record<string, [Changes, Omit<FleetOptions, 'input'>?]> = {
   'a shared outage': [sharedOutage],
   'a shared outage with a low limit': [sharedOutage, { requestsPerPair: 1000, quotas: false }],
   'a small member with a rare slow task': [({ isOwn, task }) => ({ requests: isOwn ? [100, 5, 0][task] : 2500 })],
+  'a few timeouts and expensive requests': [({ isOwn }) => ({ requests: isOwn ? 600 : 2500, outliers: 0.02 })],
   'a large member': [({ isOwn, load }) => ({ requests: isOwn ? 20_000 : 200 * load })],
   'few scores and prices': [({ isOwn }) => (isOwn ? { scored: 0.003, priced: 0.01 } : { scored: 0.03, priced: 0.1 })],
   'a task that only the member scores and prices': [
@@ -59,14 +60,24 @@ const EQUAL_MEMBERS: Record<string, [Changes, Omit<FleetOptions, 'input'>?]> = {
   ],
 };
 
-/** The median widths of release 0.13.0's intervals, which were not weighted, for the rounds of the test below. */
+/**
+ * The median widths of release 0.13.0's intervals, which were not weighted, for the rounds of the test below. Its
+ * intervals for the latency and cost of signals were too narrow, so they are no reference.
+ */
 const RELEASED_WIDTHS: Record<FleetOptions['input'], Record<string, number>> = {
   requests: { success_rate: 0.0138, quality_score: 0.1, latency_p50: 1.31, cost_efficiency: 0.0000039, speed_p50: 147 },
-  signals: { success_rate: 0.0141, quality_score: 0.103, avg_latency: 0.541, cost_efficiency: 0.00000141 },
+  signals: { success_rate: 0.0141, quality_score: 0.103 },
 };
 
 const readPart = ({ part }: SimulatedRound): Float64Array => part;
 const compare = (rounds: SimulatedRound[]) => compareWithOthers('m', rounds, readPart).differences;
+const compareTasks = (rounds: SimulatedRound[]) => compareWithOthers('m', rounds, readPart).tasks;
+/** Lists the tasks in which a quantity is clearly higher (1) or lower (-1) at the gateway. */
+const listClearTasks = (tasks: OwnComparison['tasks'], quantity: string, sign: number): string[] =>
+  tasks
+    .filter(({ differences }) => differences[quantity]?.is_clear && Math.sign(differences[quantity].value) === sign)
+    .map(({ task }) => task)
+    .sort();
 const repeat = <Result>(length: number, run: () => Result): Result[] => Array.from({ length }, run);
 const findShare = <Item>(items: Item[], test: (item: Item) => boolean): number =>
   items.filter(test).length / items.length;
@@ -77,7 +88,7 @@ describe.each([
   ['signals', ['success_rate', 'quality_score', 'avg_latency', 'cost_efficiency']],
 ] as const)('with %s', (input, quantities) => {
   describe('if the members are equal', () => {
-    const results = new Map<string, Record<string, OwnDifference>[]>();
+    const results = new Map<string, OwnComparison[]>();
 
     // Each week yields a weekly view, seven daily ones and seven single rounds at different hours.
     beforeAll(() => {
@@ -87,20 +98,39 @@ describe.each([
           week,
           ...[0, 1, 2, 3, 4, 5, 6].flatMap((day) => [week.slice(4 * day, 4 * day + 4), [week[3 * day]]]),
         ]);
-        results.set(name, views.map(compare));
+        results.set(
+          name,
+          views.map((rounds) => compareWithOthers('m', rounds, readPart)),
+        );
       }
     });
 
     it.each(quantities)('marks at most one in a hundred differences of %s', (quantity) => {
-      const differences = [...results.values()].flat().flatMap((result) => result[quantity] ?? []);
+      const differences = [...results.values()].flat().flatMap((result) => result.differences[quantity] ?? []);
       expect(differences.length).toBeGreaterThan(800);
       expect(findShare(differences, ({ is_clear }) => is_clear)).toBeLessThanOrEqual(0.01);
       expect(findShare(differences, coversZero)).toBeGreaterThan(0.94);
     });
 
+    it.each(quantities.filter((quantity) => /latency|speed/.test(quantity)))(
+      'marks %s anywhere in at most one in a hundred comparisons',
+      (quantity) => {
+        const isMarked = (result: OwnComparison): boolean =>
+          [result, ...result.tasks].some(({ differences }) => differences[quantity]?.is_clear);
+        const compared = [...results.values()]
+          .flat()
+          .filter(({ tasks }) => tasks.some((task) => quantity in task.differences));
+        expect(compared.length).toBeGreaterThan(800);
+        expect(findShare(compared, isMarked)).toBeLessThanOrEqual(0.01);
+      },
+    );
+
     it.each(Object.keys(EQUAL_MEMBERS))('covers zero with %s', (name) => {
       for (const quantity of quantities) {
-        const misses = findShare(results.get(name)!, (result) => quantity in result && !coversZero(result[quantity]));
+        const misses = findShare(
+          results.get(name)!,
+          ({ differences }) => quantity in differences && !coversZero(differences[quantity]),
+        );
         expect(misses).toBeLessThan(0.1);
       }
     });
@@ -141,9 +171,9 @@ describe.each([
   it('widens the intervals of equal mixes by at most a fifth', () => {
     const simulate = createRoundSimulator('widths', { input });
     const results = repeat(41, () => compare(simulate(4, vary(equalMix))));
-    for (const quantity of quantities) {
+    for (const [quantity, released] of Object.entries(RELEASED_WIDTHS[input])) {
       const widths = results.map(({ [quantity]: { low, high } }) => (high ?? Infinity) - (low ?? -Infinity));
-      expect(widths.sort((a, b) => a - b)[20] / RELEASED_WIDTHS[input][quantity]).toBeLessThanOrEqual(1.2);
+      expect(widths.sort((a, b) => a - b)[20] / released).toBeLessThanOrEqual(1.2);
     }
   });
 
@@ -158,6 +188,66 @@ describe.each([
       ),
     );
     expect(findShare(results, (result) => 'quality_score' in result)).toBeGreaterThanOrEqual(0.95);
+  });
+});
+
+describe.each([
+  ['requests', 'latency_p50'],
+  ['signals', 'avg_latency'],
+] as const)('with %s, 1,000 requests per pair and round, and tasks of 1 s and 12 s', (input, latency) => {
+  const MEDIANS = [1, 12, 4];
+
+  /** @param factors how much slower the member is in each task. The other tasks have no traffic. */
+  function simulate(length: number, rounds: number, factors: readonly number[], outliers = 0): SimulatedRound[][] {
+    const simulateRounds = createRoundSimulator('slower', { input });
+    const workload = vary(({ isOwn, task }) =>
+      task < factors.length
+        ? { ...TASKS[0], latency: MEDIANS[task] * (isOwn ? factors[task] : 1), outliers }
+        : { requests: 0 },
+    );
+    return repeat(length, () => simulateRounds(rounds, workload));
+  }
+
+  it.each([
+    ['twice as slow in both tasks', [2, 2], ['chat', 'code']],
+    ['four times as slow in one of three tasks', [1, 4, 1], ['code']],
+  ])('finds a member that is %s', (_, factors, expected) => {
+    const weeks = simulate(20, 28, factors).map(compareTasks);
+    const findRate = (quantity: string, sign: number): number =>
+      findShare(weeks, (tasks) => listClearTasks(tasks, quantity, sign).join() === expected.join());
+    expect(findRate(latency, 1)).toBeGreaterThanOrEqual(0.95);
+    if (input === 'requests') expect(findRate('speed_p50', -1)).toBeGreaterThanOrEqual(0.95);
+  });
+
+  it('rarely marks an equal member if 2% of the requests are outliers', () => {
+    const days = simulate(200, 4, [1], 0.02).map((rounds) => compareWithOthers('m', rounds, readPart));
+    for (const quantity of [latency, 'cost_efficiency']) {
+      const isMarked = (day: OwnComparison): boolean =>
+        [day, ...day.tasks].some(({ differences }) => differences[quantity]?.is_clear);
+      expect(findShare(days, ({ differences }) => quantity in differences)).toBe(1);
+      expect(findShare(days, isMarked)).toBeLessThanOrEqual(0.01);
+    }
+  });
+});
+
+describe('with signals, 1,000 requests per round, and a mean latency of 1 s at the others', () => {
+  /** The simulated mean is this multiple of the median. */
+  const MEAN_FACTOR = 1.208;
+
+  function findRate(latency: number, rounds: number, length: number): number {
+    const simulate = createRoundSimulator('slightly slower', { input: 'signals' });
+    const workload = vary(({ isOwn, task }) =>
+      task === 0 ? { latency: (isOwn ? latency : 1) / MEAN_FACTOR } : { requests: 0 },
+    );
+    const views = repeat(length, () => compareTasks(simulate(rounds, workload)));
+    return findShare(views, (tasks) => listClearTasks(tasks, 'avg_latency', 1).length > 0);
+  }
+
+  it('finds 1.5 s in a week', () => expect(findRate(1.5, 28, 20)).toBeGreaterThanOrEqual(0.95));
+
+  it('finds 2 s in a day, but usually not 1.5 s', () => {
+    expect(findRate(2, 4, 50)).toBeGreaterThanOrEqual(0.9);
+    expect(findRate(1.5, 4, 50)).toBeLessThan(0.3);
   });
 });
 

@@ -76,7 +76,10 @@ it('pools a new pair over the rounds that list it', () => {
 
 it('counts the rounds of a pair that is new in the catalogue', () => {
   const { pooled } = serve(numbers.map((round) => createRound(round, round > 5 ? ['a:t', 'm:t'] : ['m:t'])));
-  expect(pooled?.pairs).toEqual({ 'a:t': { rounds: 4 }, 'm:t': { rounds: 9 } });
+  expect(pooled?.pairs).toEqual({
+    'a:t': { rounds: 4, missing_rounds: [5, 4, 3, 2, 1], total_errors: expect.anything() },
+    'm:t': { rounds: 9, total_errors: expect.anything() },
+  });
 });
 
 it("describes each model's cost and latency distribution over all tasks", () => {

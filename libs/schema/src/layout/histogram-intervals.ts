@@ -18,7 +18,7 @@ const MIN_REQUESTS = 2000;
 const MIN_KNOT_ERRORS = 100;
 const LAST_KNOT = Math.max(...KNOTS.latency);
 /** Rounded shares can add up to slightly less than 1. */
-const MAX_RANK = 1 - 1e-9;
+export const MAX_RANK = 1 - 1e-9;
 
 /** Allows for the unknown distribution between two knots, as a factor on the value and a margin on its rank. */
 interface Allowance {
@@ -41,16 +41,22 @@ function boundMean({ mean, standardError, count, shares, highestKnot }: Histogra
   return { low: Math.max(0, mean - 2 * lowerError), high: null };
 }
 
+/** Returns the standard error that the noise of the counts adds to the rank of a percentile. */
+export function computeRankError({ count, shares }: HistogramEstimate, error: number, rank: number): number {
+  const selected = shares.filter((share) => share > 0).length;
+  return (error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count;
+}
+
 /** Moves the rank by two standard errors in each direction, and adds the allowance. */
 function boundQuantile(
   knots: readonly number[],
-  { count, shares }: HistogramEstimate,
+  estimate: HistogramEstimate,
   error: number,
   rank: number,
   { factor, rankMargin }: Allowance,
 ): Interval {
-  const selected = shares.filter((share) => share > 0).length;
-  const margin = Math.hypot((2 * error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count, rankMargin);
+  const { count, shares } = estimate;
+  const margin = Math.hypot(2 * computeRankError(estimate, error, rank), rankMargin);
   const lower = rank > margin ? estimateQuantile(knots, shares, rank - margin) : 0;
   // The next knot can hide two standard errors of requests, which raises the true value's rank among the visible ones.
   const upperRank = rank + margin + (2 * error) / count;

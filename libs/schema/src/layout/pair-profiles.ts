@@ -8,9 +8,20 @@ import { decodeDistribution, modelProfileSchema } from './model-profiles';
 import { addRounds, decodeTotals, type PoolableRound, readKnotTotals } from './pool-rounds';
 import { isClosed } from './presence';
 import { presentResult } from './present-result';
+import { computeTotalErrors } from './total-errors';
 
 export const pairProfileSchema = z.object({
   rounds: z.int().describe('The number of pooled rounds that listed and decrypted the pair.'),
+  missing_rounds: z
+    .array(z.int())
+    .optional()
+    .describe('The other pooled rounds, latest first. Absent if there are none.'),
+  total_errors: z
+    .record(z.string(), z.number())
+    .optional()
+    .describe(
+      'The standard error of each value, for comparing the models of a task. It covers noise, sampling error and rare requests that the noise may hide. A value with too few requests has none.',
+    ),
   latency_distribution: modelProfileSchema.shape.latency_distribution,
   single_rounds: z
     .record(z.string(), z.int())
@@ -42,6 +53,7 @@ export function profilePairs(
 ): Record<string, PairProfile> {
   const totals = addRounds(rounds);
   const histograms = readKnotTotals(rounds[0].layout, totals, 'latency');
+  const errors = computeTotalErrors(result, rounds[0].layout, totals);
   const profiles: Record<string, PairProfile> = {};
   for (const [key, open] of listOpenRounds(rounds, [...totals.keys()])) {
     const missing = open.length > 1 ? MEASURES.filter(({ mean }) => !hasValue(result, key, mean)) : [];
@@ -54,8 +66,12 @@ export function profilePairs(
     const isPublished = Object.hasOwn(result.signal.reward_signals, key);
     if (!isPublished && singles.length === 0) continue;
     const distribution = isPublished && decodeDistribution(histograms.get(key));
+    const included = new Set(open.map(({ round }) => round));
+    const missingRounds = rounds.filter((round) => !included.has(round)).map(({ round }) => round);
     profiles[key] = {
       rounds: open.length,
+      ...(missingRounds.length > 0 && { missing_rounds: missingRounds }),
+      ...(isPublished && { total_errors: errors.get(key) }),
       ...(distribution && { latency_distribution: distribution }),
       ...(singles.length > 0 && { single_rounds: Object.fromEntries(singles) }),
     };

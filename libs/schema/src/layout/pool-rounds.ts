@@ -161,7 +161,7 @@ export interface KnotTotals {
 export function readKnotTotals(
   { fields }: PoolableRound['layout'],
   totals: ReadonlyMap<string, NoisySums>,
-  measure: 'latency' | 'speed',
+  measure: 'latency' | 'cost' | 'speed',
 ): Map<string, KnotTotals> {
   const histogram = findHistogram(fields, measure);
   if (!histogram) return new Map();

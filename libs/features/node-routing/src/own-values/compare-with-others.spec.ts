@@ -163,6 +163,44 @@ describe('without noise', () => {
   });
 });
 
+describe('with linear fields and no noise', () => {
+  const createRows = (task: string, length: number, latency_s: number): RewardObservation[] =>
+    Array.from({ length }, () => ({ model: 'm', task, success: true, latency_s }));
+  const compareRows = (own: RewardObservation[], others: RewardObservation[]) =>
+    compare(createRound(own, others, { noise: 0, fields: LINEAR }));
+
+  it('assumes the largest deviation that the bound of 60 s allows', () => {
+    const { differences } = compareRows(createRows('code', 400, 6), createRows('code', 900, 2));
+    // The larger deviation is sqrt(6 * 54) = 18, so the margin is 2 * 18 * sqrt(1 / 400 + 1 / 900) = 2.163.
+    expect(differences.avg_latency).toMatchObject({ low: expect.closeTo(1.837), high: expect.closeTo(6.163) });
+  });
+
+  // The difference is 3.3 / 1.0817 = 3.05 standard errors. The limit is 3 for one task, and 3.21 for two.
+  it.each([
+    [0, true],
+    [5, true],
+    [500, false],
+  ])('allows for a second task with %i requests only if it is tested', (requests, isClear) => {
+    const general = createRows('general', requests, 1);
+    const { tasks } = compareRows(
+      [...createRows('code', 400, 6), ...general],
+      [...createRows('code', 900, 2.7), ...general],
+    );
+    expect(tasks.find(({ task }) => task === 'code')?.differences.avg_latency.is_clear).toBe(isClear);
+  });
+
+  it("lists the gateway's busiest task first, and retains a task without a comparison", () => {
+    const { tasks } = compareRows(
+      [...createRows('code', 50, 1), ...createRows('general', 90, 1)],
+      createRows('code', 900, 1),
+    );
+    expect(tasks.map(({ task, differences }) => [task, Object.keys(differences)])).toEqual([
+      ['general', []],
+      ['code', ['avg_latency']],
+    ]);
+  });
+});
+
 it('does not compare a withheld latency that counts as zero', () => {
   const round = createRound(drawRequests(500, { latency: 0 }), drawRequests(12_500), { fields: defaultFields() });
   expect(Object.keys(compare(round).differences)).toEqual(['success_rate']);
@@ -216,6 +254,7 @@ describe('when it selects pairs and rounds', () => {
       others: null,
       common_mix: {},
       differences: {},
+      tasks: [],
     });
   });
 

@@ -4,14 +4,17 @@
  */
 import {
   type CommonValues,
+  computeBonferroniLimit,
   type DisplayedQuantity,
   type OwnComparison,
   type OwnDifference,
+  type OwnTaskComparison,
   type PoolableRound,
   readProfileValue,
 } from '@secagg/schema/internal';
 import { addStrata, computeCommonMix, type Measure, type Stratum, type Totals } from './common-mix';
 import {
+  type ComparedQuantity,
   type Difference,
   listComparedQuantities,
   MEASURE_BY_QUANTITY,
@@ -20,11 +23,21 @@ import {
 } from './difference';
 import { decodeModel, listOwnPairs } from './own-pairs';
 
-/** A difference is clear at this many standard errors, which a normal error exceeds in 0.3% of the tests. */
-const CLEAR_ERRORS = 3;
+/** A normal error exceeds three standard errors with this probability. The tasks of a model share it. */
+const FALSE_POSITIVE_RATE = 0.0027;
+/** Tasks can differ tenfold in these measures. The median of their mixture can then hide a large change in either. */
+const TASK_MEASURES: readonly Measure[] = ['latency', 'speed'];
 const LATENCIES: readonly DisplayedQuantity[] = ['latency_p50', 'latency_p95', 'avg_latency'];
 /** A lower mean shows that the gateway reported no latencies, which some layouts count as 0. */
 const MIN_LATENCY_S = 0.001;
+
+/** The results for some strata of one model, by the name of the quantity. */
+interface Measurements {
+  readonly commonMix: OwnComparison['common_mix'];
+  readonly differences: ReadonlyMap<ComparedQuantity, Difference>;
+}
+
+type Decode = (totals: Totals) => Side | undefined;
 
 /**
  * Uses only the open pairs in which the gateway had requests, because other pairs and rounds have other conditions.
@@ -37,18 +50,76 @@ export function compareWithOthers<Round extends PoolableRound>(
   readPart: (round: Round) => Float64Array | undefined,
 ): OwnComparison {
   const strata = rounds.flatMap((round) => listStrata(model, round, readPart(round)));
-  if (strata.length === 0) return { model, rounds: [], own: null, others: null, common_mix: {}, differences: {} };
+  if (strata.length === 0)
+    return { model, rounds: [], own: null, others: null, common_mix: {}, differences: {}, tasks: [] };
 
-  const { fields } = rounds[0].layout;
-  const decode = ({ sums, noiseVariance }: Totals): Side | undefined => {
-    const profile = decodeModel(model, rounds[0], sums, noiseVariance);
-    return profile && { profile, fields, sums, noiseVariance };
+  const [latest] = rounds;
+  const decode = createDecoder(model, latest);
+  const { commonMix, differences } = measureStrata(model, latest, strata, listComparedQuantities(latest.layout.fields));
+  return {
+    model,
+    rounds: [...new Set(strata.map(({ round }) => round))],
+    own: decode(addStrata(strata, 'own'))?.profile ?? null,
+    others: decode(addStrata(strata, 'others'))?.profile ?? null,
+    common_mix: commonMix,
+    differences: describeDifferences(differences),
+    tasks: compareTasks(model, latest, strata),
   };
-  const commonMix: OwnComparison['common_mix'] = {};
-  const differences: OwnComparison['differences'] = {};
-  for (const quantity of listComparedQuantities(fields)) {
+}
+
+/** Returns only some of the `differences` of {@link compareWithOthers}, which takes much less time. */
+export function listDifferences<Round extends PoolableRound>(
+  model: string,
+  rounds: readonly Round[],
+  readPart: (round: Round) => Float64Array | undefined,
+  quantities: readonly ComparedQuantity[],
+): OwnComparison['differences'] {
+  const strata = rounds.flatMap((round) => listStrata(model, round, readPart(round)));
+  return strata.length > 0 ? describeDifferences(measureStrata(model, rounds[0], strata, quantities).differences) : {};
+}
+
+/** Returns the task with the most requests of the gateway first. */
+function compareTasks(model: string, latest: PoolableRound, strata: readonly Stratum[]): OwnTaskComparison[] {
+  const quantities = listComparedQuantities(latest.layout.fields).filter((quantity) =>
+    TASK_MEASURES.includes(MEASURE_BY_QUANTITY[quantity]),
+  );
+  const byTask = new Map<string, Stratum[]>(strata.map(({ task }) => [task, []]));
+  for (const stratum of strata) byTask.get(stratum.task)?.push(stratum);
+  // The first field counts the requests.
+  const countUnits = (group: readonly Stratum[]): number => group.reduce((sum, { own }) => sum + own[0], 0);
+  const tasks = [...byTask]
+    .sort(([, a], [, b]) => countUnits(b) - countUnits(a))
+    .map(([task, group]) => ({ task, ...measureStrata(model, latest, group, quantities) }));
+  const tests = new Map(
+    quantities.map((quantity) => [quantity, tasks.filter(({ differences }) => differences.has(quantity)).length]),
+  );
+  return tasks.map(({ task, commonMix, differences }) => ({
+    task,
+    common_mix: commonMix,
+    differences: describeDifferences(differences, tests),
+  }));
+}
+
+const createDecoder =
+  (model: string, round: PoolableRound): Decode =>
+  ({ sums, noiseVariance }) => {
+    const profile = decodeModel(model, round, sums, noiseVariance);
+    return profile && { profile, fields: round.layout.fields, sums, noiseVariance };
+  };
+
+/** @param latest the round whose fields the strata have */
+function measureStrata(
+  model: string,
+  latest: PoolableRound,
+  strata: readonly Stratum[],
+  quantities: readonly ComparedQuantity[],
+): Measurements {
+  const decode = createDecoder(model, latest);
+  const commonMix: Measurements['commonMix'] = {};
+  const differences = new Map<ComparedQuantity, Difference>();
+  for (const quantity of quantities) {
     const measure = MEASURE_BY_QUANTITY[quantity];
-    const mix = computeCommonMix(strata, fields, measure);
+    const mix = computeCommonMix(strata, latest.layout.fields, measure);
     const own = mix && decode(mix.own);
     const others = mix && decode(mix.others);
     if (!own || !others || isUnreported(own, measure)) continue;
@@ -56,28 +127,18 @@ export function compareWithOthers<Round extends PoolableRound>(
       const values = readCommonValues(own, others, shown);
       if (values) commonMix[shown] = values;
     }
-    const difference = measureDifference(
-      { ...own, weightError: mix.weightError, variation: mix.variation },
-      others,
-      quantity,
-    );
-    if (difference) differences[quantity] = describeDifference(difference);
+    const difference = measureDifference({ ...own, weightError: mix.weightError }, others, quantity);
+    if (difference) differences.set(quantity, difference);
   }
-  return {
-    model,
-    rounds: [...new Set(strata.map(({ round }) => round))],
-    own: decode(addStrata(strata, 'own'))?.profile ?? null,
-    others: decode(addStrata(strata, 'others'))?.profile ?? null,
-    common_mix: commonMix,
-    differences,
-  };
+  return { commonMix, differences };
 }
 
 function listStrata(model: string, round: PoolableRound, part: Float64Array | undefined): Stratum[] {
   const { sums, noiseVariance } = round.source;
   const pairs = listOwnPairs(round, part).filter((pair) => pair.model === model);
-  return pairs.map(({ own, start }) => ({
+  return pairs.map(({ task, own, start }) => ({
     round: round.round,
+    task,
     own,
     others: own.map((units, f) => sums[start + f] - units),
     noiseVariance,
@@ -96,9 +157,14 @@ function readCommonValues(ownSide: Side, otherSide: Side, quantity: DisplayedQua
   return { own: { value: own.value, unlimited: own.unlimited }, others: { ...others, high: toBound(others.high) } };
 }
 
-const describeDifference = ({ value, low, high, score }: Difference): OwnDifference => ({
-  value,
-  low: toBound(low),
-  high: toBound(high),
-  is_clear: Math.abs(score) > CLEAR_ERRORS,
-});
+/** @param tests the number of tasks in which each quantity is tested. The default is one test. */
+function describeDifferences(
+  differences: Measurements['differences'],
+  tests?: ReadonlyMap<ComparedQuantity, number>,
+): Record<string, OwnDifference> {
+  const entries = [...differences].map(([quantity, { value, low, high, score }]) => {
+    const limit = computeBonferroniLimit(FALSE_POSITIVE_RATE, tests?.get(quantity) ?? 1);
+    return [quantity, { value, low: toBound(low), high: toBound(high), is_clear: Math.abs(score) > limit }] as const;
+  });
+  return Object.fromEntries(entries);
+}

@@ -4,18 +4,19 @@
  */
 import { type FieldSpec } from '@secagg/schema';
 import {
+  computeHistogramDeviation,
+  computeMaxDeviation,
   decodeHistogram,
   estimateQuantile,
   findHistogram,
+  findMeasureBound,
   getDenominator,
+  MIN_SKEWED_VALUES,
   type ModelProfile,
   PEAK_ERRORS,
   readKnotCounts,
   readPercentile,
 } from '@secagg/schema/internal';
-
-/** With fewer values, a skewed latency or cost has no reliable interval. */
-const MIN_SKEWED_VALUES = 20;
 
 /** A profile, with the totals from which it was decoded. */
 export interface Side {
@@ -25,8 +26,6 @@ export interface Side {
   readonly noiseVariance: number;
   /** The standard error that noisy weights add to the mean. */
   readonly weightError?: number;
-  /** The coefficient of variation to assume for a measure without a histogram. Defaults to 1. */
-  readonly variation?: number;
 }
 
 export interface Difference {
@@ -56,11 +55,12 @@ export const MEASURE_BY_QUANTITY = { ...MEANS, ...MEDIANS };
 
 type Mean = keyof typeof MEANS;
 type Median = keyof typeof MEDIANS;
+export type ComparedQuantity = Mean | Median;
 
 const isMedian = (quantity: string): quantity is Median => quantity in MEDIANS;
 
 /** Prefers the median latency, because noise hides the slow requests of the other members but not the gateway's own. */
-export const listComparedQuantities = (fields: readonly FieldSpec[]): (Mean | Median)[] => [
+export const listComparedQuantities = (fields: readonly FieldSpec[]): ComparedQuantity[] => [
   'success_rate',
   'quality_score',
   findHistogram(fields, 'latency') ? 'latency_p50' : 'avg_latency',
@@ -94,17 +94,18 @@ function readMedian(side: Side, quantity: Median): Reading | undefined {
   };
 }
 
-/** Returns the number of values and their coefficient of variation. */
-function readSpread(side: Side, quantity: Mean): { count: number; variation: number } {
-  const { fields, sums } = side;
-  const histogram = readHistogram(side, MEANS[quantity]);
-  if (histogram) {
-    const { knots, shares, mean, count } = histogram;
-    const variance = shares.reduce((sum, share, i) => sum + share * (knots[i] - mean) ** 2, 0);
-    return { count, variation: mean > 0 ? Math.sqrt(variance) / mean : 0 };
-  }
-  const at = fields.findIndex(({ name }) => name === getDenominator(MEANS[quantity], fields));
-  return { count: at < 0 ? 0 : sums[at] / fields[at].scale, variation: side.variation ?? 1 };
+/** Returns the number of values and their standard deviation. Without a histogram, it is the largest possible one. */
+function readSpread(side: Side, quantity: Mean): { count: number; deviation: number } {
+  const { profile, fields, sums } = side;
+  const measure = MEANS[quantity];
+  const mean = profile.estimates?.[quantity]?.value ?? 0;
+  const histogram = readHistogram(side, measure);
+  if (histogram) return { count: histogram.count, deviation: computeHistogramDeviation(histogram.knots, histogram) };
+  const at = fields.findIndex(({ name }) => name === getDenominator(measure, fields));
+  return {
+    count: at < 0 ? 0 : sums[at] / fields[at].scale,
+    deviation: computeMaxDeviation(mean, findMeasureBound(fields, measure) ?? 0),
+  };
 }
 
 /**
@@ -128,30 +129,29 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
   const estimate = side.profile.estimates?.[quantity];
   if (!estimate) return undefined;
   const { value, error: known = 0 } = estimate;
-  const { count, variation } = readSpread(side, quantity);
+  const { count, deviation } = readSpread(side, quantity);
   const withError = (error: number): Reading => {
     const margin = 2 * Math.hypot(error, side.weightError ?? 0);
     return { value, below: margin, above: margin };
   };
-  const otherValue = other.profile.estimates?.[quantity]?.value ?? 0;
   const otherSpread = readSpread(other, quantity);
   if (quantity === 'success_rate' || quantity === 'quality_score') {
+    const otherValue = other.profile.estimates?.[quantity]?.value ?? 0;
     // `known` includes the sampling error, but understates it if a small sample happens to have few failures.
     const pooled = (value * count + otherValue * otherSpread.count) / (count + otherSpread.count);
     return withError(Math.max(known, Math.sqrt((pooled * (1 - pooled)) / count)));
   }
   if (count < MIN_SKEWED_VALUES) return undefined;
-  const otherDeviation = otherValue * otherSpread.variation;
   // `known` already allows for one hidden knot next to the visible ones.
   const noise = Math.max(known, Math.abs(estimateHiddenShift(side, other, quantity)) / 2);
-  return withError(Math.hypot(noise, Math.max(value * variation, otherDeviation) / Math.sqrt(count)));
+  return withError(Math.hypot(noise, Math.max(deviation, otherSpread.deviation) / Math.sqrt(count)));
 }
 
 /**
  * Combines two intervals that can be asymmetric (R. G. Newcombe, Statistics in Medicine 17, 1998, method 10).
  * Returns undefined if either side has too little data.
  */
-export function measureDifference(own: Side, others: Side, quantity: Mean | Median): Difference | undefined {
+export function measureDifference(own: Side, others: Side, quantity: ComparedQuantity): Difference | undefined {
   const read = (side: Side, other: Side): Reading | undefined =>
     isMedian(quantity) ? readMedian(side, quantity) : readMean(side, other, quantity);
   const a = read(own, others);

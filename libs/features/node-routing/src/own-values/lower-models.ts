@@ -1,7 +1,7 @@
 /** Finds the models whose success rate or quality is clearly lower at this gateway than at the other members. */
 import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey, type OwnDifference, type PoolableRound } from '@secagg/schema/internal';
-import { compareWithOthers } from './compare-with-others';
+import { listDifferences } from './compare-with-others';
 import { type LowerModel } from './conditions';
 
 /** This is one day at the default interval, so the note clears within a day of a fix. */
@@ -14,6 +14,7 @@ const MIN_ERRORS = 4;
  * otherwise give half of them a note.
  */
 const MIN_LOSSES = { success_rate: 0.01, quality_score: 0.02 };
+const QUANTITIES = ['success_rate', 'quality_score'] as const;
 
 /**
  * Checks the gateway's busiest models, and returns them in that order.
@@ -26,10 +27,8 @@ export function listLowerModels<Round extends PoolableRound>(
 ): LowerModel[] {
   const parts = new Map(rounds.map((round) => [round, readPart(round)]));
   return listBusiestModels(parts).flatMap((model) => {
-    const { differences } = compareWithOthers(model, rounds, (round) => parts.get(round));
-    const measures = Object.entries(MIN_LOSSES).flatMap(([measure, loss]) =>
-      isLower(differences[measure], loss) ? measure : [],
-    );
+    const differences = listDifferences(model, rounds, (round) => parts.get(round), QUANTITIES);
+    const measures = QUANTITIES.filter((quantity) => isLower(differences[quantity], MIN_LOSSES[quantity]));
     return measures.length > 0 ? { model, measures } : [];
   });
 }

@@ -8,6 +8,7 @@ const HEADER = { aggregation_round: 1, cluster_hash: '', participant_count: 0, t
 interface OwnPair {
   readonly key: string;
   readonly model: string;
+  readonly task: string;
   /** The gateway's exact part of each field. */
   readonly own: Float64Array;
   /** The index of the pair's first field in the round's sums. */
@@ -25,7 +26,7 @@ export function listOwnPairs({ layout, source }: PoolableRound, part: Float64Arr
   return layout.keys.flatMap((key, k) => {
     const start = k * width;
     if (part[start + samples] <= 0 || isWatchKey(key) || isClosed(layout, source.sums, k)) return [];
-    return { key, model: splitSignalKey(key).model, own: part.subarray(start, start + width), start };
+    return { key, ...splitSignalKey(key), own: part.subarray(start, start + width), start };
   });
 }
 

@@ -11,9 +11,9 @@ import {
   type RoundConfig,
   type Withheld,
 } from '@secagg/schema';
-import { getDenominator, MEASURES } from '@secagg/schema/internal';
+import { getDenominator, MEASURES, normalQuantile } from '@secagg/schema/internal';
 import { type ExaminedGroups } from './examine';
-import { type Fit, fitAll, normalDensity, normalQuantile } from './fit';
+import { type Fit, fitAll, normalDensity } from './fit';
 import { type GroupStatistic } from './group-statistics';
 
 export type RobustCombination = Exclude<Combination, 'sum'>;

@@ -1,17 +1,9 @@
 /** Checks whether the sums of each group can be trusted. */
 import { type Measure, type RoundConfig } from '@secagg/schema';
-import { clamp } from '@secagg/schema/internal';
+import { clamp, computeBonferroniLimit } from '@secagg/schema/internal';
 import { type GroupStatistic, groupStatistics } from './group-statistics';
 import { type GroupSums, type Implausibility, implausibility } from './plausibility';
-import {
-  computeExcessDegrees,
-  chiSquaredQuantile,
-  fitAll,
-  median,
-  normalEquivalent,
-  normalQuantile,
-  standardised,
-} from './fit';
+import { computeExcessDegrees, chiSquaredQuantile, fitAll, median, normalEquivalent, standardised } from './fit';
 
 export interface GroupScore extends Partial<GroupJudgement> {
   readonly group: number;
@@ -208,19 +200,17 @@ function judgeGroup(deviations: readonly Deviation[], components: Components): G
   const largest = deviations.reduce((extreme, next) =>
     Math.abs(next.unpooledZ) > Math.abs(extreme.unpooledZ) ? next : extreme,
   );
-  const hasLargeCommonComponent = largestCommonZ > computeBonferroniLimit(measureCount);
+  const hasLargeCommonComponent = largestCommonZ > computeBonferroniLimit(FALSE_ALARM_RATE_PER_TEST, measureCount);
   const hasLargeResiduals =
     residualDegrees > 0 && residualSquares > chiSquaredQuantile(1 - FALSE_ALARM_RATE_PER_TEST, residualDegrees);
-  const hasLargeDeviation = Math.abs(largest.unpooledZ) > computeBonferroniLimit(deviations.length);
+  const hasLargeDeviation =
+    Math.abs(largest.unpooledZ) > computeBonferroniLimit(FALSE_ALARM_RATE_PER_TEST, deviations.length);
   return {
     score: Math.sqrt(deviations.reduce((sum, { pooledZ }) => sum + pooledZ ** 2, 0) / deviations.length),
     flagged: hasLargeCommonComponent || hasLargeResiduals || hasLargeDeviation,
     largest: { key: largest.key, measure: largest.measure, deviation: largest.unpooledZ },
   };
 }
-
-/** Returns the two-sided limit of one test for the largest of `count` standard normal deviates. */
-const computeBonferroniLimit = (count: number): number => normalQuantile(1 - FALSE_ALARM_RATE_PER_TEST / (2 * count));
 
 /** Returns the components of each group. A common component is scaled by its spread between the trusted groups. */
 function splitIntoComponents(deviationsByGroup: readonly (readonly Deviation[])[], trusted: GroupSet): Components[] {

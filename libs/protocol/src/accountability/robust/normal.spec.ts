@@ -1,4 +1,5 @@
-import { chiSquaredQuantile, normalDensity, normalEquivalent, normalQuantile } from './fit';
+import { normalQuantile } from '@secagg/schema/internal';
+import { chiSquaredQuantile, normalDensity, normalEquivalent } from './fit';
 
 /** Integrates with Simpson's rule. */
 function integral(f: (x: number) => number, from: number, to: number, steps = 20000): number {

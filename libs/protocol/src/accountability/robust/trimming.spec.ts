@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
+import { normalQuantile } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import { median, normalQuantile } from './fit';
+import { median } from './fit';
 import { trimmedMean, trimmingCost, computeTrim } from './combine';
 
 const gaussian = gaussianFrom(uniform(9));

@@ -1,0 +1,159 @@
+/**
+ * Computes the standard errors with which the pages compare the models of a task. Unlike the intervals of latency and
+ * cost, they include sampling error. docs/design/estimates.md, "The highest and lowest values", describes their use.
+ */
+import { clamp } from '../clamp';
+import { splitSignalKey } from '../signal/key';
+import { MEASURES } from '../signal/measures';
+import { type DecodedSums } from './decode';
+import { type DisplayedQuantity, readDisplayedValue } from './displayed-values';
+import { type FieldSpec, findMeasureBound, getDenominator, hasVersion2Fields } from './fields';
+import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
+import { computeRankError, MAX_RANK } from './histogram-intervals';
+import { limitKnots } from './limited-mean';
+import { type KnotTotals, type NoisySums, type PoolableRound, readKnotTotals } from './pool-rounds';
+import { computeHistogramDeviation, computeMaxDeviation, MIN_SKEWED_VALUES } from './sampling-error';
+
+export type TotalErrors = Partial<Record<DisplayedQuantity, number>>;
+
+interface Statistic {
+  readonly quantity: DisplayedQuantity;
+  readonly measure: keyof typeof KNOTS;
+  /** The rank of a percentile. A mean has none. */
+  readonly rank?: number;
+}
+
+const STATISTICS: readonly Statistic[] = [
+  { quantity: 'latency_p50', measure: 'latency', rank: 0.5 },
+  { quantity: 'latency_p95', measure: 'latency', rank: 0.95 },
+  { quantity: 'avg_latency', measure: 'latency' },
+  { quantity: 'cost_efficiency', measure: 'cost' },
+  { quantity: 'speed_p50', measure: 'speed', rank: 0.5 },
+];
+
+/** Noise can also hide a peak that is slightly above the decoder's threshold, so the threshold is raised by half. */
+const THRESHOLD_FACTOR = 1.5;
+
+type Histogram = HistogramEstimate & KnotTotals;
+
+/**
+ * Returns the errors of each pair's values. A value has none if it is withheld, or has too few requests.
+ * @param result the output of `presentResult`
+ * @param totals the sums from which each pair of the result was decoded
+ */
+export function computeTotalErrors(
+  result: DecodedSums,
+  layout: PoolableRound['layout'],
+  totals: ReadonlyMap<string, NoisySums>,
+): Map<string, TotalErrors> {
+  const errors = new Map<string, TotalErrors>(Object.keys(result.signal.reward_signals).map((key) => [key, {}]));
+  const fill = (
+    quantity: DisplayedQuantity,
+    compute: (key: string, value: number, known: number) => number | undefined,
+  ): void => {
+    for (const [key, pairErrors] of errors) {
+      const shown = readDisplayedValue(result, key, quantity);
+      const error = shown && !shown.isWithheld ? compute(key, shown.value, shown.error ?? 0) : undefined;
+      if (error !== undefined) pairErrors[quantity] = error;
+    }
+  };
+  for (const { name, mean, bound } of MEASURES) {
+    // The displayed error of a rate already includes sampling error.
+    if (!bound) fill(mean, (_key, _value, known) => known);
+    else if (layout.fields.some((field) => field.name === name))
+      fill(mean, (key, value, known) => {
+        const count = readCount(layout.fields, totals.get(key), name);
+        const deviation = computeMaxDeviation(value, findMeasureBound(layout.fields, name) ?? 0);
+        return count < MIN_SKEWED_VALUES ? undefined : Math.hypot(known, deviation / Math.sqrt(count));
+      });
+  }
+  const hasLimit = hasVersion2Fields(layout.fields);
+  for (const statistic of STATISTICS) {
+    const histograms = decodeAll(statistic, readKnotTotals(layout, totals, statistic.measure));
+    const references = findReferences(histograms);
+    fill(statistic.quantity, (key, value, known) => {
+      const histogram = histograms.get(key);
+      const reference = references.get(splitSignalKey(key).task);
+      if (!histogram || !reference) return undefined;
+      const hidden = value * estimateHiddenShare(statistic, histogram, reference, hasLimit);
+      // `known` already allows for one hidden knot. An allowance counts as two standard errors.
+      return Math.hypot(Math.max(known, hidden / 2), computeRandomError(statistic, histogram, hasLimit));
+    });
+  }
+  return errors;
+}
+
+function readCount(fields: readonly FieldSpec[], total: NoisySums | undefined, measure: 'latency' | 'cost'): number {
+  const offset = fields.findIndex(({ name }) => name === getDenominator(measure, fields));
+  return (total?.sums[offset] ?? 0) / fields[offset].scale;
+}
+
+function decodeAll({ measure }: Statistic, totals: ReadonlyMap<string, KnotTotals>): Map<string, Histogram> {
+  const histograms = new Map<string, Histogram>();
+  for (const [key, { counts, error }] of totals) {
+    const estimate = decodeHistogram(KNOTS[measure], counts, error);
+    if (estimate && estimate.count >= MIN_SKEWED_VALUES) histograms.set(key, { ...estimate, counts, error });
+  }
+  return histograms;
+}
+
+const getRelativeNoise = ({ error, count }: Histogram): number => error / count;
+
+/** Returns the histogram of each task in which the noise hides the least. */
+function findReferences(histograms: ReadonlyMap<string, Histogram>): Map<string, Histogram> {
+  const references = new Map<string, Histogram>();
+  for (const [key, histogram] of histograms) {
+    const { task } = splitSignalKey(key);
+    const reference = references.get(task);
+    if (!reference || getRelativeNoise(histogram) < getRelativeNoise(reference)) references.set(task, histogram);
+  }
+  return references;
+}
+
+/** Returns the value at which each knot counts in the served mean. */
+const listMeanKnots = ({ measure }: Statistic, estimate: HistogramEstimate, hasLimit: boolean): readonly number[] =>
+  hasLimit && measure === 'latency' ? limitKnots(estimate) : KNOTS[measure];
+
+function evaluate(statistic: Statistic, estimate: HistogramEstimate, hasLimit: boolean): number {
+  const { measure, rank } = statistic;
+  if (rank !== undefined) return estimateQuantile(KNOTS[measure], estimate.shares, rank);
+  return listMeanKnots(statistic, estimate, hasLimit).reduce((sum, knot, i) => sum + knot * estimate.shares[i], 0);
+}
+
+/**
+ * Returns the share by which the reference's value would change if it had this histogram's noise. Otherwise, rare slow
+ * or expensive requests would count against a busy model, and not against an equal but quiet one.
+ */
+function estimateHiddenShare(
+  statistic: Statistic,
+  histogram: Histogram,
+  reference: Histogram,
+  hasLimit: boolean,
+): number {
+  if (histogram === reference) return 0;
+  const error = THRESHOLD_FACTOR * getRelativeNoise(histogram) * reference.count;
+  const coarse = decodeHistogram(KNOTS[statistic.measure], reference.counts, error);
+  const visible = coarse ? evaluate(statistic, coarse, hasLimit) : 0;
+  // If nothing of the reference remains, the value may be wrong by its own size.
+  return visible > 0 ? Math.abs(evaluate(statistic, reference, hasLimit) / visible - 1) : 1;
+}
+
+/**
+ * Returns the sampling error of a mean. For a percentile, it moves the rank by two standard errors of noise and
+ * sampling in each direction, and halves the longer distance (R. S. Woodruff, "Confidence Intervals for Medians and
+ * Other Position Measures", JASA 47, 1952).
+ */
+function computeRandomError(statistic: Statistic, histogram: Histogram, hasLimit: boolean): number {
+  const { measure, rank } = statistic;
+  const { shares, count, error } = histogram;
+  const value = evaluate(statistic, histogram, hasLimit);
+  if (rank === undefined) {
+    const knots = listMeanKnots(statistic, histogram, hasLimit);
+    return computeHistogramDeviation(knots, { ...histogram, mean: value }) / Math.sqrt(count);
+  }
+  const margin = 2 * Math.hypot(computeRankError(histogram, error, rank), Math.sqrt((rank * (1 - rank)) / count));
+  const [low, high] = [rank - margin, rank + margin].map((moved) =>
+    estimateQuantile(KNOTS[measure], shares, clamp(moved, 1 - MAX_RANK, MAX_RANK)),
+  );
+  return Math.max(value - low, high - value) / 2;
+}
