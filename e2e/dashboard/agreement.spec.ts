@@ -168,6 +168,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
       const cells = page.getByRole('row').filter({ has: button }).locator(`td:not(${OWN_SUCCESS})`);
       expectRow(await cells.allTextContents(), model);
     }
+    await page.getByRole('img', { name: 'Cost and quality of 2 models' }).waitFor();
     // This fleet has only one task.
     expect(await page.locator('.models .group, .heat-map').count()).toBe(0);
     await page.close();
@@ -306,7 +307,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
       await opened.route(/\/v1\/status/, (route) => route.fulfill({ json }));
       await opened.route(/\/v1\/signal$/, (route) => route.fulfill({ json: result }));
     });
-    await page.getByRole('rowheader', { name: new RegExp(`${MODELS[0]}.*yours is clearly lower`) }).waitFor();
+    await page.getByRole('rowheader', { name: new RegExp(`${MODELS[0]}.*your success is clearly lower`) }).waitFor();
     const rows = page.getByRole('group', { name: 'Your own values' }).locator('tbody tr');
     await rows.waitFor();
     expect((await rows.locator('th, td').allTextContents()).slice(0, 3)).toEqual([MODELS[1], '400', '80']);

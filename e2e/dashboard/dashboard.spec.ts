@@ -378,7 +378,7 @@ withBrowser('the dashboard', () => {
     // The node treats each jump of the clock as a system sleep, and reconnects.
     await expectText(page, 'This node is participating in rounds');
     expect(await findPageProblems(page, 'router-savings')).toEqual([]);
-    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1800);
+    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(2300);
   });
 
   it('shows no estimate for a task without requests', async () => {

@@ -8,6 +8,7 @@ import {
   type Rows,
   sumRows,
 } from '@secagg/fixtures/noisy-round';
+import { createRoundSimulator } from '@secagg/fixtures/uneven-rounds';
 import { buildRegressionReport, summariseRound } from '@secagg/regressions';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
@@ -78,6 +79,33 @@ export function simulateUnevenFleet(stored: PublishedSignal): Record<string, unk
   for (const count of [1, 4, 28, 100])
     responses[`/signal?rounds=${count}`] = serveSignal(stored, rounds.slice(0, count));
   return responses;
+}
+
+export const THIRTY_MODELS = Array.from({ length: 30 }, (_, i) => `${['atlas', 'harbour/flash'][i % 2]}-${i}`);
+
+/**
+ * Simulates a week in which all models have the same success rate. Model 1 has the highest quality, and models 2 and 3
+ * are the quickest. Only the first four have the task `code`, in which none has scores, model 2 lacks every other
+ * round, and model 3 has no prices.
+ */
+export function simulateThirtyModels(stored: PublishedSignal): Record<string, unknown> {
+  const rounds = createRoundSimulator('page', { input: 'requests', models: THIRTY_MODELS })(28, (_, task, round, m) => {
+    const size = (0.618 * m) % 1;
+    const hasCode = m < 4 && (m !== 2 || round % 2 === 0);
+    return {
+      requests: [2000 * 0.95 ** m, hasCode ? 1000 : 0, 0][task],
+      success: 0.97,
+      quality: m === 1 ? 0.97 : 0.45 + 0.3 * size + 0.1 * ((0.732 * m) % 1),
+      latency: m === 2 || m === 3 ? 0.5 : 2 + 10 * size,
+      cost: 1e-7 * 100 ** size,
+      scored: task === 0 ? 0.3 : 0,
+      priced: task === 1 && m === 3 ? 0 : 1,
+    };
+  });
+  return {
+    '/regressions': buildRegressionReport(rounds.map((round) => summariseRound(round))),
+    '/signal?rounds=100': serveSignal(stored, rounds),
+  };
 }
 
 /** Forty gateways watch three models for 28 days, after which `atlas-pro` loses 10 points. */

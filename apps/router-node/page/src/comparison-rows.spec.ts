@@ -1,5 +1,5 @@
-import { type ModelProfile, type OwnDifference } from '@secagg/schema/internal';
-import { listComparisonRows } from './comparison-rows';
+import { type ModelProfile, type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
+import { listComparisonRows, listUncomparedTasks } from './comparison-rows';
 
 const createProfile = (success: number, latency: number): ModelProfile => ({
   model: 'm',
@@ -21,6 +21,7 @@ const createMix = (own: ModelProfile, others: ModelProfile) =>
 const listRows = (
   differences: Record<string, OwnDifference>,
   mix = createMix(createProfile(0.9, 2), createProfile(0.96, 5)),
+  tasks: OwnComparison['tasks'] = [],
 ) =>
   listComparisonRows({
     model: 'm',
@@ -29,6 +30,7 @@ const listRows = (
     others: createProfile(0.6, 1),
     common_mix: mix,
     differences,
+    tasks,
   });
 
 it('marks a lower success rate as worse, and a lower latency as better', () =>
@@ -55,3 +57,33 @@ it('shows only the known bound of a difference', () =>
     difference: { text: 'at most +1' },
     badge: undefined,
   }));
+
+describe('if one of several tasks is slower', () => {
+  const EQUAL = { value: 0, low: -1, high: 1, is_clear: false };
+  const SLOWER = { value: 36, low: 30, high: 42, is_clear: true };
+  const mix = createMix(createProfile(0.9, 48), createProfile(0.9, 12));
+  const tasks: OwnComparison['tasks'] = [
+    { task: 'chat', common_mix: mix, differences: { avg_latency: EQUAL } },
+    { task: 'code', common_mix: mix, differences: { avg_latency: SLOWER } },
+    { task: 'rare', common_mix: {}, differences: {} },
+  ];
+  const listLatencies = (whole: OwnDifference, compared = tasks) =>
+    listRows({ avg_latency: whole }, undefined, compared)
+      .filter(({ title }) => title.includes('latency'))
+      .map(({ task, badge }) => [task, badge?.text]);
+
+  it('shows the tasks instead of an equal total', () =>
+    expect(listLatencies(EQUAL)).toEqual([
+      ['chat', undefined],
+      ['code', 'your latency is clearly higher'],
+    ]));
+
+  it('retains a total with a clear difference', () =>
+    expect(listLatencies(SLOWER)[0]).toEqual([undefined, 'your latency is clearly higher']));
+
+  it('does not repeat the total for a single task', () =>
+    expect(listLatencies(SLOWER, [tasks[1]])).toEqual([[undefined, 'your latency is clearly higher']]));
+
+  it('names the task that it could not compare', () =>
+    expect(listUncomparedTasks({ tasks } as OwnComparison)).toEqual(['rare']));
+});

@@ -9,10 +9,18 @@ import {
   toOwnRow,
   toProfileRow,
 } from '@secagg/dashboard/models/rows';
-import { type CommonValues, type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
+import { describeClearDifference } from '@secagg/dashboard/models/wording';
+import {
+  type CommonValues,
+  type OwnComparison,
+  type OwnDifference,
+  type OwnTaskComparison,
+} from '@secagg/schema/internal';
 
 export interface ComparisonRow {
   readonly title: string;
+  /** Undefined if the row covers all tasks. */
+  readonly task: string | undefined;
   readonly own: Cell | undefined;
   readonly others: Cell | undefined;
   readonly difference: Cell | undefined;
@@ -40,28 +48,44 @@ function formatDifference(column: ColumnName, { value, low, high }: OwnDifferenc
 
 function describeBadge(column: ColumnName, { value }: OwnDifference): ComparisonRow['badge'] {
   const isWorse = value > 0 === (COLUMNS[column].isLowerBetter === true);
-  return { text: `yours is clearly ${value > 0 ? 'higher' : 'lower'}`, isWorse };
+  return { text: describeClearDifference([column], value > 0 ? 'higher' : 'lower'), isWorse };
 }
 
-/** Lists the measures for which the gateway has a value. Two values share a row only if they have the same mix. */
-export function listComparisonRows({
-  own,
-  others,
-  common_mix: commonMix,
-  differences,
-}: OwnComparison): ComparisonRow[] {
+/** Two values share a row only if they have the same mix. */
+function buildRow(column: ColumnName, source: OwnComparison | OwnTaskComparison): ComparisonRow {
+  const common: CommonValues | undefined = source.common_mix[column];
+  const difference: OwnDifference | undefined = source.differences[column];
+  return {
+    title: COLUMNS[column].title,
+    task: 'task' in source ? source.task : undefined,
+    own: common && toOwnCell(column, common.own),
+    others: common && toCell(column, { ...common.others, high: common.others.high ?? Infinity }),
+    difference: difference && formatDifference(column, difference),
+    badge: difference?.is_clear ? describeBadge(column, difference) : undefined,
+  };
+}
+
+/**
+ * Lists the measures for which the gateway has a value. If it used several tasks, latency and speed have a row for each
+ * task. Their row for all tasks remains only if its difference is clear, because it could contradict a task's row.
+ */
+export function listComparisonRows(comparison: OwnComparison): ComparisonRow[] {
+  const { own, others, tasks } = comparison;
   if (!own) return [];
   const ownRow = toOwnRow(own);
-  return listColumns([ownRow]).map((column) => {
-    const common: CommonValues | undefined = commonMix[column];
+  const rows = listColumns([ownRow]).flatMap((column) => {
+    const common = buildRow(column, comparison);
     const requests = column === 'total_samples' && others ? toProfileRow(others).cells[column] : undefined;
-    const difference: OwnDifference | undefined = differences[column];
-    return {
-      title: COLUMNS[column].title,
-      own: common ? toOwnCell(column, common.own) : ownRow.cells[column],
-      others: common ? toCell(column, { ...common.others, high: common.others.high ?? Infinity }) : requests,
-      difference: difference && formatDifference(column, difference),
-      badge: difference?.is_clear ? describeBadge(column, difference) : undefined,
-    };
+    const whole = { ...common, own: common.own ?? ownRow.cells[column], others: common.others ?? requests };
+    const compared = tasks.length > 1 ? tasks.filter(({ differences }) => column in differences) : [];
+    const parts = compared.map((task) => buildRow(column, task));
+    return parts.length === 0 || whole.badge ? [whole, ...parts] : parts;
   });
+  return rows.sort((a, b) => Number(a.task !== undefined) - Number(b.task !== undefined));
+}
+
+/** Lists the tasks that lack a row for a measure which other tasks have. */
+export function listUncomparedTasks({ tasks }: OwnComparison): string[] {
+  const quantities = new Set(tasks.flatMap(({ differences }) => Object.keys(differences)));
+  return tasks.filter(({ differences }) => Object.keys(differences).length < quantities.size).map(({ task }) => task);
 }

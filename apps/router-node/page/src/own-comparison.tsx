@@ -5,7 +5,7 @@ import { type JSX } from 'preact';
 import { OWN_POLL_MS, type OwnComparisonProps } from '@secagg/dashboard/models/own-values';
 import { type Cell } from '@secagg/dashboard/models/rows';
 import { renderCell } from '@secagg/dashboard/models/value-column';
-import { listComparisonRows } from './comparison-rows';
+import { listComparisonRows, listUncomparedTasks } from './comparison-rows';
 import { formatRounds } from '@secagg/dashboard/parts/format';
 import { Loaded } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
@@ -36,19 +36,23 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
       <p class="note">This node has no record of your requests in the published values of {model} for this period.</p>
     );
   const rows = listComparisonRows(comparison);
+  const uncompared = listUncomparedTasks(comparison);
   return (
     <>
       <Table
         panel="own"
         rows={rows}
-        keyOf={({ title }) => title}
+        keyOf={({ title, task }) => `${title}:${task ?? ''}`}
+        groupOf={
+          rows.some(({ task }) => task) ? ({ title, task }) => (task ? `${title} by task` : 'All tasks') : undefined
+        }
         columns={[
           {
             title: 'Measure',
             kind: 'head',
-            cell: ({ title, badge }) => (
+            cell: ({ title, task, badge }) => (
               <>
-                {title}
+                {task ?? title}
                 {badge ? <small class={badge.isWorse ? 'worse' : 'better'}>{badge.text}</small> : null}
               </>
             ),
@@ -62,6 +66,9 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
         Both sides cover all published tasks and rounds in which you used {model} ({formatRounds(rounds.length)}).{' '}
         {others ? MIX_NOTE : 'The other members had too few requests for the noise.'}
         {others && rows.some((row) => !row.others) ? ` ${UNMATCHED_NOTE}` : ''}
+        {uncompared.length > 0
+          ? ` These tasks have too little data to compare latency or speed: ${uncompared.join(', ')}.`
+          : ''}
         {rows.some((row) => isLimited(row.own) || isLimited(row.others)) ? ` ${LIMITED_NOTE}` : ''}
       </p>
     </>

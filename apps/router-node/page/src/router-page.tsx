@@ -87,7 +87,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
                 round={latest}
                 isOutdated={status.results?.is_overdue === true}
                 ownValues={{ Comparison: OwnComparisonTable }}
-                lowerModels={status.below_fleet?.map(({ model }) => model)}
+                lowerModels={status.below_fleet}
               />
             ) : null}
             {!awaitsValues && hasEncrypted && signal.data ? <OwnValuesPanel result={signal.data} /> : null}

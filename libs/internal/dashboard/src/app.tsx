@@ -11,6 +11,7 @@ import './style/base.css';
 import './style/parts.css';
 import './style/sections.css';
 import './style/models.css';
+import './style/task-plot.css';
 import './style/heat-map.css';
 
 const RETRY_MS = 3000;

@@ -3,7 +3,7 @@ import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
 import { buildRegressionReport, summariseRound } from '@secagg/regressions';
 import { encodeObservation, type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, type Regression } from '@secagg/schema/internal';
-import { type FleetRow, listFleetRows } from './fleet-rows';
+import { type FleetRow, listFleetRows, listMissingTasks } from './fleet-rows';
 import { type ColumnName } from './rows';
 import { describeGaps, explainValues } from './table-notes';
 import { getRowKey, groupByTask, needsGroups } from './task-groups';
@@ -156,4 +156,19 @@ describe('when models have a total, but no published pair', () => {
 
 it('has no headings if the fleet uses one task', () => {
   expect(needsGroups(listFleetRows(simulate(1, () => ({ 'a:chat': 900, 'b:chat': 900 }))))).toBe(false);
+});
+
+describe('when a model has withheld tasks', () => {
+  const listMissing = (traffic: Traffic, changes: Partial<PublishedSignal> = {}): string[] =>
+    listMissingTasks({ ...simulate(1, () => ({ 'a:chat': 900, ...traffic })).result, ...changes }, 'a');
+
+  it('omits an unused general task', () => expect(listMissing({})).toEqual(['code']));
+
+  it('lists it if another model publishes it', () =>
+    expect(listMissing({ 'b:general': 900 })).toEqual(['code', 'general']));
+
+  it('lists it if it reached the minimum per pair', () =>
+    expect(listMissing({ 'b:general': 9 }, { pair_minimum: pairs.minimum })).toEqual(['code', 'general']));
+
+  it('omits it if the fleet decrypts every pair', () => expect(listMissing({ 'a:general': 1 })).toEqual(['code']));
 });

@@ -10,6 +10,7 @@ import {
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
 import { splitPair } from '../parts/measures';
+import { findMarks, type Marks } from './leaders';
 import {
   buildRow,
   type Cell,
@@ -61,23 +62,32 @@ const findPairSeries = ({ pairs }: RegressionReport, model: string, task: string
 const readSeries = (series: readonly PairSeries[], column: ColumnName): Cell | undefined =>
   isQuantity(column) ? toReportCell(series.find(({ measure }) => measure === COLUMNS[column].measure)) : undefined;
 
-function readResult(result: PublishedSignal | undefined, key: string, column: ColumnName): Cell | undefined {
+function readResult(
+  result: PublishedSignal | undefined,
+  marks: Marks,
+  key: string,
+  column: ColumnName,
+): Cell | undefined {
   if (!result || !isQuantity(column)) return undefined;
   const round = result.pooled?.pairs?.[key]?.single_rounds?.[column];
   if (round !== undefined) return { text: '–', detail: ` round ${round} has a value` };
-  return toCell(column, readDisplayedValue(result, key, column));
+  const interval = readDisplayedValue(result, key, column);
+  const cell = toCell(column, interval);
+  // Without pooling, the cells of a row can cover different rounds, so they are neither marked nor plotted.
+  return cell && result.pooled?.pairs ? { ...cell, interval, mark: marks.get(key)?.[column] } : cell;
 }
 
 /** Rounds without sums cannot be pooled, so their values come from the report, or else from the latest result. */
 function listPairRows({ report, result }: Sources): TaskRow[] {
   const pooled = result?.pooled?.pairs;
+  const marks = findMarks(result);
   const regressed = report.regressions.flatMap(({ model, task }) => (task === null ? [] : `${model}:${task}`));
   const reported = pooled ? [] : (report.pairs ?? []).map(({ model, task }) => `${model}:${task}`);
   const published = Object.keys(pooled ?? result?.signal.reward_signals ?? {}).filter((key) => !WATCH_KEY.test(key));
   return [...new Set([...reported, ...published, ...regressed])].flatMap((key) => {
     const { model, task } = splitPair(key);
     const series = pooled ? [] : findPairSeries(report, model, task);
-    const row = buildRow(model, (column) => readSeries(series, column) ?? readResult(result, key, column));
+    const row = buildRow(model, (column) => readSeries(series, column) ?? readResult(result, marks, key, column));
     return listColumns([row]).length > 0 || regressed.includes(key) ? { ...row, task } : [];
   });
 }
@@ -97,10 +107,21 @@ function listTotalRows({ report, result }: Sources, pairs: readonly TaskRow[]): 
 }
 
 /** Lists the tasks of a model that have no entry in the signal. */
-export const listWithheldTasks = ({ withheld }: PublishedSignal, model: string): string[] =>
+const listWithheldTasks = ({ withheld }: PublishedSignal, model: string): string[] =>
   withheld
     .filter(({ key, measure }) => measure === undefined && splitPair(key).model === model)
     .map(({ key }) => splitPair(key).task);
+
+/**
+ * Lists the withheld tasks that a reader would miss. Every signed catalogue has the task `general`, so it counts only if
+ * there is evidence that the fleet uses it. Without a minimum per pair, even an unused pair is decrypted.
+ */
+export function listMissingTasks(result: PublishedSignal, model: string): string[] {
+  const decrypted = result.pair_minimum ? result.withheld.filter(({ reason }) => reason !== 'few_routers') : [];
+  const keys = [...Object.keys(result.signal.reward_signals), ...decrypted.map(({ key }) => key)];
+  const usesGeneral = keys.some((key) => splitPair(key).task === GENERAL_TASK);
+  return listWithheldTasks(result, model).filter((task) => usesGeneral || task !== GENERAL_TASK);
+}
 
 /** Lists the models that have only comparisons or a regression. They add no heading to a table that has none. */
 function listUnmeasuredRows({ models, regressions }: RegressionReport, measured: readonly TaskRow[]): TaskRow[] {

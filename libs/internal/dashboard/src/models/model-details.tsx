@@ -6,7 +6,7 @@ import { Chart } from '../parts/chart';
 import { formatDate } from '../parts/format';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
 import { Distribution, findRange } from './distribution';
-import { type FleetRow, listWithheldTasks } from './fleet-rows';
+import { type FleetRow, listMissingTasks } from './fleet-rows';
 import { type OwnValuesView } from './own-values';
 import { getRowKey } from './task-groups';
 
@@ -31,7 +31,7 @@ export function ModelDetails({ row, isGrouped, result, ownValues }: Props): JSX.
   const profiles = result?.pooled?.pairs ?? {};
   const bars = profiles[getRowKey(row)]?.latency_distribution;
   const range = findRange(Object.values(profiles).map((entry) => entry.latency_distribution ?? []));
-  const withheld = result ? listWithheldTasks(result, row.name) : [];
+  const withheld = result ? listMissingTasks(result, row.name) : [];
   const comparison =
     ownValues && result?.pooled?.models ? (
       <ownValues.Comparison

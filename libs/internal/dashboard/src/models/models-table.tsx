@@ -10,16 +10,21 @@ import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
 import { type FleetRow, listFleetRows } from './fleet-rows';
 import { ModelDetails } from './model-details';
-import { OWN_POLL_MS, type OwnValuesView } from './own-values';
+import { type LowerModel, OWN_POLL_MS, type OwnValuesView } from './own-values';
 import { countRounds, type Period, PERIOD_LABELS } from './periods';
+import { buildTaskPlot } from './plot-points';
 import { COLUMNS, type ColumnName, findLatency, findPrimary, listColumns, type Order, type Row } from './rows';
-import { describeGaps, explainValues } from './table-notes';
+import { describeGaps, explainMarks, explainValues } from './table-notes';
 import { BUSIEST_FIRST, getGroupTitle, getRowKey, groupByTask, needsGroups } from './task-groups';
+import { TaskPlots } from './task-plot';
 import { buildValueColumns } from './value-column';
+import { describeClearDifference } from './wording';
 
 /** The most that a service pools. */
 const MAX_ROUNDS = 100;
 const MAX_MODELS_PER_TASK = 50;
+/** Below a longer table, a reader would not notice the plot. */
+const SCREEN_ROWS = 8;
 
 export interface ModelsProps {
   readonly report: RegressionReport;
@@ -29,8 +34,7 @@ export interface ModelsProps {
   readonly round: number | undefined;
   /** Only a node has own values, which it can compare with those of the other members. */
   readonly ownValues?: OwnValuesView;
-  /** The models whose success rate or quality is clearly lower at this node's gateway. */
-  readonly lowerModels?: readonly string[] | undefined;
+  readonly lowerModels?: readonly LowerModel[] | undefined;
 }
 
 export function ModelsTable({ report, signalPath, round, ownValues, lowerModels }: ModelsProps): JSX.Element {
@@ -99,6 +103,7 @@ function Rows({
   // The page renders every second, to update its clocks.
   const rows = useMemo(() => listFleetRows({ report, result, own }), [report, result, own]);
   const gaps = useMemo(() => describeGaps(rows, report, result), [rows, report, result]);
+  const plots = useMemo(() => groupByTask(rows, BUSIEST_FIRST).flatMap((group) => buildTaskPlot(group) ?? []), [rows]);
   const gapNote = gaps ? <p class="note">{gaps}</p> : null;
   if (rows.length === 0) return <>{gapNote}</>;
 
@@ -123,15 +128,21 @@ function Rows({
       >
         {row.name}
       </button>
-      <Labels row={row} isLower={lowerModels?.includes(row.name) === true} isGrouped={isGrouped} />
+      <Labels row={row} lower={lowerModels?.find(({ model }) => model === row.name)} isGrouped={isGrouped} />
     </>
   );
   // The own success replaces a phone's fixed latency column, so latency is the initial choice.
   const prefersLatency = chosen === BUSIEST_FIRST && columns.includes('own_success');
   const primary = (prefersLatency && findLatency(columns)) || findPrimary(columns, order);
+  const marksNote = explainMarks(rows, plots.length > 0);
   const titles = Object.fromEntries(columns.map((column) => [column, COLUMNS[column].title]));
   return (
     <>
+      {plots.length > 0 && shown.length > SCREEN_ROWS ? (
+        <a class="plot-link" href="#task-plot">
+          Go to the plot
+        </a>
+      ) : null}
       <label class="sort">
         Column{' '}
         <Select
@@ -156,6 +167,7 @@ function Rows({
           ...buildValueColumns(columns, primary).map((column) => ({ ...column, ...sortBy(column.name) })),
         ]}
       />
+      {marksNote ? <p class="note">{marksNote}</p> : null}
       {rows.length > shown.length ? (
         <p class="note">
           The table shows the first {MAX_MODELS_PER_TASK} models of each task, and omits{' '}
@@ -167,18 +179,19 @@ function Rows({
       ) : null}
       {gapNote}
       <Footnotes>{explainValues(rows, result)}</Footnotes>
+      {plots.length > 0 ? <TaskPlots plots={plots} isGrouped={isGrouped} /> : null}
     </>
   );
 }
 
 interface LabelsProps {
   readonly row: FleetRow;
-  readonly isLower: boolean;
+  readonly lower: LowerModel | undefined;
   readonly isGrouped: boolean;
 }
 
 /** A finding about a whole model appears on each of its rows, but need not apply to every task. */
-function Labels({ row: { regressions, coverage }, isLower, isGrouped }: LabelsProps): JSX.Element {
+function Labels({ row: { regressions, coverage }, lower, isGrouped }: LabelsProps): JSX.Element {
   const scope = isGrouped ? ' overall' : '';
   return (
     <>
@@ -186,7 +199,7 @@ function Labels({ row: { regressions, coverage }, isLower, isGrouped }: LabelsPr
       {regressions.length > 0 ? (
         <small class="worse">has become worse{regressions.some(({ task }) => task !== null) ? '' : scope}</small>
       ) : null}
-      {isLower ? <small class="worse">yours is clearly lower{scope}</small> : null}
+      {lower ? <small class="worse">{describeClearDifference(lower.measures, 'lower') + scope}</small> : null}
     </>
   );
 }

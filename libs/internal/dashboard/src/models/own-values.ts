@@ -12,6 +12,12 @@ export interface OwnComparisonProps {
   readonly latestRound: number;
 }
 
+/** A model whose success rate or quality is clearly lower at this node's gateway. */
+export interface LowerModel {
+  readonly model: string;
+  readonly measures: readonly string[];
+}
+
 export interface OwnValuesView {
   /** Compares the node's gateway with the other members, for the selected model. */
   readonly Comparison: ComponentType<OwnComparisonProps>;

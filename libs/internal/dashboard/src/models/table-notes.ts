@@ -50,6 +50,21 @@ function countWithheldPairs(rows: readonly FleetRow[], { withheld }: PublishedSi
   }).length;
 }
 
+const hasMarks = (rows: readonly FleetRow[]): boolean =>
+  rows.some(({ cells }) => Object.values(cells).some((cell) => cell?.mark));
+
+/** The text is empty if the table has no marks and no plot. */
+export const explainMarks = (rows: readonly FleetRow[], hasPlot: boolean): string =>
+  [
+    hasMarks(rows) &&
+      'Marks show the highest or lowest value in a task, and ≈ means that several models cannot be told apart.',
+    hasMarks(rows) && rows.some(({ coverage }) => coverage) && 'Rows with clearly different rounds are not compared.',
+    (hasMarks(rows) || hasPlot) &&
+      'Members send different prompts to different models, so the order can differ on your own prompts.',
+  ]
+    .filter(Boolean)
+    .join(' ');
+
 export function explainValues(rows: readonly FleetRow[], result: PublishedSignal | undefined): string {
   const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests. ' : '';
   const isLimited = rows.some(({ cells }) => cells.avg_latency?.text.endsWith(LIMITED_SUFFIX));
@@ -66,6 +81,8 @@ export function explainValues(rows: readonly FleetRow[], result: PublishedSignal
     'Margins and ranges are 95% intervals, and a dash indicates a value with too little data.',
     'Each router counts a limited number of requests, so counts can be lower than the traffic.',
     WEIGHT_NOTE,
+    result?.pooled?.pairs &&
+      'A column has marks only if some model of the task is clearly behind. Values are compared only if they cover nearly the same rounds, and "at least" is never marked.',
     rows.some(({ coverage }) => coverage) &&
       'A row with fewer rounds can look worse, for example if it was decrypted only at peak hours.',
     Object.values(result?.pooled?.pairs ?? {}).some((pair) => pair.single_rounds) &&

@@ -1,16 +1,24 @@
 /** Renders the values in the tables of models. */
 import { type ComponentChildren } from 'preact';
 import { type Column } from '../parts/table';
+import { TIE_PREFIX } from './leaders';
 import { type Cell, COLUMNS, type ColumnName, listPhoneColumns, type Row } from './rows';
 
 export function renderCell(cell: Cell | undefined): ComponentChildren {
   if (!cell) return '–';
   const [value, interval] = cell.text.split(/(?= [±(])/);
-  return (
+  const content = (
     <>
       {value}
       <small class={cell.sortValue === undefined ? 'hint' : undefined}>{cell.detail ?? interval}</small>
     </>
+  );
+  if (!cell.mark) return content;
+  return (
+    <span class={cell.mark.startsWith(TIE_PREFIX) ? 'leading tied' : 'leading'}>
+      {content}
+      <small class="mark"> {cell.mark}</small>
+    </span>
   );
 }
 

@@ -1,5 +1,5 @@
 import { type Regression, type RegressionReport } from '@secagg/schema/internal';
-import { formatCurrent, listNotes, summarise } from './wording';
+import { describeClearDifference, formatCurrent, listNotes, summarise } from './wording';
 
 const createRound = (round: number) => ({ round, time: new Date(Date.UTC(2026, 0, round)).toISOString() });
 const latest = createRound(34);
@@ -64,3 +64,8 @@ it('reports no good news from an outdated report', () => {
   expect(summarise({ ...report, regressions: [] }, true).text).toContain('new regressions are unknown');
   expect(summarise(report, true).text).toBe('atlas-pro has become worse');
 });
+
+it('names both measures in which a gateway is lower', () =>
+  expect(describeClearDifference(['success_rate', 'quality_score'], 'lower')).toBe(
+    'your success and quality are clearly lower',
+  ));

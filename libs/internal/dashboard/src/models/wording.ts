@@ -71,6 +71,21 @@ export function describeSparseModels(models: readonly string[], { all_models }: 
   return `${sentence} The success rate of all models together is ${value} (${detail}).`;
 }
 
+const QUANTITY_NOUNS: Readonly<Record<string, string>> = {
+  success_rate: 'success',
+  quality_score: 'quality',
+  latency_p50: 'latency',
+  avg_latency: 'latency',
+  cost_efficiency: 'cost',
+  speed_p50: 'speed',
+};
+
+/** Names the quantities in which a node's gateway differs from the other members. */
+export function describeClearDifference(quantities: readonly string[], direction: 'higher' | 'lower'): string {
+  const nouns = quantities.map((quantity) => QUANTITY_NOUNS[quantity] ?? quantity);
+  return `your ${nouns.join(' and ')} ${nouns.length > 1 ? 'are' : 'is'} clearly ${direction}`;
+}
+
 const formatRounds = (count: number): string => `${count} ${count === 1 ? 'round' : 'rounds'}`;
 
 const OUTCOMES = {

@@ -1,0 +1,78 @@
+/** Shows a simulated week of thirty models in a real browser, and checks the marks and the plot. */
+import { type Browser, type Page } from 'playwright-core';
+import { Fleet } from '../support/fleet';
+import { findChromium, findPageProblems, launchBrowser, openPage } from './support/browser';
+import { simulateThirtyModels, THIRTY_MODELS } from './support/reports';
+import { stubResponses, troubledCoordinator } from './support/responses';
+import { ROUTERS, setUpDashboards } from './support/setup';
+
+const chromium = findChromium();
+
+(chromium ? describe : describe.skip)('with thirty models', () => {
+  let fleet: Fleet;
+  let browser: Browser;
+  let page: Page;
+  let complaints: string[];
+
+  beforeAll(async () => {
+    fleet = new Fleet(ROUTERS, 'north');
+    const createLoginLink = await setUpDashboards(fleet, {});
+    await fleet.startCoordinator();
+    browser = await launchBrowser(chromium as string);
+    const context = await browser.newContext();
+    await stubResponses(context, { ...troubledCoordinator, ...simulateThirtyModels(troubledCoordinator['/signal']) });
+    ({ page, complaints } = await openPage(context, createLoginLink()));
+    await page.locator('.task-plot svg').waitFor();
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await fleet?.close();
+  });
+
+  const listMarked = (title: string, mark: string): Promise<string[]> =>
+    page
+      .locator('.models tr')
+      .filter({ has: page.locator(`[data-title="${title}"] .mark`, { hasText: new RegExp(`^ ${mark}$`) }) })
+      .getByRole('button', { name: ', chat' })
+      .allTextContents();
+
+  it('marks a single leader, and a shared lead, in words', async () => {
+    expect(await listMarked('Quality', 'highest')).toEqual([THIRTY_MODELS[1]]);
+    expect((await listMarked('Median latency (s)', '≈ lowest')).sort()).toEqual(THIRTY_MODELS.slice(2, 4));
+  });
+
+  it('marks neither the requests nor equal success rates', async () => {
+    expect(await page.locator('[data-title="Requests"] .mark, [data-title="Success (%)"] .mark').count()).toBe(0);
+  });
+
+  it('warns once that the prompts differ', async () => {
+    const text = (await page.locator('.panel.models').textContent()) ?? '';
+    expect(text.match(/different prompts|\bbest\b/gi)).toEqual(['different prompts']);
+  });
+
+  it.each([
+    [1280, 0],
+    [360, 30],
+  ])('labels every point without an overlap at %i pixels', async (width, keyEntries) => {
+    await page.setViewportSize({ width, height: 800 });
+    await page.waitForFunction(`document.querySelectorAll('.plot-key li').length === ${keyEntries}`);
+    const boxes: { x: number; y: number; width: number }[] = await page.evaluate(
+      `[...document.querySelectorAll('.point text')].map((text) => text.getBBox()).map(({ x, y, width }) => ({ x, y, width }))`,
+    );
+    expect(boxes).toHaveLength(30);
+    for (const a of boxes)
+      expect(boxes.filter((b) => a.x < b.x + b.width && b.x < a.x + a.width && Math.abs(a.y - b.y) < 12)).toEqual([a]);
+  });
+
+  it('is accessible, and fits both widths', async () => {
+    expect(await findPageProblems(page, 'thirty-models')).toEqual([]);
+    expect(complaints).toEqual([]);
+  });
+
+  it('plots success for a task without scores, and names an omitted model', async () => {
+    await page.getByLabel('Task of the plot').selectOption('code');
+    await page.getByRole('img', { name: 'Cost and success of 3 models' }).waitFor();
+    expect(await page.locator('.task-plot .partial text').allTextContents()).toEqual([THIRTY_MODELS[2]]);
+    expect(await page.locator('.task-plot .note').textContent()).toContain(`is unknown: ${THIRTY_MODELS[3]}.`);
+  });
+});
