@@ -186,7 +186,7 @@ class History {
         copy.admit(`party-${step}`);
         break;
       case 'lend':
-        copy.lendNextSerial();
+        copy.lendOnlineKey();
         break;
       case 'revoke the online key': {
         const serial = copy.revokeOnlineKey();

@@ -116,8 +116,8 @@ describe('when serial numbers collide', () => {
   it.each<[string, () => unknown]>([
     ['a revoked party', () => [ours.renew('lima'), ours.revoke('lima')]],
     ['a replaced party', () => [ours.renew('lima'), replace(ours)]],
-    ['a revoked online key', () => [ours.lendNextSerial(), ours.revokeOnlineKey()]],
-    ['an earlier online key', () => [ours.lendNextSerial(), ours.revokeOnlineKey(), ours.lendNextSerial()]],
+    ['a revoked online key', () => [ours.lendOnlineKey(), ours.revokeOnlineKey()]],
+    ['an earlier online key', () => [ours.lendOnlineKey(), ours.revokeOnlineKey(), ours.lendOnlineKey()]],
   ])('admits the party that has the number of %s', (_, change) => {
     change();
     const before = ours.findKey('lima');

@@ -36,7 +36,7 @@ describe.each<[string, () => Promise<void> | void]>([
   });
 
   it('keeps an online key revoked, and its own party with that number valid', async () => {
-    current.lendNextSerial();
+    current.lendOnlineKey();
     const serial = current.revokeOnlineKey();
     const key = stale.admit('rome');
     signAhead();
