@@ -1016,7 +1016,10 @@ KEY_HASH = re.compile("[0-9a-f]{64}")
 
 
 def identify_caller(key_hash: Any, user_id: Any, team_id: Any) -> str | None:
-    """Returns a hash of the key, or else of the user or team. A custom login may leave the key unhashed."""
+    """Returns a hash of the key, or else of the user or team. A custom login may leave the key unhashed.
+
+    The node computes the same value from LiteLLM's log and spans, in order to link them to the hook's rows.
+    """
     if isinstance(key_hash, str) and KEY_HASH.fullmatch(key_hash):
         return key_hash
     known = [(kind, value) for kind, value in (("key", key_hash), ("user", user_id), ("team", team_id)) if value]

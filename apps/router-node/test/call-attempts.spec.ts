@@ -122,6 +122,12 @@ describe.each([
     expect(await count([logFailure('a')])).toEqual({ samples: 1, successes: 0 });
   });
 
+  it("links a span with the master key to the hook's row, which hashes that key", async () => {
+    await reportSpan(1, 500, 'litellm_proxy_master_key');
+    const row = logFailure('7426681c1f7a1b8cdae9ab36f3079f6b5dfd9ef42e53d05e6874156436635f3a');
+    expect(await count([row])).toEqual({ samples: 1, successes: 0 });
+  });
+
   it('excludes every attempt of a call that the hook routed', async () => {
     for (const [i, status] of [500, 500, 200].entries()) await reportSpan(i + 1, status, 'a');
     expect((await count([logFailure('a', { secagg: { ranking_id: 'private' } })])).samples).toBe(0);

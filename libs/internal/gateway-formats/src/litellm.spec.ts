@@ -67,7 +67,7 @@ it('maps a payload to an observation without the prompt or response', () => {
   const row = map();
   expect(row).toEqual({
     kind: 'observation',
-    keyHash: 'hash',
+    keyHash: 'a86345cc388fa0c8964ba9635a3e5b82c2a47515c4a0f1ef9bd25c4eb86efd3d',
     observation,
     endedAtMs: 1000 * payload.endTime,
     dropped: [],

@@ -1,6 +1,6 @@
 /** Maps LiteLLM's StandardLoggingPayload, or the reduced row that deploy/litellm sends, to an observation. */
 import { SecaggError } from '@secagg/schema';
-import { readPayloadCaller } from './caller';
+import { readPayloadKeyHash } from './caller';
 import { classifyError, type ReportedError } from './error-kinds';
 import {
   isUnfinished,
@@ -63,7 +63,7 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }
   const callId = toRequestId(payload.litellm_call_id) ?? toRequestId(payload.call_id);
   const id = toRequestId(payload.id) ?? callId;
   const times = readTimes(payload);
-  const keyHash = toRequesterId(readPayloadCaller(payload));
+  const keyHash = readPayloadKeyHash(payload);
   const call = readCall({
     name: readName(payload, names),
     success,

@@ -1,6 +1,6 @@
 /** Maps spans of model calls, and the log records that score them, to rows. Prompts and answers are not stored. */
 import { SecaggError } from '@secagg/schema';
-import { readSpanCaller } from '../caller';
+import { readSpanCaller, readSpanKeyHash } from '../caller';
 import { asList, asObject, asText, type JsonObject, readCall, toRequesterId, toRequestId } from '../fields';
 import { type Names } from '../names';
 import { listSubstitutes } from '../nested-spans';
@@ -115,7 +115,7 @@ function observationRow(
     usage: readSpanUsage(attributes),
     hasSeveralChoices: hasSeveralChoices(attributes),
   };
-  const keyHash = toRequesterId(call.caller);
+  const keyHash = readSpanKeyHash(attributes);
   const isError = !success && hasError(span, attributes);
   const loggedAs = response ?? (isError ? callId : undefined);
   const owner = isCallId(toRequestId(loggedAs), callId, isError) ? keyHash : undefined;

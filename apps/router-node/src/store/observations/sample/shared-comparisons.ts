@@ -6,6 +6,7 @@
  * A draw for a pair that the fleet does not watch is dropped. Redistributing such draws would let the fleet's operator
  * concentrate them on the most expensive pair.
  */
+import { toRequesterId } from '@secagg/gateway-formats/fields';
 import { type ReportedRow, type Row } from '@secagg/gateway-formats/rows';
 import { type Database } from '@secagg/journal/sqlite';
 import { type RowSeal } from '@secagg/node-feature/sealed-rows';
@@ -61,7 +62,9 @@ export class SharedComparisons implements PairDraws {
     for (const [row, request] of requests.selectOnce(rows, 'eligible', nowMs)) {
       if (laterAttempts.has(row)) continue;
       const draw = this.eligible.get(row);
-      const caller = observations.hash(`gateway key ${row.keyHash ?? ''}`).slice(0, CALLER_HASH_LENGTH);
+      const caller = observations
+        .hash(`gateway key ${toRequesterId(row.call?.caller) ?? ''}`)
+        .slice(0, CALLER_HASH_LENGTH);
       const key = draws.countEligible(ledger, rules, { caller, pair: draw?.pair }, nowMs);
       if (!draw || key === undefined || !excluded.replace(request, observations.nextId)) continue;
       const empty = { ...splitSignalKey(key), success: true, latency_s: 0, requester: row.observation.requester };
