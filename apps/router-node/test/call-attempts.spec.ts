@@ -133,3 +133,77 @@ describe.each([
     expect((await count([logFailure('a', { secagg: { ranking_id: 'private' } })])).samples).toBe(0);
   });
 });
+
+describe("a fallback's span without a key", () => {
+  const RESPONSE_ID = `resp_${'1'.repeat(32)}`;
+
+  function createSpan(second: number, values: Record<string, string>, trace = 'a'): object {
+    const startMs = 1000 * (failure.startTime + second);
+    const all = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'usual', ...values };
+    return {
+      traceId: trace.repeat(32),
+      spanId: String(second + 1).padStart(16, '0'),
+      startTimeUnixNano: `${startMs}000000`,
+      endTimeUnixNano: `${startMs + 1000}000000`,
+      attributes: Object.entries(all).map(([key, stringValue]) => ({ key, value: { stringValue } })),
+    };
+  }
+  const send = (...spans: object[]) => store.report({ resourceSpans: [{ scopeSpans: [{ spans }] }] }, 'traces');
+  const FAILED = { 'litellm.call_id': 'call', 'litellm.api_key.hash': 'a', 'error.code': '500' };
+  const ANSWERED = { 'litellm.call_id': 'call', 'gen_ai.response.id': RESPONSE_ID };
+  const [failed, fallback] = [createSpan(0, FAILED), createSpan(4, ANSWERED)];
+
+  it.each([
+    ['in one batch', [[failed, fallback]]],
+    ['in one batch, in reverse order', [[fallback, failed]]],
+    ['separately', [[failed], [fallback]]],
+    ['twice', [[failed, fallback], [fallback], [failed]]],
+  ])('does not count if the spans arrive %s', async (_, batches) => {
+    for (const batch of batches) await send(...batch);
+    expect(await count()).toEqual({ samples: 1, successes: 0 });
+  });
+
+  it('is reported as a duplicate', async () => {
+    expect((await send(fallback, failed)).answer).toMatchObject({ accepted: 1, skipped: { duplicate: 1 } });
+  });
+
+  it('does not count after a round and a restart', async () => {
+    await send(failed);
+    await count();
+    await store.restart(NO_SHARING);
+    await send(fallback);
+    expect((await count()).samples).toBe(0);
+  });
+
+  it('does not count if the failed attempt was routed', async () => {
+    await send(createSpan(0, { ...FAILED, 'secagg.ranking_id': 'private' }));
+    await send(fallback);
+    expect((await count()).samples).toBe(0);
+  });
+
+  it.each([
+    ['another trace', createSpan(4, ANSWERED, 'b')],
+    ['another call id', createSpan(4, { ...ANSWERED, 'litellm.call_id': 'other' })],
+    ['a start ten minutes later', createSpan(601, ANSWERED)],
+    ['a key after all', createSpan(4, { ...ANSWERED, 'litellm.api_key.hash': 'b' })],
+  ])('counts if it has %s', async (_, other) => {
+    await send(failed, other);
+    expect(await count()).toEqual({ samples: 2, successes: 1 });
+  });
+
+  describe('if another caller imitates the failed attempt', () => {
+    const logged = attempt(4, 200, { id: RESPONSE_ID, metadata: { user_api_key_hash: 'b' } });
+
+    it('leaves a later row with a key', async () => {
+      await send(failed, fallback);
+      expect(await count([logged])).toEqual({ samples: 2, successes: 1 });
+    });
+
+    it('leaves an earlier row with a key', async () => {
+      await store.report([logged]);
+      await send(fallback);
+      await send(failed, fallback);
+      expect(await count()).toEqual({ samples: 2, successes: 1 });
+    });
+  });
+});

@@ -109,7 +109,8 @@ function observationRow(
   });
   // LiteLLM's tracer can have any name, and LiteLLM also writes its attributes to the spans of other tracers.
   const callId = toRequestId(attributes.get('litellm.call_id'));
-  const attempt = callId === undefined ? rules.readAttempt?.(span, attributes, times) : { callId, ...times };
+  const attempt =
+    callId === undefined ? rules.readAttempt?.(span, attributes, times) : { callId, trace: place?.trace, ...times };
   const call = {
     caller: readSpanCaller(span),
     usage: readSpanUsage(attributes),
