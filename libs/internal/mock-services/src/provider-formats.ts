@@ -1,5 +1,6 @@
 /** Encodes the mock provider's answers in the formats of OpenAI and Anthropic. */
 import { randomUUID } from 'node:crypto';
+import { encodeMessageBlocks, encodeResponseItems, type Item } from './provider-items';
 
 /** The body of a request to the provider. */
 export interface ProviderCall {
@@ -45,6 +46,10 @@ export interface Answer {
   readonly text: string;
   /** Replaces the text. The arguments are JSON. */
   readonly toolCall?: { readonly name: string; readonly arguments: string } | undefined;
+  /** Replaces the text and the tool call. A chat completion has one item, which is its message. */
+  readonly items?: readonly Item[];
+  /** Replaces the finish reason of a chat completion, or the stop reason of a message. */
+  readonly finishReason?: string;
   /** If set, a chat stream always ends with its usage. The default is 20 input tokens and 10 output tokens. */
   readonly tokens?: TokenCounts;
   readonly fault?: Fault | undefined;
@@ -93,8 +98,9 @@ function buildChat({ model }: ProviderCall, answer: Answer): Reply {
   const { text: content, toolCall, tokens = DEFAULT_TOKENS } = answer;
   const head = { id: `chatcmpl-${randomUUID()}`, created: 1_800_000_000, model };
   const toolCalls = [{ index: 0, id: `call_${randomUUID()}`, type: 'function', function: toolCall }];
-  const message = { role: 'assistant', ...(toolCall ? { content: null, tool_calls: toolCalls } : { content }) };
-  const normalFinish = toolCall ? 'tool_calls' : 'stop';
+  const fields = answer.items?.[0] ?? (toolCall ? { content: null, tool_calls: toolCalls } : { content });
+  const message = { role: 'assistant', ...fields };
+  const normalFinish = answer.finishReason ?? ('tool_calls' in fields ? 'tool_calls' : 'stop');
   const finish = answer.fault === 'truncated' ? 'length' : normalFinish;
   const usage = {
     prompt_tokens: tokens.input,
@@ -138,6 +144,7 @@ function buildResponse({ model, include }: ProviderCall, answer: Answer): Reply 
     summary: [],
     ...(include && { encrypted_content: owner }),
   };
+  const encoded = answer.items && encodeResponseItems(answer.items);
   const whole = {
     id: `resp_${owner}-${randomUUID()}`,
     object: 'response',
@@ -145,7 +152,7 @@ function buildResponse({ model, include }: ProviderCall, answer: Answer): Reply 
     status: isTruncated ? 'incomplete' : 'completed',
     incomplete_details: isTruncated ? { reason: 'max_output_tokens' } : null,
     model,
-    output: [...(include || answer.hasReasoning ? [reasoning] : []), ...(isTruncated ? [] : [item])],
+    output: encoded?.items ?? [...(include || answer.hasReasoning ? [reasoning] : []), ...(isTruncated ? [] : [item])],
     parallel_tool_calls: true,
     tool_choice: 'auto',
     tools: [],
@@ -164,7 +171,7 @@ function buildResponse({ model, include }: ProviderCall, answer: Answer): Reply 
   return {
     whole,
     opening: [{ type: 'response.created', response: { ...whole, status: 'in_progress', output: [] } }],
-    content: [
+    content: encoded?.events ?? [
       { type: 'response.output_item.added', output_index: 0, item: { ...item, content: [] } },
       ...(answer.hasPartEvents ? partStart : []),
       toolCall
@@ -180,7 +187,7 @@ function buildResponse({ model, include }: ProviderCall, answer: Answer): Reply 
 function buildMessage({ model }: ProviderCall, answer: Answer): Reply {
   const { text, toolCall, tokens = DEFAULT_TOKENS } = answer;
   const { input, output, cache } = tokens;
-  const stop = answer.fault === 'truncated' ? 'max_tokens' : 'end_turn';
+  const stop = answer.fault === 'truncated' ? 'max_tokens' : (answer.finishReason ?? 'end_turn');
   // Anthropic's `input_tokens` excludes the cache.
   const usage = cache
     ? {
@@ -196,15 +203,16 @@ function buildMessage({ model }: ProviderCall, answer: Answer): Reply {
   const delta = toolCall
     ? { type: 'input_json_delta', partial_json: toolCall.arguments }
     : { type: 'text_delta', text };
+  const encoded = answer.items && encodeMessageBlocks(answer.items);
   return {
-    whole: { ...head, content: [block], stop_reason: stop },
+    whole: { ...head, content: encoded?.items ?? [block], stop_reason: stop },
     opening: [{ type: 'message_start', message: { ...head, content: [], stop_reason: null } }],
-    content: [
+    content: encoded?.events ?? [
       { type: 'content_block_start', index: 0, content_block: toolUse ?? { type: 'text', text: '' } },
       { type: 'content_block_delta', index: 0, delta },
     ],
     end: [
-      { type: 'content_block_stop', index: 0 },
+      ...(encoded ? [] : [{ type: 'content_block_stop', index: 0 }]),
       { type: 'message_delta', delta: { stop_reason: stop }, usage },
       { type: 'message_stop' },
     ],

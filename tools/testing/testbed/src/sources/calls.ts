@@ -1,15 +1,22 @@
 /** Describes model calls independently of the library that makes them, and serves them from a mock provider. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Behaviour, type ProviderOptions, startProvider } from '@secagg/mock-services/provider';
+import { type Answer, type Behaviour, type ProviderOptions, startProvider } from '@secagg/mock-services/provider';
 import { type CloudResponse, startCloudProvider } from './cloud-provider';
+
+/** The APIs that LiteLLM serves: chat completions, OpenAI's Responses and Anthropic's Messages. */
+export type Route = 'chat' | 'responses' | 'messages';
 
 export interface ScriptedCall {
   /** The model that the application requests. */
   readonly model: string;
   /** The model behind that name in LiteLLM. The default is `openai/MODEL`. */
   readonly deployment?: string;
-  /** The provider's response to each attempt. The last one is repeated. */
-  readonly responses: readonly Behaviour[];
+  /** The API through which the application calls LiteLLM. The default is `chat`. */
+  readonly route?: Route;
+  /** Further fields of the request to LiteLLM. Its `messages` or `input` follow the prompt. */
+  readonly request?: object;
+  /** The provider's response to each attempt. The last one is repeated. Gemini and Bedrock support no `Answer`. */
+  readonly responses: readonly (Behaviour | Answer)[];
   /** The finish reason or error type with which Gemini or Bedrock responds. */
   readonly code?: string;
   /** How long the provider waits before it responds. */
@@ -61,7 +68,7 @@ export async function startScriptedProviders(
   options?: ProviderOptions,
 ): Promise<ScriptedProviders> {
   const attempts = calls.map(() => 0);
-  const respond = async (body: string): Promise<CloudResponse> => {
+  const respond = async (body: string): Promise<{ behaviour: Behaviour | Answer; code: string | undefined }> => {
     const index = Number(/scripted-call-(\d+)/.exec(body)?.[1]);
     const { responses, delayMs, code } = calls[index];
     const behaviour = responses[Math.min(attempts[index]++, responses.length - 1)];
@@ -69,7 +76,7 @@ export async function startScriptedProviders(
     return { behaviour, code };
   };
   const provider = await startProvider(async (request) => (await respond(JSON.stringify(request))).behaviour, options);
-  const cloud = await startCloudProvider(respond);
+  const cloud = await startCloudProvider(respond as (body: string) => Promise<CloudResponse>);
   const close = (): void => {
     provider.close();
     cloud.close();

@@ -1,9 +1,10 @@
-/** Makes scripted calls through a real LiteLLM proxy, which reports them with the hook or with its built-in log. */
+/** Makes scripted calls through a real LiteLLM proxy, which reports them with the hook, its log or its spans. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { type SpanRecorder, startSpanRecorder } from '@secagg/mock-services/span-recorder';
 import { HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
@@ -13,12 +14,30 @@ const HOOK = join(__dirname, '../../../../../deploy/litellm/secagg_router.py');
 const INGEST_PATH = '/v1/ingest/litellm';
 const JSON_HEADERS = { 'content-type': 'application/json' };
 
-export async function runLitellm(reporter: 'hook' | 'log', script: Script): Promise<number[]> {
+const PATHS = { chat: '/v1/chat/completions', responses: '/v1/responses', messages: '/v1/messages' };
+
+/** The callback of each source, and the variables that configure it. */
+const REPORTERS = {
+  hook: [HOOK_CALLBACK, {}],
+  log: ['secagg', {}],
+  'request-span': ['otel', { USE_OTEL_LITELLM_REQUEST_SPAN: 'true' }],
+  'otel-v2': ['otel', { LITELLM_OTEL_V2: 'true' }],
+  'otel-v2-content': [
+    'otel',
+    { LITELLM_OTEL_V2: 'true', OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT: 'span_only' },
+  ],
+} as const;
+
+export type Reporter = keyof typeof REPORTERS;
+
+export async function runLitellm(reporter: Reporter, script: Script): Promise<number[]> {
   const folder = mkdtempSync(join(tmpdir(), 'secagg-source-'));
   const unreported = new Set<string>();
   const relay = createRelay((script.environment ?? { ROUTER_NODE_URL: script.nodeUrl }).ROUTER_NODE_URL, (callId) =>
     unreported.delete(callId),
   );
+  const [callback, variables] = REPORTERS[reporter];
+  const recorder = await startSpanRecorder();
   let proxy: Litellm | undefined;
   try {
     const relayUrl = await listen(relay);
@@ -26,11 +45,16 @@ export async function runLitellm(reporter: 'hook' | 'log', script: Script): Prom
     proxy = await startLitellm({
       folder,
       modules: [script.hookFile ?? HOOK],
-      environment: { ROUTER_NODE_URL: relayUrl, ROUTER_NODE_TIMEOUT_MS: '60000' },
+      environment: {
+        ROUTER_NODE_URL: relayUrl,
+        ROUTER_NODE_TIMEOUT_MS: '60000',
+        ...variables,
+        ...(callback === 'otel' && configureExporter(recorder)),
+      },
       config: {
         model_list: listDeployments(script),
         router_settings: { num_retries: 0, disable_cooldowns: true },
-        litellm_settings: { callbacks: [reporter === 'hook' ? HOOK_CALLBACK : 'secagg'] },
+        litellm_settings: { callbacks: [callback] },
         ...(reporter === 'log' && { callback_settings: { secagg: log } }),
         ...script.litellmConfig,
       },
@@ -43,21 +67,56 @@ export async function runLitellm(reporter: 'hook' | 'log', script: Script): Prom
         const startMs = performance.now();
         for (let step = 0; step < (call.steps ?? 1); step++) {
           const callId = crypto.randomUUID();
-          // The hook reports a stopped stream only after the node has ranked a request, and the log omits Bedrock's.
-          if (!call.stop || (reporter === 'log' && !call.deployment?.startsWith('bedrock/'))) unreported.add(callId);
+          if (isReported(reporter, call)) unreported.add(callId);
           await makeCall(url, call, callId);
         }
         durationsMs[index] = performance.now() - startMs;
       }
     };
     await Promise.all(Array.from({ length: script.concurrency }, work));
-    await eventually('a report of every call', () => unreported.size === 0);
+    await eventually('a report of every call', () => {
+      for (const callId of listCallIds(recorder)) unreported.delete(callId);
+      return unreported.size === 0;
+    });
+    await forwardSpans(recorder, script.nodeUrl);
     return durationsMs;
   } finally {
     await proxy?.process.stop();
+    recorder.close();
     relay.close();
     relay.closeAllConnections();
     rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * The hook reports a stopped stream only after the node has ranked a request. LiteLLM reports none from Bedrock or on
+ * /v1/responses.
+ */
+const isReported = (reporter: Reporter, { stop, deployment, route }: Script['calls'][number]): boolean =>
+  !stop || (reporter !== 'hook' && route !== 'responses' && !deployment?.startsWith('bedrock/'));
+
+const configureExporter = ({ url }: SpanRecorder): Record<string, string> => ({
+  OTEL_EXPORTER: 'otlp_http',
+  OTEL_ENDPOINT: `${url}/v1/traces`,
+  OTEL_BSP_SCHEDULE_DELAY: '100',
+});
+
+const listCallIds = ({ received }: SpanRecorder): string[] =>
+  received
+    .flatMap(({ request }) => request.resourceSpans)
+    .flatMap(({ scopeSpans }) => scopeSpans)
+    .flatMap(({ spans }) => spans)
+    .filter(({ attributes }) => attributes?.some(({ key }) => key === 'litellm.provider.model'))
+    .flatMap(({ attributes }) => attributes?.find(({ key }) => key === 'litellm.call_id')?.value?.stringValue ?? []);
+
+/** Sends the exporter's own bytes to the node. */
+async function forwardSpans({ received }: SpanRecorder, nodeUrl: string): Promise<void> {
+  for (const { body } of received) {
+    const headers = { 'content-type': 'application/x-protobuf' };
+    const response = await fetch(`${nodeUrl}/v1/traces`, { method: 'POST', headers, body: Buffer.from(body) });
+    await response.arrayBuffer();
+    if (!response.ok) throw new Error(`the node rejected LiteLLM's spans with the status ${response.status}`);
   }
 }
 
@@ -81,6 +140,7 @@ interface Deployment {
 function listDeployments({ calls, providerUrl, cloudUrl }: Script): Deployment[] {
   const endpoints: Readonly<Record<string, Endpoint>> = {
     openai: { api_base: `${providerUrl}/v1` },
+    hosted_vllm: { api_base: `${providerUrl}/v1` },
     anthropic: { api_base: providerUrl },
     gemini: { api_base: cloudUrl },
     bedrock: { api_base: cloudUrl, aws_region_name: 'us-east-1' },
@@ -114,15 +174,19 @@ function createRelay(nodeUrl: string, onReport: (callId: string) => void): Serve
 }
 
 async function makeCall(url: string, call: Script['calls'][number], callId: string): Promise<void> {
-  const { model, stream, prompt, stop } = call;
-  const response = await fetch(`${url}/v1/chat/completions`, {
+  const { model, stream, prompt, stop, route = 'chat' } = call;
+  const field = route === 'responses' ? 'input' : 'messages';
+  const request: Partial<Record<typeof field, object[]>> = call.request ?? {};
+  const conversation = [{ role: 'user', content: prompt }, ...(request[field] ?? [])];
+  const limit = route === 'messages' ? 1000 : undefined;
+  const response = await fetch(url + PATHS[route], {
     method: 'POST',
     headers: { ...JSON_HEADERS, 'x-litellm-call-id': callId },
-    body: JSON.stringify({ model, stream, messages: [{ role: 'user', content: prompt }] }),
+    body: JSON.stringify({ model, stream, max_tokens: limit, ...request, [field]: conversation }),
   });
   let received = '';
   for await (const chunk of response.body ?? []) {
     received += Buffer.from(chunk).toString();
-    if (stop && /"content": ?"[^"]/.test(received)) break;
+    if (stop && /"(?:content|text|delta)": ?"[^"]/.test(received)) break;
   }
 }

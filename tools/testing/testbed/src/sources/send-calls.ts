@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { NO_CLOUD_DISCOVERY } from '@secagg/mock-services/cloud-discovery';
 import { litellmProgram } from '@secagg/sandbox/litellm';
 import { type Connection, formatPrompt, type Script, type ScriptedCall, startScriptedProviders } from './calls';
-import { runLitellm } from './litellm-driver';
+import { type Reporter, runLitellm } from './litellm-driver';
 
 interface Driver {
   readonly isInstalled: boolean;
@@ -31,7 +31,7 @@ const createApplicationDriver = (program: string, file: string, ...args: string[
   },
 });
 
-const createLitellmDriver = (reporter: 'hook' | 'log'): Driver => ({
+const createLitellmDriver = (reporter: Reporter): Driver => ({
   isInstalled: litellmProgram !== undefined,
   run: (script) => runLitellm(reporter, script),
 });
@@ -41,6 +41,9 @@ const pythonDriver = createApplicationDriver(PYTHON, 'python_application.py');
 const DRIVERS = {
   'litellm-hook': createLitellmDriver('hook'),
   'litellm-log': createLitellmDriver('log'),
+  'litellm-request-span': createLitellmDriver('request-span'),
+  'litellm-otel-v2': createLitellmDriver('otel-v2'),
+  'litellm-otel-v2-content': createLitellmDriver('otel-v2-content'),
   'python-openai': pythonDriver,
   'python-anthropic': pythonDriver,
   /** The spans of Anthropic's Python SDK itself, without an instrumentation. */
