@@ -305,3 +305,32 @@ it('sends a billing class unless the call is plain text', async () => {
   });
   expect(rig.rankRequests.map((request) => request.billing_class)).toEqual([undefined, 'images,tier=flex']);
 });
+
+describe('the report', () => {
+  const FIND = { type: 'function', name: 'find' };
+
+  it.each<[string, Partial<CallOptions>, string]>([
+    ["a provider's tool", { tools: [FIND, { type: 'provider', name: 'browser' }] }, 'provider'],
+    [
+      'a stored response',
+      { tools: [FIND], providerOptions: { openai: { previousResponseId: 'a' } } },
+      'additional_tools',
+    ],
+  ])('marks the tools as incomplete if the call has %s', async (_, call, type) => {
+    const rig = setUp({});
+    await rig.generate(call);
+    expect((await rig.listReports())[0]).toHaveProperty('model_parameters.tools', [
+      { function: { name: 'find' } },
+      { type },
+    ]);
+  });
+
+  it('omits an answer with a part that the node cannot judge', async () => {
+    const part = { type: 'custom' };
+    const rig = setUp({ ...returning({ content: [part] }), ...streaming(part, finish('stop', 'stop')) });
+    await rig.generate();
+    await rig.stream();
+    const reports = await rig.listReports();
+    expect(reports.map(({ status, response }) => [status, response])).toEqual(Array(2).fill(['success', undefined]));
+  });
+});

@@ -53,10 +53,13 @@ interface ListPrice {
 
 interface ModelParameters {
   readonly response_format: { readonly type: 'json_object' | 'text' };
-  readonly tools: readonly { readonly function: { readonly name: string } }[] | undefined;
+  readonly tools: readonly OfferedTool[] | undefined;
   /** The number of choices, from the provider's options. */
   readonly n: unknown;
 }
+
+/** An entry without a name means that the model may know other tools. */
+export type OfferedTool = { readonly function: { readonly name: string } } | { readonly type: string };
 
 /** The parts of a response that the node needs to validate it. */
 export interface ResponseSummary {

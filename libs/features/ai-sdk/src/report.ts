@@ -4,11 +4,17 @@
  */
 import { type Attempt, type Outcome } from './attempt';
 import { readStatedCost } from './billing';
-import { excerptUserMessages, isPortable, listReplyIds } from './conversation';
+import { excerptUserMessages, findPreviousResponseId, isPortable, listReplyIds } from './conversation';
 import { describeFailure } from './failures';
 import { type Candidate } from './options';
 import { computeCost } from './prices';
-import { type Report, type ReportMetadata, type ResponseSummary, type UsageFields } from './report-format';
+import {
+  type OfferedTool,
+  type Report,
+  type ReportMetadata,
+  type ResponseSummary,
+  type UsageFields,
+} from './report-format';
 import { type GenerateResult, type Part } from './sdk-types';
 
 /** A longer response is not sent, and therefore not validated. */
@@ -60,7 +66,7 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
     ...describeUsage(result, candidate, common.metadata),
     model_parameters: {
       response_format: { type: isJson ? 'json_object' : 'text' },
-      tools: call.tools?.map(({ name }) => ({ function: { name } })),
+      tools: describeTools(call),
       n: readChoiceCount(call),
     },
     response: summariseResponse(result, isJson),
@@ -114,6 +120,17 @@ const readChoiceCount = ({ providerOptions = {} }: Attempt['plan']['call']): unk
     .map((options) => options?.n)
     .find((count) => typeof count === 'number');
 
+/** A provider's own tool can stand for several, and a stored response can have tools that this call does not list. */
+function describeTools(call: Attempt['plan']['call']): OfferedTool[] | undefined {
+  const tools = call.tools?.map(({ name, type = 'function' }) =>
+    type === 'function' ? { function: { name } } : { type },
+  );
+  return tools && findPreviousResponseId(call) !== undefined ? [...tools, { type: 'additional_tools' }] : tools;
+}
+
+/** The node cannot judge an answer with any other part, such as a file. */
+const READABLE_PARTS = new Set(['text', 'reasoning', 'source', 'tool-call']);
+
 const joinText = (parts: readonly Part[]): string =>
   parts.map(({ type, text }) => (type === 'text' ? text : '')).join('');
 
@@ -124,7 +141,7 @@ const isCommentary = ({ providerMetadata = {} }: Part): boolean =>
 /** Keeps the tool calls and the first character of the text. JSON output is kept whole, so the node can validate it. */
 function summariseResponse(result: GenerateResult, isJson: boolean): ResponseSummary | undefined {
   const { content, finishReason, structuredOutputText } = result;
-  const isOpaque = content.some(({ type, providerExecuted }) => type === 'file' || providerExecuted);
+  const isOpaque = content.some(({ type, providerExecuted }) => !READABLE_PARTS.has(type) || providerExecuted);
   if (isOpaque || finishReason?.unified === 'content-filter') return undefined;
   const message = {
     content: isJson

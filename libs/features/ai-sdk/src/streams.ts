@@ -9,6 +9,8 @@ const WITHOUT_CONTENT = new Set([
   ...['stream-start', 'response-metadata', 'raw', 'ping', 'error', 'finish'],
   ...['text-start', 'text-end', 'reasoning-start', 'reasoning-end'],
 ]);
+/** These parts of an answer arrive in one piece. Only `ai` 7 has `custom` and `reasoning-file`. */
+const WHOLE_PARTS = new Set(['tool-call', 'file', 'custom', 'reasoning-file']);
 const MAX_PREAMBLE_PARTS = 1000;
 
 export const addMetadata = <T extends Ending>(ending: T, secagg: RoutingMetadata): T => ({
@@ -54,7 +56,7 @@ class ResultBuilder {
       const block = this.blocks.get(key);
       const text = `${block?.text ?? ''}${type === 'text' ? (part.delta ?? '') : ''}`;
       this.blocks.set(key, { type, text, providerMetadata: part.providerMetadata ?? block?.providerMetadata });
-    } else if (part.type === 'tool-call' || part.type === 'file') this.otherParts.push(part);
+    } else if (WHOLE_PARTS.has(part.type)) this.otherParts.push(part);
     else if (part.type === 'response-metadata') this.responseId = part.id ?? this.responseId;
   }
 
