@@ -13,7 +13,7 @@ from .deployments import describe_served_model, find_deployment, find_model_grou
 from .messages import excerpt_user_messages, list_messages
 from .overrides import has_output_limit
 from .prices import PRICE_FIELDS, check_price
-from .summary import name_tools, summarise_response
+from .summary import describe_tools, summarise_response
 from .values import Json, as_list, as_object, filter_ids, parse_amount
 
 MAX_ERROR_LENGTH = 500
@@ -65,13 +65,12 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     elif not choice or choice.task is None:
         row["messages"] = excerpt_user_messages(payload)
     parameters = as_object(payload.get("model_parameters"))
-    requested = parameters.get("response_format") or as_object(parameters.get("text")).get("format")
-    format_type = as_object(requested).get("type")
-    row["model_parameters"] = {"response_format": {"type": format_type}, "tools": name_tools(parameters.get("tools"))}
+    formats = _describe_formats(parameters)
+    row["model_parameters"] = {**formats, "tools": describe_tools(payload)}
     if isinstance(parameters.get("n"), int):
         # The log of a stream merges its choices.
         row["model_parameters"]["n"] = parameters["n"]
-    row["response"] = summarise_response(payload.get("response"), keep_text=str(format_type).startswith("json"))
+    row["response"] = summarise_response(payload.get("response"), keep_text=_requests_json(formats))
     row["secagg"] = _describe_choice(choice, payload, row["model_group"]) if choice else {}
     if attempt:
         row["secagg"]["request_id"] = attempt.request_id
@@ -131,6 +130,19 @@ def add_stream_times(row: Json, attempt: Attempt) -> None:
         row["secagg"].update(
             {"first_content_s": first} if last is None else {"first_content_s": first, "last_content_s": last}
         )
+
+
+def _describe_formats(parameters: Json) -> Json:
+    """Returns the type of the requested format, in the parameter of each API."""
+    native = {name: as_object(as_object(parameters.get(name)).get("format")) for name in ("text", "output_config")}
+    # Nodes of earlier releases read only `response_format`.
+    requested = as_object(parameters.get("response_format")) or native["text"]
+    formats = {name: {"format": {"type": value.get("type")}} for name, value in native.items() if value}
+    return {"response_format": {"type": requested.get("type")}, **formats}
+
+
+def _requests_json(formats: Json) -> bool:
+    return any(str(value.get("format", value)["type"]).startswith("json") for value in formats.values())
 
 
 def _read_price(payload: Json) -> Json:
