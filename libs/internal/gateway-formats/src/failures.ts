@@ -2,10 +2,13 @@
 import { checkJsonStructure, SecaggError } from '@secagg/schema';
 import { asList, asNumber, asObject, asText, type JsonObject } from './fields';
 import { checkSyntax } from './json/json-syntax';
+import { type OfferedTools, readOfferedTools } from './offered-tools';
 import { type FinishVerdict, judgeFinishReasons } from './provider-codes';
 
 export interface RequestExpectations {
   readonly tools?: unknown;
+  /** Returns true if the model may know further tools. It is called only if an answer names a tool that is not listed. */
+  readonly mayAddTools?: () => boolean;
   readonly json?: boolean;
   /** True if the caller is known to have set no output limit. */
   readonly isUnlimited?: boolean;
@@ -13,11 +16,24 @@ export interface RequestExpectations {
   readonly mayBeShortened?: boolean;
   /** Returns true if the report shows that this text is whole, despite `mayBeShortened`. */
   readonly isWhole?: (text: string) => boolean;
+  /** True if the report shows that the answer has a part, such as a tool call, which the report may omit. */
+  readonly mayOmitPart?: boolean;
+  /** True if a tracer has converted the answer. It may omit phases, and record a custom tool's call as a function's. */
+  readonly isConverted?: boolean;
+  /** True if a gateway has joined the answer's messages, so that commentary can precede the JSON in one text. */
+  readonly isJoined?: boolean;
 }
 
 interface Part {
   readonly text?: string | undefined;
-  readonly call?: { readonly name: string | undefined; readonly input: unknown } | undefined;
+  /** True if the model marked the text as a remark on its progress, which is not part of the final answer. */
+  readonly isCommentary?: boolean;
+  readonly call?: ToolCall | undefined;
+}
+
+interface ToolCall {
+  readonly name: string | undefined;
+  readonly input: unknown;
 }
 
 interface Answer {
@@ -30,7 +46,7 @@ interface Answer {
 /** Judging an answer takes much longer than parsing it. OpenAI allows 128 choices. */
 const MAX_ANSWERS = 10_000;
 
-const TEXT: ReadonlySet<unknown> = new Set(['text', 'output_text', 'refusal']);
+const TEXT: ReadonlySet<unknown> = new Set(['text', 'output_text']);
 const CALL: ReadonlySet<unknown> = new Set(['function', 'function_call', 'tool_call', 'tool_use']);
 const REASONING_TYPES: ReadonlySet<unknown> = new Set(['reasoning', 'thinking', 'redacted_thinking']);
 /** The placeholders that LiteLLM and OpenInference substitute for redacted text. */
@@ -40,7 +56,7 @@ const REDACTED: ReadonlySet<unknown> = new Set(['redacted-by-litellm', '__REDACT
 const CONTENT_FIELDS = ['content', 'text', 'parts', 'tool_calls', 'function_call', 'refusal'];
 /** The fields that remain of an empty message if its logger omits null values. */
 const METADATA_FIELD = /^(?:role|index|annotations|provider_specific_fields|(?:native_)?finish_reason|reasoning\w*)$/;
-/** Stands for media, and for content in an unknown shape. Neither is evidence of an empty answer. */
+/** Stands for media, a refusal, a built-in tool, or content in an unknown shape. None is evidence of a failure. */
 const UNREAD: Part = {};
 
 /** Returns true if the request explains an empty or incomplete answer, which is then not the model's fault. */
@@ -70,14 +86,20 @@ export function isUseless(response: unknown, expected: RequestExpectations): boo
   const answers = parseAnswers(response);
   if (!answers) return false;
   // List the tools only once, and only if an answer calls one.
-  let tools: { readonly names: ReadonlySet<string> | undefined } | undefined;
-  const isOffered = (name: string): boolean => {
-    tools ??= { names: listToolNames(expected.tools) };
-    return tools.names?.has(name) ?? true;
+  let tools: OfferedTools | undefined;
+  let mayAddTools: boolean | undefined;
+  const isBadCall = ({ name, input }: ToolCall): boolean => {
+    tools ??= readOfferedTools(expected.tools);
+    const kind = name === undefined ? undefined : tools.inputs.get(name);
+    const mayBeText = kind === 'text' || (kind !== 'json' && expected.isConverted && !startsLikeJson(input));
+    if (!mayBeText && !isJson(input, expected)) return true;
+    if (name === undefined || kind !== undefined || !tools.isComplete) return false;
+    mayAddTools ??= expected.mayAddTools?.() ?? false;
+    return !mayAddTools;
   };
   const isUselessAnswer = ({ finishReasons, readParts }: Answer): boolean => {
     const verdict = judgeFinishReasons(finishReasons);
-    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(readParts(), expected, isOffered));
+    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(readParts(), expected, isBadCall));
   };
   return answers.every(isUselessAnswer);
 }
@@ -86,14 +108,23 @@ export function isUseless(response: unknown, expected: RequestExpectations): boo
 export const listFinishReasons = (response: unknown): unknown[] =>
   parseAnswers(response)?.flatMap(({ finishReasons }) => finishReasons) ?? [];
 
-function fails(parts: readonly Part[], expected: RequestExpectations, isOffered: (tool: string) => boolean): boolean {
-  const isRead = (value: unknown): boolean => isJson(value, expected);
-  const calls = parts.flatMap(({ call }) => call ?? []);
-  if (calls.some(({ name, input }) => !isRead(input) || (name !== undefined && !isOffered(name)))) return true;
-  if (calls.length > 0 || parts.some(({ text, call }) => text === undefined && !call)) return false;
-  const text = parts.map((part) => part.text).join('');
-  return text.trim() === '' || (expected.json === true && !isRead(text));
+function fails(parts: readonly Part[], expected: RequestExpectations, isBadCall: (call: ToolCall) => boolean): boolean {
+  if (parts.some(({ call }) => call && isBadCall(call))) return true;
+  if (expected.mayOmitPart || parts.some(({ text }) => text === undefined)) return false;
+  const answer = expected.json ? parts.filter(({ isCommentary }) => !isCommentary) : parts;
+  const texts = answer.flatMap(({ text }) => (text?.trim() ? text : []));
+  return texts.length === 0 || (expected.json === true && !hasJson(answer, texts[texts.length - 1], expected));
 }
+
+/** @param last the last text that is not blank */
+function hasJson(parts: readonly Part[], last: string, expected: RequestExpectations): boolean {
+  const text = parts.map((part) => part.text).join('');
+  if (isJson(text, expected) || (expected.isConverted && last !== text && isJson(last, expected))) return true;
+  // Finding the start of the JSON would take quadratic time.
+  return expected.isJoined === true && !startsLikeJson(text) && text.trimEnd().endsWith('}');
+}
+
+const startsLikeJson = (value: unknown): boolean => typeof value === 'string' && value.trimStart().startsWith('{');
 
 /** Returns true for valid JSON, and for empty input, because a tool without parameters may be called with none. */
 function isJson(value: unknown, { mayBeShortened = false, isWhole }: RequestExpectations): boolean {
@@ -128,13 +159,16 @@ function parseAnswer(value: unknown): Answer {
   const { content = choice.text, parts, tool_calls: calls, function_call: call, refusal, audio, images } = message;
   // LiteLLM translates most failures to `stop`, and retains the provider's reason among these fields.
   const native = choice.native_finish_reason ?? asObject(choice.provider_specific_fields)?.native_finish_reason;
+  const extra = asObject(message.provider_specific_fields) ?? {};
+  const hasOtherOutput = asObject(audio) ?? [images, extra.server_tool_calls].some((list) => asList(list).length > 0);
   return {
-    finishReasons: [choice.finish_reason, native],
+    finishReasons: [choice.finish_reason, native ?? extra.stop_reason],
     readParts: () => [
-      ...[content, refusal, parts].flatMap(parseContent),
+      ...[content, parts].flatMap(parseContent),
+      ...parseRefusal(refusal ?? extra.refusal),
       ...asList(calls).flatMap((toolCall) => parseParts({ type: 'function', ...asObject(toolCall) })),
       ...(asObject(call) ? [parseToolCall(call as JsonObject)] : []),
-      ...(asObject(audio) || asList(images).length > 0 || hasUnknownShape(message) ? [UNREAD] : []),
+      ...(hasOtherOutput || hasUnknownShape(message) ? [UNREAD] : []),
     ],
   };
 }
@@ -154,17 +188,23 @@ function parseParts(value: unknown): Part[] {
   const part = asObject(value);
   if (!part) return [UNREAD];
   if (REASONING_TYPES.has(part.type)) return [];
-  if (part.type === 'message') return hasUnknownShape(part) ? [UNREAD] : parseContent(part.content);
+  if (part.type === 'message') return parseMessageItem(part);
+  if (part.type === 'refusal') return part.refusal === '' ? [] : [UNREAD];
   if (CALL.has(part.type)) return [parseToolCall(asObject(part.function) ?? part)];
   if (!TEXT.has(part.type)) return [UNREAD];
   // If texts are not logged, the part is present but has no text.
-  return [{ text: [part.text, part.content, part.refusal].find((text) => typeof text === 'string') }];
+  return [{ text: [part.text, part.content].find((text) => typeof text === 'string') }];
 }
+
+/** Parses a message in the output of the Responses API. */
+function parseMessageItem(message: JsonObject): Part[] {
+  if (hasUnknownShape(message)) return [UNREAD];
+  const parts = parseContent(message.content);
+  return message.phase === 'commentary' ? parts.map((part) => ({ ...part, isCommentary: true })) : parts;
+}
+
+/** A refusal is a usable answer even if the caller requested JSON, because the API has a separate field for it. */
+const parseRefusal = (refusal: unknown): Part[] =>
+  parseContent(refusal).some(({ text }) => text?.trim() !== '') ? [UNREAD] : [];
 
 const parseToolCall = ({ name, arguments: input }: JsonObject): Part => ({ call: { name: asText(name), input } });
-
-/** Returns the tools' names, or undefined if there are no tools or one is unnamed, as providers' built-in tools are. */
-function listToolNames(tools: unknown): ReadonlySet<string> | undefined {
-  const names = asList(tools).map((tool) => asText((asObject(asObject(tool)?.function) ?? asObject(tool))?.name));
-  return names.length === 0 || names.includes(undefined) ? undefined : new Set(names as string[]);
-}

@@ -23,6 +23,7 @@ import {
 } from './fields';
 import { findInternalCall } from './internal-calls';
 import { type Names } from './names';
+import { mayAddTools } from './offered-tools';
 import { isCallType, isInteraction, isPassThrough, nameUnknownOperation } from './operations';
 import { findFinishStatus } from './provider-codes';
 import { type CallTimes, idsOfLitellm, isCallId, type Row } from './rows';
@@ -85,7 +86,7 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }
     keyHash,
     attempt,
     unknownReasons,
-    unknownErrorType: errorKind?.unknownType,
+    unknownErrorType: hook?.outcome === 'broken_stream' ? undefined : errorKind?.unknownType,
   };
 }
 
@@ -179,10 +180,18 @@ export function readError(payload: JsonObject): ReportedError | undefined {
 }
 
 function readExpectations(payload: JsonObject): RequestExpectations {
-  const { tools, response_format: format } = asObject(payload.model_parameters) ?? {};
+  const parameters = asObject(payload.model_parameters) ?? {};
+  const response = asObject(payload.response);
+  // The Responses and Messages APIs have their own parameters for the format, and can answer with several texts.
+  const nativeFormat = asObject(parameters.text)?.format ?? asObject(parameters.output_config)?.format;
   return {
-    tools,
-    json: asText(asObject(format)?.type)?.startsWith('json') === true,
+    tools: parameters.tools,
+    // LiteLLM 1.82 logs the parameters of the Responses API only if the response repeats them.
+    mayAddTools: () => mayAddTools(parameters, payload.messages) || mayAddTools(response, undefined),
+    json: [parameters.response_format, nativeFormat].some((format) =>
+      asText(asObject(format)?.type)?.startsWith('json'),
+    ),
+    isJoined: nativeFormat !== undefined && Array.isArray(response?.choices),
     isUnlimited: isUnlimited(payload),
   };
 }

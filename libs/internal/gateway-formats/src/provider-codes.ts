@@ -227,9 +227,16 @@ const ERRORS = new Map(PROVIDERS.flatMap(({ errors }) => Object.entries(errors))
 /** Removes the module or enumeration from a name such as `botocore.errorfactory.ValidationException`. */
 const unqualify = (name: string): string => name.slice(name.lastIndexOf('.') + 1);
 
+const normaliseReason = (reason: string): string => unqualify(reason).toLowerCase().replaceAll('-', '_');
+
 /** Returns undefined if the table lacks the reason. */
 export const findFinishVerdict = (reason: unknown): FinishVerdict | undefined =>
-  typeof reason === 'string' ? FINISH_REASONS.get(unqualify(reason).toLowerCase().replaceAll('-', '_')) : undefined;
+  typeof reason === 'string' ? FINISH_REASONS.get(normaliseReason(reason)) : undefined;
+
+/** Returns true if the reason states that the answer has tool calls. */
+export const announcesToolCalls = (reason: unknown): boolean =>
+  typeof reason === 'string' &&
+  /^(?:tool_?(?:calls?|use)|function_?call|requires_action)$/.test(normaliseReason(reason));
 
 /** Returns the most decisive verdict among the reasons of one answer, or `neutral` if the table has none of them. */
 export function judgeFinishReasons(reasons: readonly unknown[]): FinishVerdict {

@@ -170,9 +170,9 @@ function readPlace(span: JsonObject, attributes: Attributes): SpanPlace | undefi
 function skipSpan(span: JsonObject, attributes: Attributes, reason: SkipReason): SkippedRow {
   const place = readPlace(span, attributes);
   const row: SkippedRow = { kind: 'skip', reason, place: place?.parent === undefined ? undefined : place };
-  if (reason === 'client_gone' && !hasError(span, attributes))
-    return { ...row, unansweredTracer: asText(attributes.get(SCOPE_ATTRIBUTE)) };
   const rules = findSpanRules(attributes);
+  if (reason === 'client_gone' && !hasError(span, attributes) && !rules.isMarkedAsStopped?.(attributes))
+    return { ...row, unansweredTracer: asText(attributes.get(SCOPE_ATTRIBUTE)) };
   if (!rules.recordsOnlyLastCause || (reason !== 'caller_failure' && reason !== 'rate_limit')) return row;
   return { ...row, withdraws: rules.readAttempt?.(span, attributes, readTimes(span)) };
 }

@@ -7,6 +7,7 @@ import { asNumber, asObject, asText, isTrue } from '../fields';
 import { AGENT_FRAMEWORKS } from './agent-frameworks';
 import { AI_SDK_SCOPE, NAMES, SCOPE_ATTRIBUTE } from './conventions';
 import { type Attributes, findScalar, readStructure } from './format';
+import { LITELLM } from './litellm-spans';
 import { LOGFIRE } from './logfire';
 import { linkByParent, linkByPrompt } from './span-attempt';
 import { readErrorType, readFinishReasons } from './span-ending';
@@ -188,6 +189,8 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
   },
   ...LOGFIRE,
   ...AGENT_FRAMEWORKS,
+  // LiteLLM also writes its attributes to the spans of other tracers, whose own rules take precedence.
+  ...LITELLM,
 };
 
 /** The rules for a span of any other source, and for whatever an entry leaves undefined. */

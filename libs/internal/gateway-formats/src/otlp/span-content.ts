@@ -1,6 +1,7 @@
 /** Reads the prompt, the offered tools and the answer of a span, if the exporter is configured to send them. */
 import { type RequestExpectations, setsOutputLimit, setsSeveralChoices } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
+import { mayAddTools } from '../offered-tools';
 import { readFlattenedList } from './flattened-lists';
 import { type Attributes, parseStructure, readStructure } from './format';
 
@@ -110,6 +111,7 @@ export function readRequestExpectations(attributes: Attributes): RequestExpectat
   ];
   return {
     tools: readStructure(attributes, 'gen_ai.tool.definitions') ?? toolLists.find(({ length }) => length > 0),
+    mayAddTools: () => mayAddTools(parameters, readRawMessages(attributes)),
     // Only OpenInference records all parameters, except for LlamaIndex, which has `num_output` among its metadata. In
     // other spans, a missing limit proves nothing.
     isUnlimited:
@@ -122,6 +124,12 @@ export function readRequestExpectations(attributes: Attributes): RequestExpectat
       attributes.has('ai.response.object') ||
       format?.startsWith('json') === true,
   };
+}
+
+/** Only Langfuse and OpenInference record the messages in the provider's own format. */
+function readRawMessages(attributes: Attributes): unknown {
+  const request = asObject(readStructure(attributes, 'input.value'));
+  return readLangfuseInput(attributes)?.messages ?? request?.messages ?? request?.input;
 }
 
 function readVercelAnswer(attributes: Attributes): JsonObject[] | undefined {

@@ -3,7 +3,7 @@ import { classifyError, findRaisedFinishReason, isTimeout, type ReportedError } 
 import { isCutByRequest, isUnfinished, isUseless, listFinishReasons, type RequestExpectations } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, CALL_TAG_ATTRIBUTES } from '../internal-calls';
-import { findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
+import { announcesToolCalls, findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
 import { type ReportedRow, type SkipReason, type SpanEvidence } from '../rows';
 import { type FormatSettings } from '../settings';
 import { listUnknownReasons } from '../unknown-names';
@@ -18,7 +18,7 @@ import {
   requestsBackground,
 } from './span-content';
 import { hasError, readFailure, readFinishReasons } from './span-ending';
-import { type CallSpan, lacksUsage } from './span-rules';
+import { type CallSpan, lacksUsage, MAX_TOKENS_OF_EMPTY_ANSWER } from './span-rules';
 
 export type SpanOutcome =
   | ({ readonly success: boolean; readonly evidence: SpanEvidence } & Pick<
@@ -28,9 +28,6 @@ export type SpanOutcome =
   | { readonly skip: SkipReason };
 
 type OutcomeSettings = Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'>;
-
-/** Providers bill a few tokens even for an empty answer. */
-const MAX_TOKENS_OF_EMPTY_ANSWER = 4;
 
 const STATUS_UNSET: readonly unknown[] = [0, 'STATUS_CODE_UNSET'];
 /** If OpenInference hides an output, it still sets `output.value`, to a placeholder. */
@@ -54,7 +51,8 @@ export function judgeSpan(
 }
 
 function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettings): SpanOutcome {
-  const { attributes } = call;
+  const { span, attributes } = call;
+  if (rules.isMarkedAsStopped?.(attributes)) return { skip: 'client_gone' };
   let reasons = readFinishReasons(attributes) ?? [];
   if (reasons.length === 0) {
     if (rules.isStopped(call)) return { skip: 'client_gone' };
@@ -62,12 +60,16 @@ function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettin
     if (isUnanswered(call)) return { skip: 'client_gone' };
     if (rules.inferFinishReason) reasons = [rules.inferFinishReason(call)];
   }
-  const answer = readAnswer(attributes);
+  const recordedAnswer = readAnswer(attributes);
+  const answer = rules.completeAnswer?.(recordedAnswer, attributes) ?? recordedAnswer;
   // Some instrumentations record the finish reason only inside the answer.
   const recorded = reasons.length > 0 ? reasons : listFinishReasons(answer);
   if (recorded.some(isUnfinished)) return { skip: 'call_type' };
   const status = findFinishStatus(recorded);
   if (status !== undefined) return judgeError({ codes: [status] }, attributes, settings);
+  // The conventions give the reason `error` to every answer that did not finish, even if the caller stopped it.
+  if (recorded.includes('error') && classifyError(readFailure(span, attributes), settings).skip === 'client_gone')
+    return { skip: 'client_gone' };
   const isStated = recorded.some(Boolean) || rules.isBroken?.(call, reasons) === true;
   const success = isUsable(reasons, answer, call, rules);
   const hasOutput = answer !== undefined || Boolean(call.usage.output);
@@ -110,31 +112,53 @@ const isCacheHit = (attributes: Attributes): boolean =>
   asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key) !== undefined;
 
 function isUsable(reasons: readonly unknown[], answer: unknown, call: CallSpan, rules: SpanRules): boolean {
-  const { attributes, usage } = call;
+  const { attributes } = call;
   const verdict = judgeFinishReasons(omitFailedChoices(reasons, attributes));
   if (verdict === 'failed' || rules.isBroken?.(call, reasons)) return false;
   if (answer === undefined) return verdict !== 'stop' || !rules.isEmpty(call);
-  const expected = readExpectations(reasons, attributes);
+  const expected = readExpectations(reasons, answer, call, rules);
   if (isCutByRequest(verdict, expected) || !isUseless(answer, expected)) return true;
-  if (!rules.recordsToolCalls?.(call) && isPlaceholder(answer, attributes, usage)) return true;
   // OpenInference's flattened messages omit some items of the Responses API, such as generated images.
   const response = readRawResponse(attributes);
   return asObject(response)?.object === 'response' && !isUseless(response, expected);
 }
 
 /** Unfinished JSON is the model's fault only if the span shows that the model ended normally. */
-function readExpectations(reasons: readonly unknown[], attributes: Attributes): RequestExpectations {
+function readExpectations(
+  reasons: readonly unknown[],
+  answer: unknown,
+  call: CallSpan,
+  rules: SpanRules,
+): RequestExpectations {
+  const { attributes } = call;
   const requested = readRequestExpectations(attributes);
   const hasEndedNormally = (): boolean => {
     const stated = [...reasons, ...listFinishReasons(readRawResponse(attributes))].filter(Boolean);
     return stated.length > 0 && !isCutByRequest(judgeFinishReasons(stated), requested);
   };
-  let wholeTexts: ReadonlySet<string> | undefined;
+  let whole: { readonly texts: ReadonlySet<string>; readonly length: number } | undefined;
   const isWhole = (text: string): boolean => {
-    wholeTexts ??= hasEndedNormally() ? listWholeTexts(attributes) : new Set();
-    return wholeTexts.has(text);
+    whole ??= hasEndedNormally()
+      ? { texts: listWholeTexts(attributes), length: rules.readWholeLength?.(attributes) ?? 0 }
+      : { texts: new Set(), length: 0 };
+    return whole.texts.has(text) || Buffer.byteLength(text) <= whole.length;
   };
-  return { ...requested, mayBeShortened: true, isWhole };
+  return {
+    ...requested,
+    mayAddTools: () => rules.omitsTools?.(attributes) === true || requested.mayAddTools?.() === true,
+    mayOmitPart: mayOmitPart(reasons, answer, call, rules),
+    mayBeShortened: true,
+    isWhole,
+    isConverted: true,
+  };
+}
+
+/** Returns true if the finish reason or the number of tokens shows that the recorded answer may be incomplete. */
+function mayOmitPart(reasons: readonly unknown[], answer: unknown, call: CallSpan, rules: SpanRules): boolean {
+  const omitsOutput = rules.omitsOutput?.(call);
+  if (rules.recordsToolCalls?.(call)) return omitsOutput === true;
+  if ([...reasons, ...listFinishReasons(answer)].some(announcesToolCalls)) return true;
+  return omitsOutput ?? isPlaceholder(answer, call.attributes, call.usage);
 }
 
 /** One usable choice is enough. If the caller requested only one, several reasons belong to the steps of one answer. */

@@ -14,6 +14,9 @@ export type DerivedAttributes = readonly (readonly [name: string, value: string 
 
 export const EMPTY_ANSWER: DerivedAttributes = [['llm.output_messages.0.message.content', '']];
 
+/** Providers bill a few tokens even for an empty answer. */
+export const MAX_TOKENS_OF_EMPTY_ANSWER = 4;
+
 export interface Instrumentation {
   /** The names of its tracers. If absent, `matches` alone identifies its spans. */
   readonly scopes?: readonly string[];
@@ -28,6 +31,8 @@ export interface Instrumentation {
   readonly deriveAttributes?: (attributes: Attributes) => DerivedAttributes;
   /** Returns true if the span's error is the caller's cancellation, although it is not named so. */
   readonly isCancelled?: (span: JsonObject, attributes: Attributes) => boolean;
+  /** Returns true if a span without an error states that the caller stopped the call. */
+  readonly isMarkedAsStopped?: (attributes: Attributes) => boolean;
   /** Returns true if the caller stopped a call that has neither an error nor a finish reason. */
   readonly isStopped?: (call: CallSpan) => boolean;
   /** Returns true if such a call was not stopped, but accepted for the background. */
@@ -40,9 +45,17 @@ export interface Instrumentation {
   readonly isBroken?: (call: CallSpan, finishReasons: readonly unknown[]) => boolean;
   /** Returns true if a span shows an empty answer, although its attributes omit the answer. */
   readonly isEmpty?: (call: CallSpan) => boolean;
-  /** Returns true if an empty text cannot stand for a tool call that the span omits. */
+  /** Adds the parts of an answer that the span records in other attributes. */
+  readonly completeAnswer?: (answer: unknown, attributes: Attributes) => unknown;
+  /** Returns true if the answer is known to include every tool call. */
   readonly recordsToolCalls?: (call: CallSpan) => boolean;
-  /** True if it is known to end spans before their calls, so that any later event is evidence of that. */
+  /** Returns true if the model wrote something that the recorded answer may omit, or undefined if that is unknown. */
+  readonly omitsOutput?: (call: CallSpan) => boolean | undefined;
+  /** Returns true if the model may call a function that the span's list of tools omits. */
+  readonly omitsTools?: (attributes: Attributes) => boolean;
+  /** Returns the number of bytes up to which the span shows that no text of its answer is truncated. */
+  readonly readWholeLength?: (attributes: Attributes) => number;
+  /** True if it is known to end spans before their calls, so that any later event shows that. False if none does. */
   readonly mayEndEarly?: boolean;
   /** Returns the seconds that passed before the span started, if those are only the last part of the call. */
   readonly readPartialDuration?: (attributes: Attributes) => number | undefined;

@@ -39,6 +39,7 @@ export function endsBeforeEvents(
   { start, end }: CallTimes,
   { mayEndEarly }: Instrumentation,
 ): boolean {
+  if (mayEndEarly === false) return false;
   return asList(span.events).some((event) => {
     const { name, timeUnixNano: time } = asObject(event) ?? {};
     const delay = (asNumber(time) ?? 0) / 1e9 - end;

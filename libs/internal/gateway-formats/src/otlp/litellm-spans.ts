@@ -1,0 +1,73 @@
+/** Declares the rules for LiteLLM's own spans, with `USE_OTEL_LITELLM_REQUEST_SPAN` and with `LITELLM_OTEL_V2`. */
+import { asList, asNumber, asObject, asText, isTrue } from '../fields';
+import { readReasoningTokens } from './conventions';
+import { readFlattenedList } from './flattened-lists';
+import { type Attributes, findScalar } from './format';
+import { readFinishReasons } from './span-ending';
+import { type CallSpan, hasFirstChunk, type Instrumentation, MAX_TOKENS_OF_EMPTY_ANSWER } from './span-rules';
+
+/** Only the spans of `LITELLM_OTEL_V2` have this attribute. */
+const CALL_TYPE = 'litellm.call_type';
+const STREAM_FLAGS = ['litellm.request.streaming', 'llm.is_streaming', 'gen_ai.request.stream'];
+/** The request span has the number of reasoning tokens only in a Python dictionary. */
+const REASONING_ENTRY = /["']reasoning_tokens["']: ?(\d+)/;
+
+/** LiteLLM gives this reason to a chat stream that its caller stopped. Without a stream, it comes from the provider. */
+const isMarkedAsStopped = (attributes: Attributes): boolean =>
+  STREAM_FLAGS.some((name) => isTrue(attributes.get(name))) &&
+  readFinishReasons(attributes)?.includes('finish_reason_unspecified') === true;
+
+/** The request span has the function calls of a chat message in separate attributes, without the choice's index. */
+function addFunctionCalls(answer: unknown, attributes: Attributes): unknown {
+  const [message, ...others] = asList(answer);
+  if (!asObject(message) || others.length > 0) return answer;
+  const calls = readFlattenedList(attributes, 'gen_ai.completion.').flatMap((item) => item.function_call ?? []);
+  return calls.length === 0 ? answer : [{ ...asObject(message), tool_calls: calls }];
+}
+
+/** The request span omits refusals, audio and images. The other format omits the built-in tools of /v1/responses. */
+function omitsOutput({ attributes, usage: { output = 0 } }: CallSpan): boolean | undefined {
+  const usage = asText(attributes.get('metadata.usage_object'));
+  const type = attributes.get(CALL_TYPE);
+  if (type !== undefined && type !== 'aresponses') return false;
+  if (type === undefined && usage === undefined) return undefined;
+  const reasoning = readReasoningTokens(attributes) || Number(REASONING_ENTRY.exec(usage ?? '')?.[1] ?? 0);
+  return output - reasoning > MAX_TOKENS_OF_EMPTY_ANSWER;
+}
+
+/**
+ * Both formats omit built-in tools and the members of namespaces. Only OpenAI's chat API reports no call to such a tool
+ * as a function call. `LITELLM_OTEL_V2` also shortens a long list.
+ */
+function omitsTools(attributes: Attributes): boolean {
+  const type = findScalar(attributes, [CALL_TYPE, 'llm.request.type']);
+  const isOpenAiChat =
+    attributes.get('gen_ai.system') === 'openai' && (type === 'acompletion' || type === 'completion');
+  const declared = asNumber(attributes.get('litellm.request.tools.declared'));
+  return !isOpenAiChat || (declared !== undefined && !attributes.has(`llm.request.functions.${declared - 1}.name`));
+}
+
+/** LiteLLM shortens no answer itself, and an exporter's limit applies to all attributes alike. */
+function readWholeLength(attributes: Attributes): number {
+  let longest = 0;
+  for (const value of attributes.values()) longest = Math.max(longest, asText(value)?.length ?? 0);
+  // A limit in bytes also removes a character that it would split, which has up to four bytes.
+  return longest - 4;
+}
+
+export const LITELLM: Readonly<Record<string, Instrumentation>> = {
+  LiteLLM: {
+    isTested: true,
+    // Its tracer can have any name. Version 1.82 exports no call id.
+    matches: (attributes) => attributes.has('litellm.call_id') || attributes.has('hidden_params'),
+    // It dates a span by its call, but an exception by the time of writing, which is much later in a busy proxy.
+    mayEndEarly: false,
+    isMarkedAsStopped,
+    mayHaveResponded: (attributes) => hasFirstChunk(attributes) || isMarkedAsStopped(attributes),
+    completeAnswer: addFunctionCalls,
+    recordsToolCalls: ({ attributes }) => attributes.has(CALL_TYPE),
+    omitsOutput,
+    omitsTools,
+    readWholeLength,
+  },
+};
