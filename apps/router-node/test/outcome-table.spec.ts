@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { classifyError } from '@secagg/gateway-formats/error-kinds';
 import { findErrorStatus, findFinishVerdict } from '@secagg/gateway-formats/provider-codes';
-import { type Connection } from '@secagg/testbed/sources/calls';
+import { type Connection, type ScriptedCall } from '@secagg/testbed/sources/calls';
 import { type CloudApi } from '@secagg/testbed/sources/cloud-provider';
 import { isSourceInstalled, sendCallsTogether, type Source } from '@secagg/testbed/sources/send-calls';
+import { AGENT_CALLS } from './support/agent-calls';
 import { CLOUD_CALLS, OUTCOME_CALLS } from './support/outcome-calls';
 import { useTestNode } from './support/use-test-node';
 import { useTestFolder } from './support/test-directory';
@@ -35,6 +36,13 @@ const CLOUD_COLUMNS: Columns = {
   'Bedrock, log': ['litellm-log', 'bedrock'],
   'Python Bedrock': ['python-bedrock', 'bedrock'],
 };
+const AGENT_COLUMNS: Columns = {
+  Hook: ['litellm-hook'],
+  Log: ['litellm-log'],
+  'Request span': ['litellm-request-span'],
+  V2: ['litellm-otel-v2'],
+  'V2 with content': ['litellm-otel-v2-content'],
+};
 const PYTHON_SOURCES: Source[] = [
   'python-openai',
   'python-anthropic',
@@ -46,7 +54,7 @@ const LITELLM_PREFIXES = { gemini: 'gemini', bedrock: 'bedrock/converse' };
 const NOT_APPLICABLE = '–';
 
 const page = readFileSync(join(__dirname, '../../../docs/reference/outcomes.md'), 'utf8');
-const [generalTable, cloudTable] = page
+const [generalTable, cloudTable, agentTable] = page
   .split('\n\n')
   .filter((block) => block.startsWith('| Call | Definition |'))
   .map((table) => table.split('\n').map((line) => line.slice(2, -2).split(' | ')))
@@ -54,6 +62,7 @@ const [generalTable, cloudTable] = page
 const TABLES = [
   { name: 'all sources', ...generalTable, columns: COLUMNS, callNames: Object.keys(OUTCOME_CALLS) },
   { name: 'Gemini and Bedrock', ...cloudTable, columns: CLOUD_COLUMNS, callNames: Object.keys(CLOUD_CALLS) },
+  { name: 'agents', ...agentTable, columns: AGENT_COLUMNS, callNames: Object.keys(AGENT_CALLS) },
 ];
 const removeBold = (cell: string): string => cell.replaceAll('*', '');
 const node = useTestNode();
@@ -62,9 +71,13 @@ const directory = useTestFolder();
 /** Returns the calls behind one cell. Each has its own model, under which the node stores its outcome. */
 function listCalls(name: string, title: string, [source, api]: Columns[string], expected: string) {
   if (expected === NOT_APPLICABLE) return [];
-  return (api ? CLOUD_CALLS[name][api] : OUTCOME_CALLS[name]).map((call, i) => {
+  const calls: readonly (Omit<ScriptedCall, 'model'> & { provider?: string })[] = api
+    ? CLOUD_CALLS[name][api]
+    : (title in AGENT_COLUMNS ? AGENT_CALLS : OUTCOME_CALLS)[name];
+  return calls.map((call, i) => {
     const model = `${title} ${name} ${i}`.replace(/\W+/g, '-');
-    return { ...call, source, expected, model, deployment: api && `${LITELLM_PREFIXES[api]}/${model}` };
+    const provider = api ? LITELLM_PREFIXES[api] : call.provider;
+    return { ...call, source, expected, model, deployment: provider && `${provider}/${model}` };
   });
 }
 
@@ -127,9 +140,12 @@ describe.each(TABLES)('the table for $name', ({ titles, rows, columns, callNames
   });
 });
 
-describe.each<Source>(['litellm-hook', 'litellm-log', 'ai-6', 'ai-7'])('with %s', (source) => {
-  ifInstalled(source)('counts each call as the tables state', () => checkCells([source]));
-});
+describe.each<Source>([...Object.values(AGENT_COLUMNS).map(([source]) => source), 'ai-6', 'ai-7'])(
+  'with %s',
+  (source) => {
+    ifInstalled(source)('counts each call as the tables state', () => checkCells([source]));
+  },
+);
 
 describe('with the Python SDKs', () => {
   // One process does both jobs, because loading the SDKs takes most of its time.

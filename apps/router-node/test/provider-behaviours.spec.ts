@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createOpenAI } from '@ai-sdk/openai';
+import { createOpenAI, openai } from '@ai-sdk/openai';
 import { createRoutedModel } from '@secagg/ai-sdk';
 import { deployment, HOOK_CALLBACK, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
-import { generateText, streamText } from 'ai';
+import { generateText, jsonSchema, Output, streamText, tool, type ToolSet } from 'ai';
+import { NAMESPACES, RESPONSES_JSON } from './support/agent-calls';
 import { BehaviourRig, type Client } from './support/behaviour-rig';
 import { BEHAVIOURS } from './support/behaviour-table';
 
@@ -24,7 +25,9 @@ afterAll(() => rig.stop());
 /** Declares one test for each row and column. All calls are made in advance, because most of their time is waiting. */
 function testTable(columns: readonly Column[], createClient: (column: Column) => Client): void {
   const cells = columns.flatMap((column) =>
-    BEHAVIOURS.filter((row) => column.stream || !row.needsStream).map((row) => ({ ...column, row })),
+    BEHAVIOURS.filter((row) => column.stream || !row.needsStream)
+      .filter((row) => !row.agentRequest || (column.route.endsWith('responses') && column.family === 'gpt'))
+      .map((row) => ({ ...column, row })),
   );
   const runs = new Map<object, ReturnType<BehaviourRig['run']>>();
   beforeAll(async () => {
@@ -51,6 +54,16 @@ const withAndWithoutStream = (column: Omit<Column, 'stream'>) => [false, true].m
 
 describe('with the AI SDK', () => {
   const APIS = ['chat', 'completion', 'responses'] as const;
+  const tools: ToolSet = {
+    find_order: tool({
+      inputSchema: jsonSchema({ type: 'object' }),
+      providerOptions: { openai: { namespace: { name: 'shop', description: 'Orders' } } },
+    }),
+    patch: openai.tools.customTool({ name: 'patch' }) as ToolSet[string],
+  };
+  // The text stays unparsed, so that the caller receives it even if it is not JSON.
+  const output = { ...Output.text(), responseFormat: Promise.resolve({ type: 'json' as const }) };
+  const AGENT_REQUESTS = { tools: { tools }, json: { output } };
 
   testTable(
     APIS.flatMap((route) => withAndWithoutStream({ route, family: 'gpt' })),
@@ -67,6 +80,7 @@ describe('with the AI SDK', () => {
           maxOutputTokens: row.outputLimit,
           abortSignal: signal,
           providerOptions: { secagg: { task: id } },
+          ...(row.agentRequest && AGENT_REQUESTS[row.agentRequest]),
         };
         const received = { text: '', hasFailed: false };
         const onError = () => void (received.hasFailed = true);
@@ -124,6 +138,7 @@ describe('with the AI SDK', () => {
     '/v1/responses': 'gpt',
   };
   const TRANSLATED = { '/v1/chat/completions': 'claude', '/v1/messages': 'vllm', '/v1/responses': 'vllm' };
+  const AGENT_REQUESTS = { tools: { tools: [...NAMESPACES, { type: 'custom', name: 'patch' }] }, json: RESPONSES_JSON };
   const PROMPT_FIELDS: Record<string, string> = { '/v1/completions': 'prompt', '/v1/responses': 'input' };
 
   testTable(
@@ -139,10 +154,11 @@ describe('with the AI SDK', () => {
           [route === '/v1/responses' ? 'max_output_tokens' : 'max_tokens']:
             route === '/v1/messages' ? 50 : row.outputLimit,
         };
+        const agentFields = row.agentRequest && AGENT_REQUESTS[row.agentRequest];
         const response = await fetch(`${proxy.url}${route}`, {
           method: 'POST',
           headers: { authorization: `Bearer ${KEY}`, 'x-litellm-tags': `task:${id}` },
-          body: JSON.stringify({ model: 'best', stream, ...prompt, ...limit }),
+          body: JSON.stringify({ model: 'best', stream, ...prompt, ...limit, ...agentFields }),
           signal,
         });
         const text = await response.text();

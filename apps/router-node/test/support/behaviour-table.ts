@@ -1,5 +1,7 @@
 /** What a caller and the node must observe for each behaviour of a provider, with every client and on every route. */
-import { type Behaviour } from '@secagg/mock-services/provider';
+import { type Answer, type Behaviour } from '@secagg/mock-services/provider';
+import { type Item } from '@secagg/mock-services/provider-items';
+import { functionCall, message } from './agent-calls';
 
 export interface Outcome {
   /** The caller receives the answer of the `first` or `backup` model, a part of an answer, or no answer. */
@@ -11,7 +13,9 @@ export interface Outcome {
 
 export interface BehaviourRow extends Outcome {
   readonly name: string;
-  readonly behaviour: Behaviour;
+  readonly behaviour: Behaviour | Answer;
+  /** If set, the call is an agent's, and exists only in the Responses API. It offers tools, or requests JSON. */
+  readonly agentRequest?: 'tools' | 'json';
   /** If true, the behaviour exists only in a stream. */
   readonly needsStream?: boolean;
   readonly outputLimit?: number;
@@ -79,7 +83,37 @@ const withStreams: BehaviourRow[] = [
   { name: 'disconnects after content', behaviour: { fault: 'disconnect' }, ...BROKEN },
 ];
 
+function answerAgent(
+  name: string,
+  agentRequest: 'tools' | 'json',
+  items: Item[],
+  counts: Outcome['counts'],
+): BehaviourRow {
+  const result = JSON.stringify(items).includes('I am first') ? 'first' : 'empty';
+  return { name, agentRequest, behaviour: { text: '', items }, result, fallsBack: false, counts };
+}
+
+const COMMENTARY = message('I am first', 'commentary');
+const REFUSAL = { type: 'message', role: 'assistant', content: [{ type: 'refusal', refusal: 'I am first' }] };
+const CUSTOM_CALL = { type: 'custom_tool_call', call_id: 'call_1', name: 'patch', input: '*** Begin Patch' };
+const IN_SHOP = { namespace: 'shop' };
+
+const withAgents: BehaviourRow[] = [
+  answerAgent('calls a tool in a namespace', 'tools', [functionCall('find_order', IN_SHOP)], 'success'),
+  answerAgent('calls a custom tool', 'tools', [CUSTOM_CALL], 'success'),
+  answerAgent(
+    'malforms its arguments',
+    'tools',
+    [functionCall('find_order', { ...IN_SHOP, arguments: '{"a" 1}' })],
+    'failure',
+  ),
+  answerAgent('comments before JSON', 'json', [COMMENTARY, message('{}', 'final_answer')], 'success'),
+  answerAgent('comments before broken JSON', 'json', [COMMENTARY, message('{"a" 1}', 'final_answer')], 'failure'),
+  answerAgent('refuses to write JSON', 'json', [REFUSAL], 'success'),
+];
+
 export const BEHAVIOURS: readonly BehaviourRow[] = [
   ...withAnyCall,
+  ...withAgents,
   ...withStreams.map((row) => ({ ...row, needsStream: true })),
 ];
