@@ -52,6 +52,11 @@ it('links a retry that runs for an hour', async () => {
   expect((await count([failure], [{ ...success, endTime: success.endTime + 3600 }])).samples).toBe(1);
 });
 
+it('links the retry of an attempt that ran for an hour', async () => {
+  const longFailure = attempt(-3600, 500, { endTime: failure.endTime });
+  expect(await count([longFailure], [success])).toEqual({ samples: 1, successes: 0 });
+});
+
 it('counts the next attempt if the first is skipped', async () => {
   expect(await count([attempt(0, 400), success])).toEqual({ samples: 1, successes: 1 });
 });
