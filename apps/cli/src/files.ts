@@ -77,18 +77,44 @@ export function replaceFile(path: string, bytes: Uint8Array, mode = 0o644): void
  * file or the previous one.
  */
 export function makeDurably(path: string, make: (draft: string) => void): void {
-  const draft = `${path}.new`;
-  rmSync(draft, { force: true });
-  closeSync(openSync(draft, 'wx', 0o600));
+  const draft = createDraft(path);
   try {
     make(draft);
-    syncPath(draft);
-    renameFile(draft, path);
-    syncPath(dirname(path));
+    commitDraft(draft, path);
   } catch (error) {
-    for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true });
+    removeDraft(draft);
     throw error;
   }
+}
+
+/** Works like {@link makeDurably}, for a file that another process writes. */
+export async function makeDurablyAsync(path: string, make: (draft: string) => Promise<void>): Promise<void> {
+  const draft = createDraft(path);
+  try {
+    await make(draft);
+    commitDraft(draft, path);
+  } catch (error) {
+    removeDraft(draft);
+    throw error;
+  }
+}
+
+function createDraft(path: string): string {
+  const draft = `${path}.new`;
+  removeDraft(draft);
+  closeSync(openSync(draft, 'wx', 0o600));
+  return draft;
+}
+
+function commitDraft(draft: string, path: string): void {
+  syncPath(draft);
+  renameFile(draft, path);
+  syncPath(dirname(path));
+}
+
+/** Also removes SQLite's journals, which it could otherwise replay into the next draft. */
+function removeDraft(draft: string): void {
+  for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true });
 }
 
 /** Creates a directory and any missing parents. */

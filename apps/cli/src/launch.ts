@@ -19,6 +19,9 @@ import {
 const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
 /** These commands handle signals themselves, or run for so long that a second process would waste memory. */
 const LONG_RUNNING: readonly string[] = [...SERVICES, 'fleet', 'compare', 'demo'];
+/** These commands remove their temporary files after a signal, so a container must not exit before them. */
+const SELF_CLEANING: readonly string[] = ['backup', 'restore'];
+const CONTAINER_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 
 export async function launch(args: readonly string[]): Promise<void> {
   const [name, ...options] = args;
@@ -28,7 +31,7 @@ export async function launch(args: readonly string[]): Promise<void> {
   if (service && options.every((option) => option === '--json') && existsSync(locateProgram(service)))
     return runProgram(service, options);
   if (name === 'start' || (name === 'join' && options.includes('--start'))) return runInChild(args);
-  // A signal handler cannot run while a command blocks its thread, for example to wait for pg_dump or standard input.
+  // A signal handler cannot run while a command blocks its thread, for example to wait for standard input.
   if (isInit && !LONG_RUNNING.includes(name)) return runInChild(args);
   if (name === SERVE_FOR_PARENT) return serveForParent(options[0] as ProgramName);
   if (name === SET_UP_FOR_PARENT) exitWithParent();
@@ -44,7 +47,7 @@ const getSignalStatus = (signal: NodeJS.Signals): number => 128 + constants.sign
  * When that process exits, Linux also kills its children.
  */
 function exitOnUnhandledSignals(): void {
-  for (const signal of ['SIGTERM', 'SIGINT'] as const)
+  for (const signal of CONTAINER_SIGNALS)
     process.on(signal, () => {
       if (process.listenerCount(signal) === 1) process.exit(getSignalStatus(signal));
     });
@@ -55,6 +58,7 @@ async function runInChild(args: readonly string[]): Promise<void> {
   // Hide an invitation from the process list.
   process.title = `secagg ${args[0]}`;
   const child = fork(process.argv[1], [SET_UP_FOR_PARENT, ...args]);
+  if (SELF_CLEANING.includes(args[0])) for (const name of CONTAINER_SIGNALS) process.on(name, () => child.kill(name));
   // The variable only selects an invitation. It must not rename a node that has already joined.
   if (args[0] === 'join') delete process.env.SECAGG_ID;
   let node: Parameters<typeof runNode> | undefined;

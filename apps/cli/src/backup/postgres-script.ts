@@ -25,15 +25,15 @@ export const needsScript = (tool: number, server: number): boolean =>
  * @param args the arguments of `pg_restore` that select the dump and its objects
  * @throws CommandError if a tool fails
  */
-export function restoreThroughScript(args: readonly string[], database: PostgresUrl): void {
+export async function restoreThroughScript(args: readonly string[], database: PostgresUrl): Promise<void> {
   const { writer, reader } = openPrivateFile();
   try {
     // The script has its own BEGIN and COMMIT. With psql's --single-transaction, a truncated script would commit.
-    runPostgres('pg_restore', ['--file=-', '--single-transaction', ...args], database, { output: writer });
+    await runPostgres('pg_restore', ['--file=-', '--single-transaction', ...args], database, { output: writer });
     // pg_restore has put its descriptor in append mode, in which a write ignores its position.
     adaptHeader(reader);
     const options = ['--no-psqlrc', '--no-password', '--quiet', '--set=ON_ERROR_STOP=1', '--file=-'];
-    runPostgres('psql', options, database, { input: reader });
+    await runPostgres('psql', options, database, { input: reader });
   } finally {
     closeSync(writer);
     closeSync(reader);

@@ -1,9 +1,11 @@
 /** Runs PostgreSQL's client tools. */
-import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CommandError } from '../output';
+import { deferStopSignals } from '../stop-signals';
 import { type PostgresUrl } from './postgres-url';
 
 type Program = 'pg_dump' | 'pg_restore' | 'psql';
@@ -14,23 +16,29 @@ interface Redirection {
   readonly output?: number;
 }
 
-const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
+interface ToolRun {
+  readonly status: number | null;
+  readonly signal: NodeJS.Signals | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
 
 /**
  * Runs a tool and returns its output, unless the output is redirected.
  * @throws CommandError if the tool is missing or fails
+ * @throws ExitWithStatus if this process receives a signal to stop, after the tool has exited
  */
-export function runPostgres(
+export async function runPostgres(
   program: Program,
   args: readonly string[],
   database: PostgresUrl,
   redirection: Redirection = {},
-): string {
-  const ended = spawnWithFiles(program, args, database, redirection);
-  if (ended.error && (ended.error as NodeJS.ErrnoException).code === 'ENOENT')
-    throw new CommandError(`${program} is not on PATH: install PostgreSQL's client programs`);
-  if (ended.status === 0) return redirection.output === undefined ? ended.stdout : '';
-  const reason = ended.error?.message ?? (ended.stderr.trim() || `no error output (signal: ${ended.signal ?? 'none'})`);
+): Promise<string> {
+  const { status, signal, stdout, stderr } = await deferStopSignals((stop) =>
+    withTlsFiles(database, (env) => runTool(program, args, env, redirection, stop)),
+  );
+  if (status === 0) return stdout;
+  const reason = stderr.trim() || `no error output (signal: ${signal ?? 'none'})`;
   const advice = adviseOnFailure(reason, database, redirection);
   throw new CommandError(`${program} failed: ${database.withoutPassword(reason)}${advice}`);
 }
@@ -48,12 +56,10 @@ function adviseOnFailure(reason: string, { hasOwnAuthorities }: PostgresUrl, { o
 }
 
 /** libpq reads certificates and keys only from files, so they are in a private directory while the tool runs. */
-function spawnWithFiles(
-  program: Program,
-  args: readonly string[],
+async function withTlsFiles(
   { environment, files }: PostgresUrl,
-  { input, output }: Redirection,
-): SpawnSyncReturns<string> {
+  run: (env: NodeJS.ProcessEnv) => Promise<ToolRun>,
+): Promise<ToolRun> {
   const env = { ...environment };
   let directory: string | undefined;
   try {
@@ -62,14 +68,35 @@ function spawnWithFiles(
       env[variable] = join(directory, variable);
       writeFileSync(env[variable], text, { mode: 0o600 });
     }
-    return spawnSync(program, args, {
-      env,
-      encoding: 'utf8',
-      stdio: [input ?? 'ignore', output ?? 'pipe', 'pipe'],
-      maxBuffer: MAX_OUTPUT_BYTES,
-    });
+    return await run(env);
   } finally {
     if (directory) rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+async function runTool(
+  program: Program,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv,
+  { input, output }: Redirection,
+  stop: AbortSignal,
+): Promise<ToolRun> {
+  const child = spawn(program, args, { env, stdio: [input ?? 'ignore', output ?? 'pipe', 'pipe'] });
+  const printed = { stdout: '', stderr: '' };
+  for (const name of ['stdout', 'stderr'] as const)
+    child[name]?.setEncoding('utf8').on('data', (text: string) => (printed[name] += text));
+  stop.addEventListener('abort', () => {
+    child.kill();
+    // If the tool is a wrapper script, its children could hold the pipes open.
+    for (const pipe of child.stdio) pipe?.destroy();
+  });
+  try {
+    const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
+    return { status, signal, ...printed };
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT') throw new CommandError(`${program} is not on PATH: install PostgreSQL's client programs`);
+    throw new CommandError(`${program} failed: ${message}`);
   }
 }
 
@@ -87,8 +114,8 @@ function createTemporaryDirectory(): string {
  * @returns the tool's major version
  * @throws CommandError if the tool is missing or too old
  */
-export function requireClientTool(program: Program, server: number, database: PostgresUrl): number {
-  const versionText = runPostgres(program, ['--version'], database).trim();
+export async function requireClientTool(program: Program, server: number, database: PostgresUrl): Promise<number> {
+  const versionText = (await runPostgres(program, ['--version'], database)).trim();
   const version = Number(/\) (\d+)/.exec(versionText)?.[1]);
   if (!(version >= server))
     throw new CommandError(`${program} is older than the server (PostgreSQL ${server}): ${versionText}`);

@@ -8,10 +8,11 @@ import { pathToFileURL } from 'node:url';
 import pg from 'pg';
 import { getErrorMessage, shellQuote } from '@secagg/host';
 import { CREATE_DATABASE, describeUnsuitableEncoding, PostgresClient } from '@secagg/postgres';
-import { makeDurably } from '../files';
+import { makeDurablyAsync } from '../files';
 import { addWarnings, CommandError } from '../output';
 import { requireProgram } from '../programs';
 import { cliSettings } from '../settings';
+import { deferStopSignals } from '../stop-signals';
 import {
   type RestoreAssumptions,
   checkAssumed,
@@ -40,15 +41,16 @@ export async function backUpPostgres(file: string) {
   if (existsSync(file)) throw new CommandError(`${file} already exists`);
   const { server, schema } = await inspectDatabase(database);
   if (schema === null) throw new CommandError('the database in DATABASE_URL has no coordinator tables');
-  requireClientTool('pg_dump', server, database);
-  makeDurably(file, (draft) => {
+  await requireClientTool('pg_dump', server, database);
+  const writeDump = async (draft: string): Promise<void> => {
     // Select tables by schema, so that tables added by later releases are included. The restoring user becomes their
     // owner.
     const tables = `--table=${pg.escapeIdentifier(schema)}.*`;
     const format = ['--format=custom', '--compress=1', `--lock-wait-timeout=${LOCK_WAIT_MS}`];
-    runPostgres('pg_dump', [...format, ...COMMON_ARGS, tables, `--file=${draft}`], database);
+    await runPostgres('pg_dump', [...format, ...COMMON_ARGS, tables, `--file=${draft}`], database);
     appendDigest(draft);
-  });
+  };
+  await deferStopSignals(() => makeDurablyAsync(file, writeDump));
   const result = { service: 'coordinator', store: 'postgres', file, bytes: statSync(file).size };
   return addWarnings(result, database.warnings);
 }
@@ -108,16 +110,16 @@ async function restoreDump(
   schema: string,
   assumed: RestoreAssumptions,
 ): Promise<number> {
-  const tool = requireClientTool('pg_restore', server, database);
-  const { tables, madeAtMs } = listBackupContents(backup, database, schema);
+  const tool = await requireClientTool('pg_restore', server, database);
+  const { tables, madeAtMs } = await listBackupContents(backup, database, schema);
   // A dump that `secagg backup` did not write can contain other schemas.
   const args = [...COMMON_ARGS, '--no-tablespaces', `--schema=${schema}`, '--', backup];
   if (needsScript(tool, server)) {
-    requireClientTool('psql', server, database);
-    restoreThroughScript(args, database);
+    await requireClientTool('psql', server, database);
+    await restoreThroughScript(args, database);
   } else {
     // The empty URL makes pg_restore read all connection settings from the environment.
-    runPostgres('pg_restore', ['--single-transaction', '--dbname=postgresql://', ...args], database);
+    await runPostgres('pg_restore', ['--single-transaction', '--dbname=postgresql://', ...args], database);
   }
   const values = `1, ${madeAtMs ?? 'NULL'}, ${assumed.rounds ?? 'NULL'}`;
   // A dump of a restored database that no coordinator has started has a marker, whose earlier time still applies.
@@ -137,12 +139,12 @@ async function restoreDump(
  * Lists a backup's tables in a schema.
  * @throws CommandError if the file was not written by `pg_dump`, or has no coordinator in that schema
  */
-function listBackupContents(
+async function listBackupContents(
   backup: string,
   database: PostgresUrl,
   schema: string,
-): { tables: string[]; madeAtMs: number | undefined } {
-  const lines = runPostgres('pg_restore', ['--list', '--', backup], database).split('\n');
+): Promise<{ tables: string[]; madeAtMs: number | undefined }> {
+  const lines = (await runPostgres('pg_restore', ['--list', '--', backup], database)).split('\n');
   // An entry has the schema, the table and the owner. These names are not quoted, although they can contain spaces.
   const entries = lines.flatMap((line) => /^\d+; \d+ \d+ TABLE (?!DATA )(.+)/.exec(line)?.[1] ?? []);
   const listTables = (name: string): string[] =>

@@ -5,6 +5,7 @@ import { makeBackup, restoreBackup } from '../backup/data-directory';
 import { command } from '../command';
 import { UsageError } from '../output';
 import { count, nonNegative } from '../parse';
+import { deferStopSignals } from '../stop-signals';
 import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 /** Loads the driver on demand, because it would slow down the start of every other command. */
@@ -23,7 +24,7 @@ export const backupCommand = () =>
     .action(async (paths, { postgres }) =>
       postgres
         ? (await loadPostgres()).backUpPostgres(...requirePaths(['file'], paths))
-        : makeBackup(...requirePaths(['dataDir', 'file'], paths)),
+        : deferStopSignals(() => makeBackup(...requirePaths(['dataDir', 'file'], paths))),
     );
 
 export const restoreCommand = () =>
@@ -55,7 +56,7 @@ export const restoreCommand = () =>
       const units = rho === undefined || rho === 0 ? rho : rhoToBudgetUnits(rho) + 1;
       return postgres
         ? (await loadPostgres()).restorePostgres(...requirePaths(['file'], paths), { units, rounds })
-        : restoreBackup(...requirePaths(['file', 'dataDir'], paths), { units, rounds });
+        : deferStopSignals(() => restoreBackup(...requirePaths(['file', 'dataDir'], paths), { units, rounds }));
     });
 
 /** Parties reject a larger jump in round numbers. */

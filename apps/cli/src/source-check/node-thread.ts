@@ -6,7 +6,7 @@ import { type SignalReplay, type SignalReplayRequest } from '@secagg/gateway-for
 import { type SpanCount, type SpanCountRequest } from '@secagg/gateway-formats/span-count';
 import { loadSqlite } from '@secagg/journal/sqlite';
 import { requireProgram } from '../programs';
-import { deferStopSignals } from './stop-signals';
+import { deferStopSignals } from '../stop-signals';
 
 type ProgressListener = (signals: number) => void;
 

@@ -5,7 +5,7 @@ import { constants } from 'node:os';
 import { finished } from 'node:stream/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { CommandError, ExitWithStatus } from '../output';
-import { STOP_SIGNALS } from './stop-signals';
+import { STOP_SIGNALS } from '../stop-signals';
 
 export interface CommandRun {
   readonly hasTimedOut: boolean;
