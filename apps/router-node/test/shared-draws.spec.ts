@@ -181,6 +181,14 @@ describe('if a later span connects a drawn request with an ordinary row', () => 
   });
 });
 
+it('removes a call whose duplicate preceded the claim of an aborted round', async () => {
+  await reportSpan(1);
+  await reportByHook();
+  expect(await store.runRound({}, 'unused')).toMatchObject({ [ORDINARY]: { samples: 2 } });
+  await reportSpan(0);
+  expect(await store.runRound()).toEqual({});
+});
+
 describe('a repeated report', () => {
   it('is neither drawn nor counted again', async () => {
     expect([await compare([call, call]), await compare()]).toEqual([1, 0]);

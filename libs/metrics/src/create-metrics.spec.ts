@@ -269,6 +269,33 @@ describe('events', () => {
       );
   });
 
+  it("records another replica's participants without counting its round", async () => {
+    const metrics = coordinator();
+    metrics.clustersKnown(['ab']);
+    metrics.participants('ab', 6, 0.75);
+    const text = await metrics.exposition();
+    const names = ['secure_agg_participants', 'federation_participation_rate', 'federated_rounds_completed_total'];
+    expect(names.map((name) => sample(text, `${name}{cluster="ab"}`))).toEqual([6, 0.75, 0]);
+  });
+
+  it("records no validation time if a node's own contribution is rejected", async () => {
+    const metrics = router();
+    metrics.contributionRefused('stale_round');
+    expect(sample(await metrics.exposition(), 'secure_agg_contribution_validation_seconds_count')).toBe(0);
+  });
+
+  it.each([
+    [{ protects: 'window' }, 0.5, 0.25],
+    [{ protects: 'window', drawn: 3 }, 3, 0.25],
+    [{ protects: 'event', drawn: 0.125 }, 0.5, undefined],
+  ] as const)('derives the drawn epsilon and the used ratio from %j', async (budget, drawn, ratio) => {
+    const metrics = router();
+    metrics.privacyBudget(new Map([['ab', { spent: 1.5, remaining: 6.5, request: 0.5, usedRatio: 0.25, ...budget }]]));
+    const text = await metrics.exposition();
+    expect(sample(text, 'secure_agg_privacy_drawn_request_epsilon{cluster="ab"}')).toBe(drawn);
+    expect(sample(text, 'secure_agg_privacy_budget_used_ratio{cluster="ab"}')).toBe(ratio);
+  });
+
   it('records the events of a node', async () => {
     const metrics = router();
     metrics.clustersKnown(['ab']);

@@ -69,6 +69,18 @@ describe('after a rollback', () => {
     expect(getBalance(charge(copy(original), { atMs }), atMs).spentUnits).toBe(0);
   });
 
+  it('dates a charge when it is found, if its epoch is still open', () => {
+    const atMs = now + 3 * DAY_MS;
+    const state = charge(copy(original), { atMs });
+    expect([30, 31].map((days) => getBalance(state, atMs + days * DAY_MS).rounds)).toEqual([22, 0]);
+  });
+
+  it('dates a charge that is found later one day after its epoch', () => {
+    const erasedAtMs = rounds[0].round.epoch.body.not_after_ms + DAY_MS;
+    const state = charge(copy(original), { atMs: erasedAtMs + 10 * DAY_MS });
+    expect([30, 31].map((days) => getBalance(state, erasedAtMs + days * DAY_MS).rounds)).toEqual([22, 0]);
+  });
+
   it('skips the rounds that a restore has assumed', () => {
     const state = copy(original);
     const atMs = now + 19.5 * ROUND_MS - fleet.view.policy.clock_tolerance_ms;

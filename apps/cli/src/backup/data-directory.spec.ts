@@ -10,6 +10,20 @@ import { makeBackup, restoreBackup } from './data-directory';
 
 let folder: string;
 const at = (...names: string[]) => join(folder, ...names);
+
+function query(file: string, statement: string): unknown {
+  const database = new Libsql(at(file));
+  const rows = database.prepare(statement).raw().all([]);
+  database.close();
+  return rows;
+}
+
+function execute(file: string, statement: string): void {
+  const database = new Libsql(at(file));
+  database.exec(statement);
+  database.close();
+}
+
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'secagg-restore-'));
   mkdirSync(at('from'));
@@ -78,13 +92,45 @@ describe('when the backup lacks the signing key', () => {
   });
 });
 
+describe('the marker of a restored database', () => {
+  it('has the time of the backup', () => {
+    const clock = jest.spyOn(Date, 'now').mockReturnValue(1_800_000_000_123);
+    makeBackup(at('from'), at('dated'));
+    clock.mockRestore();
+    restoreBackup(at('dated'), at('to'), {});
+    expect(query('to/router.db', 'SELECT made_at_ms, assumed_units FROM backup_mark')).toEqual([
+      [1_800_000_000_123, null],
+    ]);
+  });
+
+  it("has a node's assumed spending, rounded up", async () => {
+    await secagg('restore', at('backup'), at('to'), '--assume-spent-rho', '0.1');
+    // A tenth of 2^40 is 109,951,162,777.6.
+    expect(query('to/router.db', 'SELECT assumed_units FROM backup_mark')).toEqual([[109_951_162_778]]);
+  });
+
+  it("has a coordinator's assumed rounds", async () => {
+    execute('old-backup', 'CREATE TABLE journal (id INTEGER)');
+    await secagg('restore', at('old-backup'), at('to'), '--assume-rounds', '7');
+    expect(query('to/coordinator.db', 'SELECT assumed_numbers FROM backup_mark')).toEqual([[7]]);
+  });
+});
+
+describe('a restore', () => {
+  it("rejects a committee's database, which also has a journal", () => {
+    execute('committee', 'CREATE TABLE journal (id INTEGER); CREATE TABLE epoch_secret (id INTEGER)');
+    expect(() => restoreBackup(at('committee'), at('to'), {})).toThrow('not a backup of a coordinator');
+  });
+
+  it("rejects a plain copy of a node's database", () =>
+    expect(() => restoreBackup(at('from/router.db'), at('to'), {})).toThrow('not made by `secagg backup`'));
+
+  it("rejects a coordinator's assumption for a node", () =>
+    expect(() => restoreBackup(at('backup'), at('to'), { rounds: 7 })).toThrow('--assume-rounds applies only'));
+});
+
 it("retains the time but not the assumption of a restored database's marker", () => {
-  const readMarker = (file: string): unknown => {
-    const database = new Libsql(at(file));
-    const rows = database.prepare('SELECT made_at_ms, assumed_units FROM backup_mark').raw().all([]);
-    database.close();
-    return rows;
-  };
+  const readMarker = (file: string): unknown => query(file, 'SELECT made_at_ms, assumed_units FROM backup_mark');
   restoreBackup(at('backup'), at('to'), { units: 1 });
   const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 1000);
   makeBackup(at('to'), at('again'));

@@ -1,6 +1,6 @@
 import { defaultFields, type RoundConfig } from '@secagg/schema';
 import { createSignedLayout, listSignedKeys } from '@secagg/schema/internal';
-import { chooseSlot, preparationMs, toLocalSendTime, chooseResumedSlot } from './slot';
+import { chooseSlot, preparationMs, readyBySlot, toLocalSendTime, chooseResumedSlot } from './slot';
 
 describe('the announced time', () => {
   const delayMs = 200;
@@ -113,5 +113,20 @@ describe('the slot of a contribution', () => {
   it('uses the announced delay for a contribution prepared before a restart', () => {
     const { sendAtMs } = chooseResumedSlot(round({ delayMs: 5000 }), { sendSpreadMs: 0 }, announced + 20_000);
     expect(sendAtMs).toBe(announced + 25_000);
+  });
+});
+
+describe('with a slot in 900 ms, and 200 ms to record the contribution', () => {
+  beforeEach(() => jest.useFakeTimers());
+  afterEach(() => jest.useRealTimers());
+
+  it.each([
+    [699, 'contribution'],
+    [701, undefined],
+  ])('resolves a preparation of %i ms to %p', async (durationMs, expected) => {
+    const preparing = new Promise((resolve) => void setTimeout(resolve, durationMs, 'contribution'));
+    const ready = readyBySlot(preparing, { seenAtMs: 0, sendAtMs: 1000 }, 200, 100, new AbortController().signal);
+    await jest.advanceTimersByTimeAsync(1000);
+    expect(await ready).toBe(expected);
   });
 });
