@@ -106,9 +106,9 @@ function describeLimitsWithQuotas({ max_round_rho_units: round }: ClusterPolicy,
     // `readAcceptedTerms` recognises the first clause.
     'The policy has quotas, so these values hold at any traffic. They compare a request with its absence, or with ' +
       `another outcome, latency, cost or score. Its model or task has an epsilon of up to ${toEpsilon(2 * round)} per round.`,
-    'They assume that a request does not change when other reports arrive, for example by filling a batch. Other ' +
-      "cases are higher, such as a client's retries, a shared comparison or a limit per requester; see " +
-      'docs/guide/privacy.md.',
+    'They assume that a request changes neither when other reports arrive, for example by filling a batch, nor when ' +
+      "the node claims them for a round. Other cases are higher, such as a client's retries, a shared comparison or " +
+      'a limit per requester; see docs/guide/privacy.md.',
   ];
 }
 

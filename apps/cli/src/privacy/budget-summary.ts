@@ -43,7 +43,8 @@ function describeBound({ protects }: Spending, bound: Bound | undefined): string
   if (bound.reason === null)
     return bound.quotas
       ? [
-          'The fleet has quotas, so these values hold at any traffic, if a request does not change when other reports arrive.',
+          'The fleet has quotas, so these values hold at any traffic, if a request changes neither when other ' +
+            'reports arrive nor when the node claims them for a round.',
         ]
       : [];
   const { round, budget } = bound.epsilon;

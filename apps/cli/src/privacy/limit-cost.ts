@@ -34,8 +34,9 @@ const WITH_QUOTAS = {
     '`epsilon` and the budget compare a request with its absence, or with another outcome, latency, cost or score; ' +
     '`changed_request_epsilon` also covers another model or task',
   at_limit:
-    'with quotas, these values hold at any traffic, if a request does not change when other reports arrive; other ' +
-    'cases are higher, such as a request that counts twice or reaches requestsPerRequester (docs/guide/privacy.md)',
+    'with quotas, these values hold at any traffic, if a request changes neither when other reports arrive nor when ' +
+    'the node claims them for a round; other cases are higher, such as a request that counts twice or reaches ' +
+    'requestsPerRequester (docs/guide/privacy.md)',
 };
 
 const COMPARES_WITHOUT_QUOTAS =

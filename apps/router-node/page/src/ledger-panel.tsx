@@ -65,7 +65,7 @@ const Bound = ({ bound, privacy }: { bound: NonNullable<Props['bound']>; privacy
     {renderInlineCode(
       bound.reason ??
         (bound.quotas
-          ? 'The fleet has quotas, so this holds at any traffic, if a request does not change when other reports arrive.'
+          ? 'The fleet has quotas, so this holds at any traffic, if a request changes neither when other reports arrive nor when the node claims them for a round.'
           : ''),
     )}
   </p>
