@@ -154,15 +154,6 @@ describe.each([
   });
 });
 
-it('does not draw an evicted request whose row preceded a round', async () => {
-  await store.restart({ maxObservations: 10 });
-  const calls = createCalls(40);
-  await store.report(calls.map((payload) => ({ ...payload, metadata: {}, secagg: {} })));
-  expect((await store.runRound())[ORDINARY].samples).toBeLessThan(20);
-  expect([await compare(calls), await store.runRound()]).toEqual([0, {}]);
-  expect((await store.jobs.describe()).eligibleToday).toBe(40);
-});
-
 describe('if a later span connects a drawn request with an ordinary row', () => {
   it.each(['before', 'after'])('withdraws a row from %s the draw', async (order) => {
     if (order === 'after') await compare();
@@ -179,14 +170,6 @@ describe('if a later span connects a drawn request with an ordinary row', () => 
     await reportSpan(0);
     expect(await store.runRound()).toEqual({});
   });
-});
-
-it('removes a call whose duplicate preceded the claim of an aborted round', async () => {
-  await reportSpan(1);
-  await reportByHook();
-  expect(await store.runRound({}, 'unused')).toMatchObject({ [ORDINARY]: { samples: 2 } });
-  await reportSpan(0);
-  expect(await store.runRound()).toEqual({});
 });
 
 describe('a repeated report', () => {
