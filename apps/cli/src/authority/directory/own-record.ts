@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { jsonText, readJson, replaceFile } from '../../files';
+import { jsonText, readBytes, readJson, replaceFile } from '../../files';
 import { CommandError } from '../../output';
 import { recordSchema } from './fleet-record';
 
@@ -25,23 +25,33 @@ type Own = z.infer<typeof ownSchema>;
 export const createDamageError = (file: string): CommandError =>
   new CommandError(`${file} is damaged; restore it from a backup, and repeat later revocations`);
 
+/** The content that was last read or written. A renewal of every party would otherwise validate it thousands of times. */
+let latest: { readonly bytes: Uint8Array; readonly own: Own } | undefined;
+
 /**
+ * Returns a value that the caller must not modify.
  * @param path the fleet directory
  * @throws CommandError if the file is damaged
  */
 export function readOwn(path: string): Own {
   const file = join(path, OWN_FILE);
   if (!existsSync(file)) return {};
+  const bytes = readBytes(file);
+  if (latest && Buffer.compare(latest.bytes, bytes) === 0) return latest.own;
   const { success, data } = ownSchema.safeParse(readJson(file));
   if (!success) throw createDamageError(file);
+  latest = { bytes, own: data };
   return data;
 }
 
 /** Replaces a part. Call it before the shared file is written, so that an interruption cannot lose the change. */
 export function writeOwn(path: string, part: Own): void {
-  const before = readOwn(path);
-  const after = jsonText({ ...before, ...part });
-  if (Buffer.compare(jsonText(before), after) !== 0) replaceFile(join(path, OWN_FILE), after);
+  const file = join(path, OWN_FILE);
+  const own = { ...readOwn(path), ...part };
+  const bytes = jsonText(own);
+  if (existsSync(file) && Buffer.compare(readBytes(file), bytes) === 0) return;
+  replaceFile(file, bytes);
+  latest = { bytes, own };
 }
 
 /** Deduplicates and sorts serial numbers. */
@@ -52,7 +62,7 @@ export function addOwn<T extends Issued>(record: T, own: Issued | undefined): T 
   if (!own) return record;
   const invitations = { ...record.invitations };
   for (const [key, invitation] of Object.entries(own.invitations ?? {}))
-    if (!Object.hasOwn(invitations, key) || invitation.state === 'cancelled') invitations[key] = invitation;
+    if (!Object.hasOwn(invitations, key) || invitation.state === 'cancelled') invitations[key] = { ...invitation };
   return {
     ...record,
     next_serial: Math.max(record.next_serial, own.next_serial),
@@ -65,9 +75,9 @@ export function addOwn<T extends Issued>(record: T, own: Issued | undefined): T 
 /** Returns the directory's own entries after it has changed its record. An unchanged entry may have been received. */
 export function applyChange(own: Issued, before: Issued | undefined, after: Issued): Issued {
   const [wasOwn, wasRevoked] = [new Set(own.revoked_serials), new Set(before?.revoked_serials)];
-  const changed = Object.entries(after.invitations ?? {}).filter(
-    ([key, { state }]) => before?.invitations?.[key]?.state !== state,
-  );
+  const changed = Object.entries(after.invitations ?? {})
+    .filter(([key, { state }]) => before?.invitations?.[key]?.state !== state)
+    .map(([key, invitation]) => [key, { ...invitation }] as const);
   return {
     next_serial: after.next_serial,
     revoked_serials: after.revoked_serials.filter((serial) => wasOwn.has(serial) || !wasRevoked.has(serial)),

@@ -188,5 +188,5 @@ function joinClusters(directory: FleetDirectory, authority: Authority, waiting: 
 function recordUsedInvitation(directory: FleetDirectory, { public_key }: Invitation, certified: Uint8Array): void {
   const record = directory.record();
   const used = { ...record.used_invitations, [hex(public_key)]: hex(certified) };
-  directory.writeRecord({ ...record, used_invitations: used });
+  directory.writeRecord({ ...record, used_invitations: used }, record);
 }

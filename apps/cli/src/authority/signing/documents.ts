@@ -50,7 +50,7 @@ export function certify(
     notAfterMs: Math.round(now + days * DAY_MS),
   });
   // Persist the counter first, so that a serial number is never reused.
-  directory.writeRecord({ ...record, next_serial: record.next_serial + 1 });
+  directory.writeRecord({ ...record, next_serial: record.next_serial + 1 }, record);
   const path = directory.writeParty(subject.id, certificate, authority.publicKey, secretKey);
   return { serial: record.next_serial, path };
 }
