@@ -26,3 +26,16 @@ it('warns about missing nodes only after the joining period', async () => {
     await running.stop();
   }
 });
+
+it('logs a journal event with a message and its fields', async () => {
+  const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  fleet.writeDocuments();
+  const running = await TestCoordinator.start(fleet, fleet.config());
+  try {
+    const findEvent = () => running.log.find(({ event }) => event === 'epoch-started');
+    await until(() => findEvent() !== undefined);
+    expect(findEvent()).toMatchObject({ msg: 'epoch setup started', epoch: 1 });
+  } finally {
+    await running.stop();
+  }
+});

@@ -5,12 +5,12 @@ const format = async (record: object, verbose = false): Promise<string> =>
   (await createLogFormatter({ verbose }))(JSON.stringify({ level: 30, time: 1, id: 'eu-0', ...record }));
 
 it('names the events that matter to an operator', async () => {
-  const line = stripVTControlCharacters(await format({ msg: 'event', event: 'round-announced', round: 7 }));
+  const line = stripVTControlCharacters(await format({ msg: 'round started', event: 'round-announced', round: 7 }));
   expect(line).toMatch(/^\[[\d:]{8}\] INFO \(eu-0\): round started \(round=7\)\n$/);
 });
 
 it('omits routine steps unless it is verbose', async () => {
-  const step = { msg: 'event', event: 'vote-received' };
+  const step = { msg: 'a committee member voted', event: 'vote-received' };
   expect(await format(step)).toBe('');
   expect(await format(step, true)).toContain('vote-received');
 });

@@ -9,18 +9,17 @@ type LogRecord = Readonly<Record<string, unknown>>;
 
 const INFO = 30;
 
-/** The coordinator's journal events that matter to an operator and have no log line of their own. */
-const EVENT_MESSAGES: ReadonlyMap<unknown, string> = new Map([
-  ['enrolment-asked', 'a node requested a certificate'],
-  ['fleet-updated', 'fleet documents accepted'],
-  ['epoch-proposed', 'committee selected'],
-  ['round-announced', 'round started'],
-  ['abort-proposed', 'aborting the round'],
+/** The coordinator's journal events that matter to an operator and have no other log line. The rest are routine. */
+const NOTABLE_EVENTS: ReadonlySet<unknown> = new Set([
+  'enrolment-asked',
+  'fleet-updated',
+  'epoch-proposed',
+  'round-announced',
+  'abort-proposed',
 ]);
 
 /** Routine protocol steps, whose outcome a later line reports. */
 const STEPS: ReadonlySet<unknown> = new Set([
-  'event',
   'setting up a new epoch',
   'contribution prepared',
   'contributions checked',
@@ -67,9 +66,10 @@ export async function createLogFormatter({ verbose }: FormatOptions = {}): Promi
   const format = pretty.prettyFactory({ colorize, translateTime: 'SYS:HH:MM:ss' });
   return (line) => {
     const { level, time, service, id = service, ...record } = JSON.parse(line) as LogRecord;
-    const eventMessage = record.msg === 'event' ? EVENT_MESSAGES.get(record.event) : undefined;
-    if (!verbose && level === INFO && !eventMessage && STEPS.has(record.msg)) return '';
-    const msg = formatMessage(eventMessage ? { ...record, msg: eventMessage, event: undefined } : record);
+    const isNotable = NOTABLE_EVENTS.has(record.event);
+    const isRoutine = record.event === undefined ? STEPS.has(record.msg) : !isNotable;
+    if (!verbose && level === INFO && isRoutine) return '';
+    const msg = formatMessage(isNotable ? { ...record, event: undefined } : record);
     return format({ level, time, name: escapeControls(String(id)), msg });
   };
 }
