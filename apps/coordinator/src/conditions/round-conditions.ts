@@ -11,6 +11,13 @@ export const insufficientParticipants = defineCondition({
   remedies: () => [
     CHECK_NODE_STATUS,
     { actor: 'operator', text: 'if nodes missed the deadline, give them more time with a longer `durationMs`' },
+    {
+      actor: 'node_owner',
+      text:
+        'if a node still reports `slot_missed` after that, raise its `prepareMs` by the same amount, and never tune ' +
+        'that setting to its traffic',
+    },
+    { actor: 'operator', text: 'if the rounds are scheduled, wait for the retry, which starts automatically' },
   ],
 });
 

@@ -37,6 +37,11 @@ it('advises a new node to wait after it skips a round', () => {
   expect(listTexts(condition)).toEqual([expect.stringMatching(/^wait /)]);
 });
 
+it('advises the retry, then `durationMs`, and then `prepareMs` after a missed slot', () => {
+  const condition = roundSkipped({ round: 3, problem: 'it was late', code: 'slot_missed', isExpected: false });
+  expect(listTexts(condition).join('\n')).toMatch(/retry.*\n.*durationMs.*\n.*prepareMs.*never tune/);
+});
+
 it.each<[string, Omit<MissedRound, 'round'>]>([
   ['fewer groups', { cause: 'group_too_small' }],
   ['too few members', { cause: 'unusable' }],

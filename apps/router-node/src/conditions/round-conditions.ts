@@ -63,6 +63,18 @@ export const budgetExhausted = defineCondition<SpentBudget | InsufficientBudget>
   remedies: (facts) => ('isClusterWide' in facts ? adviseOnInsufficientBudget(facts) : adviseOnSpentBudget(facts)),
 });
 
+/** The order matters, because a node skips every round whose deadline is shorter than its `prepareMs` needs. */
+const adviseOnMissedSlot = (): Remedy[] => [
+  { actor: 'node_owner', text: 'wait for the retry or the next round, which the node joins automatically' },
+  { actor: 'operator', text: "if this recurs, raise `durationMs` in the coordinator's plan, for example by 30 s" },
+  {
+    actor: 'node_owner',
+    text:
+      `if it recurs after that, raise ${named('prepareMs')} by the same amount; never tune it to your traffic, ` +
+      "because the send time would then reveal the traffic's volume",
+  },
+];
+
 export const roundSkipped = defineCondition<{ round: number; problem: string; code: string; isExpected: boolean }>({
   reason: 'round_skipped',
   summary:
@@ -70,13 +82,15 @@ export const roundSkipped = defineCondition<{ round: number; problem: string; co
     'store is newer than the period, or if its clock has since been corrected.',
   severity: ({ isExpected }) => (isExpected ? 'note' : 'due'),
   detail: ({ round, problem, code }) => `this node did not join round ${round}: ${problem} (${code})`,
-  remedies: ({ isExpected }) =>
-    isExpected
-      ? [{ actor: 'node_owner', text: 'wait for a later round, which the node joins automatically' }]
-      : [
-          { actor: 'node_owner', text: 'correct the cause if it is on this node, and wait for the next round' },
-          { actor: 'operator', text: "check the coordinator's plan otherwise" },
-        ],
+  remedies: ({ isExpected, code }) => {
+    if (isExpected)
+      return [{ actor: 'node_owner', text: 'wait for a later round, which the node joins automatically' }];
+    if (code === 'slot_missed') return adviseOnMissedSlot();
+    return [
+      { actor: 'node_owner', text: 'correct the cause if it is on this node, and wait for the next round' },
+      { actor: 'operator', text: "check the coordinator's plan otherwise" },
+    ];
+  },
 });
 
 export const resultOverdue = defineCondition<{ hasResult: boolean }>({
