@@ -120,6 +120,16 @@ it.each([
   expect((await onTerminal(...init, join(directory, `fleet${flags.length}`), ...flags)).out).toMatch(step);
 });
 
+it.each([
+  ['https://secagg.example', ['LIMITS_TRUSTED_PROXIES', 'MONITOR_HOST', 'MONITOR_PORT', 'CONFIG']],
+  ['http://secagg.example:8400', ['MONITOR_HOST', 'MONITOR_PORT', 'CONFIG']],
+  ['http://127.0.0.1:8400', ['CONFIG']],
+])('suggests the settings of a coordinator at %s', async (url, variables) => {
+  const init = `fleet init acme --owners one --models m --nodes a,b,c --coordinator ${url} --dir`.split(' ');
+  const { out } = await onTerminal(...init, join(directory, `server${variables.length}`));
+  expect(out.match(/(?<=SECAGG_)\w+/g)).toEqual(variables);
+});
+
 it('uses the singular for one colluder', async () => {
   const { colluders } = await json(...'fleet up acme --local --models m --dry-run'.split(' '));
   expect(colluders).toContain('(1 corrupt committee member and 1 other router)');

@@ -9,6 +9,8 @@ import { chooseRetentionDays } from '../policy/owners/capacity';
 import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
 import { type FleetDraft } from './fleet-draft';
 
+export const LOOPBACK_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '[::1]'];
+
 const DAYS = 365;
 const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
 
@@ -56,7 +58,7 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
 /** Listens on loopback behind a TLS proxy, and on all addresses if other machines connect directly. */
 function chooseListenAddress(url: string): { host: string; port: number } {
   const { protocol, hostname, port } = new URL(url);
-  const isDirect = protocol === 'http:' && !['localhost', '127.0.0.1', '[::1]'].includes(hostname);
+  const isDirect = protocol === 'http:' && !LOOPBACK_HOSTS.includes(hostname);
   const loopback = protocol === 'http:' && hostname === '[::1]' ? '::1' : '127.0.0.1';
   return { host: isDirect ? '::' : loopback, port: protocol === 'http:' ? Number(port || 80) : 8400 };
 }

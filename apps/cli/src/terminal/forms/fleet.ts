@@ -1,8 +1,10 @@
 /** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
 import { dirname } from 'node:path';
+import { formatWithVariable } from '@secagg/host';
 import { type ChangedWatch } from '../../authority/clusters/changes';
 import { type FleetDirectory } from '../../authority/directory/fleet-directory';
 import { clusterName, getDefaultFleet } from '../../authority/directory/fleet-lookup';
+import { LOOPBACK_HOSTS } from '../../authority/init/first-coordinator';
 import { type InitialisedFleet } from '../../authority/init/init-fleet';
 import { type OfflineApproval, type PublishedApproval } from '../../authority/membership/approval-steps';
 import { describeContact } from '../../authority/membership/contacts';
@@ -80,16 +82,31 @@ const publishFile = (invocation: Invocation): Step => [
   suggest(invocation, 'fleet publish --signed', invocation.options.out),
 ];
 
+/** Only an https URL implies a proxy. Without a proxy, trusting one would let clients forge their addresses. */
+function suggestServerCommand(config: string, invocation: Invocation): string {
+  const { protocol, hostname } = new URL(String(getDirectory(invocation).record().coordinator));
+  const hasProxy = protocol === 'https:';
+  const isLocal = !hasProxy && LOOPBACK_HOSTS.includes(hostname);
+  const variables = {
+    ...(hasProxy && { SECAGG_LIMITS_TRUSTED_PROXIES: '1' }),
+    ...(!isLocal && { SECAGG_MONITOR_HOST: '127.0.0.1', SECAGG_MONITOR_PORT: '9400' }),
+  };
+  return Object.entries(variables).reduceRight(
+    (command, [name, value]) => formatWithVariable(name, value, command),
+    suggestService('coordinator', config),
+  );
+}
+
 function startFleet({ invitations, coordinator }: InitialisedFleet, invocation: Invocation): Step {
   if (invitations && invocation.options.dev)
     return ['start the fleet', suggest(invocation, 'fleet up', invocation.args[0])];
   if (invitations && coordinator)
     return [
       `copy only ${dirname(coordinator)} to a server, keep \`secagg fleet maintain\` running on this ` +
-        'machine, and start the coordinator on the server',
-      suggestService('coordinator', coordinator),
+        'machine, and start the coordinator on the server, either as a service (docs/guide/run-a-fleet.md) or in a terminal',
+      suggestServerCommand(coordinator, invocation),
     ];
-  if (coordinator) return ['start the coordinator', suggestService('coordinator', coordinator)];
+  if (coordinator) return ['start the coordinator', suggestServerCommand(coordinator, invocation)];
   return ['issue a certificate to each party', suggest(invocation, 'fleet issue coordinator --roles coordinator')];
 }
 
