@@ -2,7 +2,7 @@
 import { shellQuote } from '@secagg/host';
 import { type Command } from 'commander';
 import { getFullName } from './command';
-import { getExecutable } from './terminal/suggestions';
+import { getExecutable } from './executable';
 
 /** The one-line summary of every top-level command, by heading and in the order of the overview. */
 const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {

@@ -5,7 +5,7 @@ import { type Actor, type Remedy, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { clusterName, getDefaultFleet } from './authority/directory/fleet-lookup';
 import { olderNode } from './status/conditions';
-import { getExecutable } from './terminal/suggestions';
+import { getExecutable } from './executable';
 
 /** The roles of a person who looks at a node. */
 export const OWNERS: readonly Actor[] = ['node_owner', 'gateway_owner'];

@@ -8,7 +8,7 @@ import { isReadDenied } from '@secagg/schema/internal';
 import { Option } from 'commander';
 import { coordinatorUrl, findMemberNode, getDefaultFleet } from './authority/directory/fleet-lookup';
 import { recordFleetChoice } from './authority/directory/hidden-node';
-import { findLocalNode, WHERE_TO_RUN } from './node/local-node';
+import { adviseOnMissingNode, findLocalNode } from './node/local-node';
 import { UsageError } from './output';
 import { serviceUrl } from './parse';
 import { getServiceUrl, readOwnToken } from './service-set-up';
@@ -119,6 +119,7 @@ export function withRouterNode<Reply>(
   const token = file === undefined ? undefined : readToken(file);
   if (url !== undefined) return withClient(new RouterNodeClient({ url, token }), ask);
   const node = findLocalNode();
-  if (!node) throw new UsageError(`no node was set up here; pass its URL, or ${WHERE_TO_RUN} or secagg start`);
+  if (!node)
+    throw new UsageError(`you have set up no node here; pass its URL, or ${adviseOnMissingNode('secagg start')}`);
   return withClient(new RouterNodeClient({ url: getServiceUrl(node), token: token ?? readOwnToken(node) }), ask);
 }

@@ -8,7 +8,7 @@ import { HOOK_PATH } from '../litellm-hook';
 import { findLocalNode } from '../node/local-node';
 import { CommandResult, CommandError } from '../output';
 import { getServiceUrl, type SetUp } from '../service-set-up';
-import { getExecutable } from '../terminal/suggestions';
+import { getExecutable } from '../executable';
 import { NODE_FORMS } from '../terminal/forms/node';
 
 const REPORTING_CONFIG = `litellm_settings:

@@ -14,19 +14,27 @@ const getDetail = ({ detail }: Pick<Facts, 'detail'>): string => detail;
 
 const SETTINGS_FIXES = {
   invalid: 'correct this setting',
-  missing:
-    'run the command in the directory where you ran secagg join, set SECAGG_CONFIG=FILE, or pass --coordinator or ' +
-    '--litellm',
+  missing: 'set SECAGG_CONFIG=FILE, or pass --coordinator or --litellm',
   no_program: 'pass the command that starts the service',
   silent_exit: 'run the command directly to see why',
 };
 
-export const badSettings = defineCondition<Facts & { readonly cause: keyof typeof SETTINGS_FIXES }>({
+interface SettingsFacts extends Facts {
+  readonly cause: keyof typeof SETTINGS_FIXES;
+  /** Advice that precedes the general fix. */
+  readonly advice?: string;
+}
+
+export const badSettings = defineCondition<SettingsFacts>({
   reason: 'settings',
   summary: 'A setting is missing or invalid.',
   severity: 'broken',
   detail: getDetail,
-  remedies: ({ owner, cause }) => [{ actor: owner, text: SETTINGS_FIXES[cause] }],
+  remedies: ({ owner, cause, advice }) =>
+    (advice ? [advice, `or ${SETTINGS_FIXES[cause]}`] : [SETTINGS_FIXES[cause]]).map((text) => ({
+      actor: owner,
+      text,
+    })),
 });
 
 const defineKeyCondition = (reason: string, summary: string) =>

@@ -18,6 +18,7 @@ import {
   portTaken,
 } from './conditions';
 import { type Finding, ok, report, toReportedFindings } from './finding';
+import { adviseOnMissingNode } from '../node/local-node';
 import { isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
 import { describeFailure } from '../failure';
 import { findMemberNode, getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
@@ -110,7 +111,12 @@ const reportInvalidSettings = (lines: readonly string[], owner: Owner): Finding[
 
 const reportNothingSet = (): Finding =>
   report(
-    badSettings({ owner: 'node_owner', cause: 'missing', detail: 'no service is configured in this environment' }),
+    badSettings({
+      owner: 'node_owner',
+      cause: 'missing',
+      detail: 'no service is configured in this environment',
+      advice: adviseOnMissingNode(),
+    }),
   );
 
 /** Runs the service's start command with `--check-config`. */

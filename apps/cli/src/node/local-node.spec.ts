@@ -91,6 +91,22 @@ it('lets SECAGG_ID select one of several nodes', () => {
   expect(findLocalNode()).toBeUndefined();
 });
 
+(process.getuid?.() === 0 ? describe : describe.skip)("in the directory of another user's node", () => {
+  it.each(['status', 'doctor', 'names', 'budget show', 'round result'])(
+    'names the owner, and a way to run %s',
+    async (line) => {
+      const file = addNode('berlin');
+      chownSync(file, 54321, 54321);
+      cwd.mockReturnValue(join(root, 'berlin'));
+      const { out, err } = await secagg(...line.split(' '));
+      expect(out + err).toContain('as the user with the id 54321');
+      expect(out + err).not.toContain('where you ran');
+      process.env.SECAGG_CONFIG = /SECAGG_CONFIG=(\S+) .*secagg.* status/.exec(out + err)?.[1];
+      expect(findLocalNode()?.id).toBe('berlin');
+    },
+  );
+});
+
 it("sends the node's token only to its configured address", async () => {
   const tokens: unknown[] = [];
   const server = createServer(({ headers }, response) => {

@@ -1,11 +1,44 @@
 /** Finds the node that a command means if it has no URL. */
-import { readdirSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { formatWithVariable } from '@secagg/host';
+import { getExecutable } from '../executable';
 import { UsageError } from '../output';
 import { isConfigured, isNode, type SetUp } from '../service-set-up';
-import { isOwnNode, readLocalSetUp, readNodeSettings } from './node-directory';
+import { getConfigPath, isOwnNode, readLocalSetUp, readNodeSettings } from './node-directory';
 
-export const WHERE_TO_RUN = 'run the command in the directory where you ran secagg join';
+/**
+ * Returns the advice for a command that has found no node.
+ * @param others the commands besides `secagg join` that create a suitable directory
+ */
+export function adviseOnMissingNode(...others: readonly string[]): string {
+  const cwd = process.cwd();
+  const foreign = [cwd, ...listEntries(cwd)].find((path) => existsSync(getConfigPath(path)) && !isOwnNode(path));
+  if (foreign === undefined)
+    return `run the command in the directory where you ran ${['secagg join', ...others].join(' or ')}`;
+  const config = getConfigPath(foreign);
+  const advice = `run the command as ${describeOwner(config)}, who owns the node in ${foreign}`;
+  if (!isReadable(config)) return advice;
+  const example = formatWithVariable('SECAGG_CONFIG', config, `${getExecutable()} status`);
+  return `${advice}; if you trust that user's configuration, you can also select it, as in: ${example}`;
+}
+
+/** Node.js cannot look up the name of another user. */
+function describeOwner(path: string): string {
+  const { uid } = statSync(path);
+  const { status, stdout } = spawnSync('id', ['-nu', String(uid)], { encoding: 'utf8' });
+  return status === 0 ? `the user ${stdout.trim()}` : `the user with the id ${uid}`;
+}
+
+function isReadable(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Returns the node that the environment configures, or that `secagg start` or `secagg join` set up here.

@@ -2,13 +2,8 @@
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
 import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
+import { getExecutable } from '../executable';
 import { type Invocation } from './form';
-
-/** Returns the command with which the user runs the CLI, because only a global installation puts it on the PATH. */
-export function getExecutable(): string {
-  if (process.env.npm_lifecycle_event === 'secagg') return 'npm run --silent secagg --';
-  return process.env.npm_lifecycle_event === 'npx' ? 'npx secagg' : 'secagg';
-}
 
 /** Formats a command for the invocation's fleet directory. It uses the variable, because some commands lack `--dir`. */
 export function suggest({ options: { dir } }: Invocation, command: string, ...args: readonly unknown[]): string {

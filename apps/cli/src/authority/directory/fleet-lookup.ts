@@ -12,7 +12,7 @@ import { FleetDirectory, readAuthorityKey } from './fleet-directory';
 import { recordFleetChoice } from './hidden-node';
 import { CommandError, UsageError } from '../../output';
 import { serviceUrl, parseText } from '../../parse';
-import { findLocalNode, WHERE_TO_RUN } from '../../node/local-node';
+import { adviseOnMissingNode, findLocalNode } from '../../node/local-node';
 import { type SetUp } from '../../service-set-up';
 import { cliSettings } from '../../settings';
 
@@ -63,7 +63,7 @@ export function findMemberNode(): SetUp | undefined {
   return node?.standalone ? undefined : node;
 }
 
-const OR_RUN_ELSEWHERE = `, or ${WHERE_TO_RUN} or secagg fleet init`;
+const suggestOtherDirectory = (): string => `, or ${adviseOnMissingNode('secagg fleet init')}`;
 
 /**
  * Returns the fleet's only cluster, as the default for `--cluster`.
@@ -77,7 +77,7 @@ export function onlyCluster(directory?: FleetDirectory): ClusterHash {
   const joined = directory ? undefined : findMemberNode()?.cluster;
   if (joined !== undefined) return clusterHash.parse(joined);
   throw new UsageError(
-    `no cluster specified; pass --cluster <name or hash>${record || directory ? '' : OR_RUN_ELSEWHERE}`,
+    `no cluster specified; pass --cluster <name or hash>${record || directory ? '' : suggestOtherDirectory()}`,
   );
 }
 
@@ -148,7 +148,7 @@ export function coordinatorUrl(given: string | undefined, directory?: FleetDirec
   if (given === undefined && !directory && fleet.findRecord()) recordFleetChoice(fleet);
   const url = given ?? fleet.findRecord()?.coordinator ?? (directory ? undefined : findMemberNode()?.coordinatorUrl);
   if (url !== undefined) return serviceUrl(url);
-  const alternative = directory || fleet.findRecord() ? '' : OR_RUN_ELSEWHERE;
+  const alternative = directory || fleet.findRecord() ? '' : suggestOtherDirectory();
   throw new UsageError(`no coordinator is configured in ${fleet.path}; pass its URL${alternative}`);
 }
 

@@ -3,7 +3,7 @@ import { type SignalOutcome, type SignalReplay } from '@secagg/gateway-formats/s
 import { addTotals, ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { CommandError, CommandResult, ExitWithStatus } from '../../output';
-import { getExecutable } from '../../terminal/suggestions';
+import { getExecutable } from '../../executable';
 import { replaySignals } from '../node-thread';
 import { formatFleetCommands, formatTrialCommands } from './commands';
 import { gatherEvidence } from './evidence';
