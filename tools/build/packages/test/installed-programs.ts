@@ -1,5 +1,5 @@
 /** The tests that `secagg` must pass, whether it was installed from git or from a tarball. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { workspace } from './examples';
 import { run, SMALL_DEMO } from './installed-package';
@@ -24,6 +24,12 @@ export function testInstalledPrograms(getProject: () => string): void {
     await run(getProject(), 'npx', 'secagg', 'litellm', 'init');
     const hook = readFileSync(join(workspace, 'deploy/litellm/secagg_router.py'), 'utf8');
     expect(readFileSync(join(getProject(), 'secagg_router.py'), 'utf8')).toBe(hook);
+  });
+
+  it('contains the files that the guides deploy', () => {
+    const units = readdirSync(join(workspace, 'deploy/systemd')).map((name) => `systemd/${name}`);
+    const files = [...units, 'nginx/secagg.conf', 'prometheus/rules.yml', 'grafana/secagg.json'];
+    expect(files.filter((file) => !existsSync(join(getProject(), 'node_modules/secagg/deploy', file)))).toEqual([]);
   });
 
   it('runs an audited round', async () => {
