@@ -62,7 +62,10 @@ function adaptCommand(command: string): string {
     .replace('fleet up trial', '$& --coordinator http://127.0.0.1:8400')
     .replace('traffic.mjs --local', `$& ${NODE_PORTS.join(' ')}`)
     .replace('round start --wait', `$& ${HELD_ROUND_OPTIONS}`);
-  return useFreePorts(explicit).replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
+  return useFreePorts(explicit).replace(
+    /\bnpx secagg |^secagg /,
+    `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `,
+  );
 }
 
 /** Types a command into an interactive shell, which then exits with the command's status. */
@@ -76,7 +79,7 @@ function paste(command: string, shell: readonly string[] = SHELL): Terminal {
  * Matches the commands that need no process: those without shell syntax, except `backup`, which shows that the package
  * can load its database driver.
  */
-const PLAIN_COMMAND = /^npx secagg (?!backup )([\w ,./:@-]+)$/;
+const PLAIN_COMMAND = /^(?:npx )?secagg (?!backup )([\w ,./:@-]+)$/;
 
 async function runInProcess(line: string): Promise<string> {
   const home = process.cwd();
@@ -176,7 +179,8 @@ it('pools rounds, and exports them for a spreadsheet', async () => {
 });
 
 it("runs a member's checks", async () => {
-  await runAll(readGuideCommands('join-a-fleet', 'Check the node'));
+  for (const command of readGuideCommands('join-a-fleet', 'Check the node').slice(1))
+    await run(command.replace('runuser -u secagg -- ', 'SECAGG_CONFIG=router-0/router-node.json npx '));
   expect(await runAll(readGuideCommands('connect-a-gateway', 'Check what counts'))).toContain(
     'in the catalogue, 0 not',
   );
@@ -206,8 +210,11 @@ it("lets a member audit with only its node's key", async () => {
 
 it('verifies the regressions, and backs up both services', async () => {
   expect(await runAll(readGuideCommands(REGRESSIONS_GUIDE, 'Verify the report'))).toMatch(/^VERIFIED/);
-  expect(await runAll(readGuideCommands('run-a-fleet', 'Back up the fleet'))).toContain('"coordinator"');
-  expect(await runAll(readGuideCommands('join-a-fleet', 'Keep it running'))).toContain('"router-node"');
+  const [ofCoordinator] = readGuideCommands('run-a-fleet', 'Back up the fleet');
+  const [ofNode] = readGuideCommands('join-a-fleet', 'Keep it running');
+  const data = 'fleet/parties/coordinator/data';
+  expect(await run(ofCoordinator.replace('/var/lib/secagg-coordinator', data))).toContain('"coordinator"');
+  expect(await run(ofNode.replace('/var/lib/secagg-join', 'router-0'))).toContain('"router-node"');
 });
 
 it("predicts the standard errors of the guide's fleet", async () => {
@@ -228,15 +235,14 @@ it.each([
 
 it('adds a router and maintains the fleet', async () => {
   const result = await run('npx secagg round result');
-  const [invite, joinFleet] = readGuideCommands('run-a-fleet', 'Add a router');
-  const [asMember] = readGuideCommands('join-a-fleet', 'Start the node');
-  expect(joinFleet.replace('tokyo', 'berlin')).toBe(asMember);
+  const [invite] = readGuideCommands('run-a-fleet', 'Add a router');
+  const [, joinFleet] = readGuideBlocks('join-a-fleet', 'Start the node', 'sh');
   await run(invite);
   // The guide describes a production fleet. This local fleet has one machine and one invitation file.
   const joinLocally = joinFleet.replace(/https\S+ @\S+/, 'http://127.0.0.1:8400 @fleet/invitations.txt');
   await run(`${joinLocally} --dir tokyo --port 8506 &`);
   await eventually('the new router is ready', async () => (await fetchReadinessReasons('8506')).length === 0);
-  await run(`${readGuideCommands('run-a-fleet', 'Start the maintainer')[0]} --once`);
+  await run('secagg fleet maintain --once');
 
   const [revoke, epoch, model, handOver, ...rest] = readGuideCommands('run-a-fleet', 'Change the fleet');
   expect(rest).toEqual([]);

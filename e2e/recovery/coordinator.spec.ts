@@ -28,7 +28,7 @@ describe.each(['the embedded database', ...(server ? ['PostgreSQL'] : [])])('a c
 
   it('skips the lost numbers after losing the disk', async () => {
     const { fleet, databaseUrl } = rehearsal;
-    await rehearsal.run('server', `npx secagg backup ${databaseUrl ? '--postgres' : 'data'} coordinator.backup`);
+    await rehearsal.run('server', `secagg backup ${databaseUrl ? '--postgres' : 'data'} coordinator.backup`);
     const lost = await rehearsal.runRound();
     await rehearsal.killCoordinator();
     rmSync(rehearsal.onServer('data'), { recursive: true, force: true });

@@ -17,7 +17,7 @@ beforeEach(async () => {
   await rehearsal.start();
   // A restore of an older backup skips more rounds than epochs, so the fleet has the numbers of a long life.
   await rehearsal.killCoordinator();
-  await rehearsal.run('server', 'npx secagg backup data coordinator.backup');
+  await rehearsal.run('server', 'secagg backup data coordinator.backup');
   rmSync(rehearsal.onServer('data'), { recursive: true });
   fleet.clock.advance(600_000);
   await rehearsal.follow('Restore the embedded database');

@@ -28,6 +28,6 @@ it('can pay for its rounds while a carried charge counts', () => {
 
 it('returns to the default period with the printed commands', async () => {
   for (const { line } of readExamples("The authority's key").at(-1) ?? [])
-    await fleet.operate(line.replace('npx secagg ', '').replace('CLUSTER', 'eu'));
+    await fleet.operate(line.replace('secagg ', '').replace('CLUSTER', 'eu'));
   expect(readPolicy().periods?.min_ms).toBe(DEFAULT_PERIOD_MS);
 });

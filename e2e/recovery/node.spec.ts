@@ -26,8 +26,8 @@ async function loseMachine(): Promise<void> {
 
 /** Leaves only a new backup and the files that were saved on the first day. */
 async function backUpAndLoseMachine(): Promise<void> {
-  rmSync(fleet.at(`${NODE}.backup`), { force: true });
-  expect(await rehearsal.run('node', `npx secagg backup ${NODE}/data ${NODE}.backup`)).not.toContain('warnings');
+  rmSync(fleet.at('node.backup'), { force: true });
+  expect(await rehearsal.run('node', `secagg backup ${NODE}/data node.backup`)).not.toContain('warnings');
   await loseMachine();
   cpSync(fleet.at('saved'), fleet.at(NODE), { recursive: true });
 }

@@ -34,7 +34,7 @@ describe.each(['the embedded database', ...(server ? ['PostgreSQL'] : [])])('a c
   it('restores a backup after it has started without its database', async () => {
     const { databaseUrl, fleet } = rehearsal;
     await rehearsal.runRound();
-    await rehearsal.run('server', `npx secagg backup ${databaseUrl ? '--postgres' : 'data'} coordinator.backup`);
+    await rehearsal.run('server', `secagg backup ${databaseUrl ? '--postgres' : 'data'} coordinator.backup`);
     await loseDisk();
     await rehearsal.follow('Without a backup');
     await eventually('a skipped epoch', async () => (await fetchEpoch(rehearsal)) > 4096);
@@ -97,7 +97,7 @@ describe('a fleet with the embedded database', () => {
   });
 
   it('can test a backup while the fleet runs', async () => {
-    await rehearsal.run('server', 'npx secagg backup data coordinator.backup');
+    await rehearsal.run('server', 'secagg backup data coordinator.backup');
     const [restored] = await rehearsal.follow('Test a backup');
     expect(restored).toContain('coordinator.db');
   });

@@ -1,6 +1,7 @@
 /**
  * A recommended fleet on which a spec follows docs/guide/recover.md. The coordinator is a process, and has its own
- * directory, so that it never sees the maintainer's files.
+ * directory, so that it never sees the maintainer's files. The commands are translated for services in a terminal, as
+ * the page's table describes. tools/testing/deploy/test/systemd.scheduled.spec.ts runs them under systemd.
  *
  * @example
  * ```ts
@@ -101,20 +102,21 @@ export class Rehearsal {
   }
 
   /** Runs a command line on a machine, and returns its output. A service starts with the settings of a held round. */
-  async run(machine: Machine, line: string): Promise<string> {
+  async run(machine: Machine, printed: string): Promise<string> {
     const directory = machine === 'server' ? this.onServer() : this.fleet.root;
-    if (line === 'SECAGG_CONFIG=coordinator.json npx secagg coordinator') return this.startCoordinator();
-    if (line === 'SECAGG_REPAIR_JOURNAL=true SECAGG_CONFIG=coordinator.json npx secagg coordinator')
+    const [, action, unit] = /^systemctl (.+) secagg-(coordinator|join)$/.exec(printed) ?? [];
+    if (action) return this.controlService(action, unit);
+    if (/^SECAGG_REPAIR_JOURNAL=true .* secagg coordinator$/.test(printed))
       return this.startCoordinator({ SECAGG_REPAIR_JOURNAL: 'true' });
-    if (line === `SECAGG_CONFIG=${NODE}/router-node.json npx secagg router-node`) return this.startNode();
-    if (!line.startsWith('npx secagg ')) return execFileSync('sh', ['-c', line], { cwd: directory, encoding: 'utf8' });
-    const args = line.split(' ').slice(2);
-    const output = await this.runCli(
-      directory,
-      args.filter((word) => word !== '--start'),
-    );
+    // The specs copy the files themselves, and one user owns them all.
+    if (/^(chown|install|tar) /.test(printed)) return '';
+    const line = printed
+      .replaceAll('/var/lib/secagg-coordinator', 'data')
+      .replaceAll('/var/lib/secagg-join', NODE)
+      .replaceAll('/etc/secagg/', '');
+    if (!line.startsWith('secagg ')) return execFileSync('sh', ['-c', line], { cwd: directory, encoding: 'utf8' });
+    const output = await this.runCli(directory, line.split(' ').slice(1));
     this.printedKey = /"public_key": ?"(\w+)"/.exec(output)?.[1] ?? this.printedKey;
-    if (args.includes('--start')) await this.startNode();
     return output;
   }
 
@@ -150,6 +152,16 @@ export class Rehearsal {
 
   close(): Promise<void> {
     return this.fleet.close();
+  }
+
+  private async controlService(action: string, unit: string): Promise<string> {
+    const { fleet } = this;
+    if (action === 'stop' || action === 'restart') {
+      if (unit === 'coordinator') await fleet.coordinator?.stop();
+      else if (fleet.nodes.has(NODE)) await fleet.stopNode(NODE);
+    }
+    if (action === 'stop') return '';
+    return unit === 'coordinator' ? this.startCoordinator() : this.startNode();
   }
 
   private async startCoordinator(settings: Record<string, string> = {}): Promise<string> {

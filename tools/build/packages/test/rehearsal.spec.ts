@@ -2,8 +2,9 @@
  * Runs the README's trial and then the rehearsal of "Run a fleet", in terminals and from the packed package. Each
  * machine is a directory, and nginx terminates TLS. The tests run in order.
  *
- * The commands differ from the printed ones only in their addresses and their period. So that no step races against
- * the machine, the test skips the period on a shifted clock, and holds the rounds through the coordinator's plan.
+ * The commands differ from the printed ones only in their addresses, their period and the package's path.
+ * So that no step races against the machine,
+ * the test skips the period on a shifted clock, and holds the rounds through the coordinator's plan.
  */
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,11 +16,10 @@ import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '@secagg/testbed/hel
 import { canRunNginx, getCertificatePath, startNginx } from '@secagg/testbed/nginx';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
-import { workspace } from './examples';
 import { usePackedProject } from './packed-project';
 
 const WAIT_MS = 300_000;
-/** The period is too long to pass in real time, and still too short for the budget. */
+/** The period is too long to pass in real time. */
 const PERIOD_S = 1800;
 const TRIAL_NODES = 6;
 const MEMBERS = ['berlin', 'lagos', 'lima', 'osaka'];
@@ -33,9 +33,8 @@ const TRAFFIC = {
   'reasoning:general': { success: 0.95, quality: 0.9 },
 };
 
-const GUIDE = readFileSync(join(workspace, 'docs/guide/run-a-fleet.md'), 'utf8');
 const readSection = (heading: string): string[] => readGuideCommands('run-a-fleet', heading);
-const [ENTER, INIT, MAINTAIN, SERVE, JOIN, STATUS, SEND, RESULT, RETRY, SCRAPE, CLEAN_UP, ...UNTESTED] =
+const [ENTER, INIT, MAINTAIN, SERVE, JOIN, STATUS, SEND, RESULT, NEXT_RESULT, SCRAPE, CLEAN_UP, ...UNTESTED] =
   readSection('Rehearse the deployment');
 
 const project = usePackedProject(['secagg']);
@@ -63,11 +62,13 @@ function start(machine: string, command: string, settings: Record<string, string
     .replace(/\b8510\b/, String(ports.nodes[MEMBERS.indexOf(machine)]))
     .replace('secagg.example', `127.0.0.1:${ports.proxy}`)
     .replace(/--every-s \d+/, `--every-s ${PERIOD_S}`)
-    .replace('@berlin', `@${machine}`);
+    .replace('@berlin', `@${machine}`)
+    .replace('/opt/secagg/lib', project.directory);
   const env = {
     ...clock.environment,
     ...settings,
     HOME: join(project.directory, 'machines'),
+    PATH: `${join(project.directory, 'node_modules/.bin')}:${process.env.PATH}`,
     NODE_EXTRA_CA_CERTS: getCertificatePath(project.directory),
     // Offline, npx cannot fetch another package of the same name.
     npm_config_offline: 'true',
@@ -154,12 +155,7 @@ async function sendTrafficForPeriod(): Promise<void> {
 
 jest.setTimeout(2 * WAIT_MS);
 
-it('rehearses the commands of production', () => {
-  expect([SERVE]).toEqual(readSection('Start the coordinator'));
-  expect([MAINTAIN]).toEqual(readSection('Start the maintainer'));
-  expect(JOIN).toContain(readGuideCommands('join-a-fleet', 'Start the node')[0]);
-  expect(UNTESTED).toEqual([]);
-});
+it('tests every command of the rehearsal', () => expect(UNTESTED).toEqual([]));
 
 (canRunNginx() ? describe : describe.skip)('from the trial to production', () => {
   let stopNginx: (() => Promise<void>) | undefined;
@@ -191,10 +187,13 @@ it('rehearses the commands of production', () => {
     filesAfterTrial = listFiles();
   });
 
-  it('creates the rehearsal with the warning that the guide explains', async () => {
+  it('creates a rehearsal whose schedule fits its budget', async () => {
     await changeDirectories(ENTER);
-    const output = await run('operator', INIT);
-    expect(GUIDE).toContain(`"${/the budget pays for only \d+ rounds in \d+ days/.exec(output)?.[0]}"`);
+    // Use the printed period here, because it determines the cost.
+    const plan = await run('operator', `${INIT.replace('--every-s ', '--every-s=')} --dry-run`);
+    expect(plan).toContain('120 s');
+    expect(plan).not.toMatch(/budget\s+pays\s+for\s+only/);
+    expect((await run('operator', INIT)).replace(/\s+/g, ' ')).toContain(SERVE);
   });
 
   it('connects every member through the TLS proxy', async () => {
@@ -203,13 +202,13 @@ it('rehearses the commands of production', () => {
     await startCoordinator();
     await Promise.all(MEMBERS.map(startNode));
     await waitForActiveNodes();
-    let report = '';
-    const areAllConnected = async (): Promise<boolean> => {
-      report = await run('operator', `${STATUS} || true`);
-      return MEMBERS.every((member) => new RegExp(`${member} +connected`).test(report)) && /4 of 4 seats/.test(report);
+    const isWell = async (): Promise<boolean> => {
+      const report = await run('operator', `${STATUS} || true`);
+      const areAllConnected = MEMBERS.every((member) => new RegExp(`${member} +connected`).test(report));
+      return areAllConnected && /4 of 4 seats/.test(report) && report.includes('fleet rehearsal: well');
     };
-    await eventually('the status to list every node', areAllConnected, WAIT_MS);
-    expect(report).toMatch(/fleet rehearsal: degraded[^]*does not fit the budget/);
+    await eventually('the status to be well, and to list every node', isWell, WAIT_MS);
+    expect(await run('berlin', 'secagg doctor')).not.toContain('FAULT');
   });
 
   it('verifies the scheduled round', async () => {
@@ -217,13 +216,9 @@ it('rehearses the commands of production', () => {
     await finishRound(RESULT, 1, MEMBERS.length);
   });
 
-  it('rejects an early retry, and names the time for it', async () => {
-    await expect(run('operator', RETRY)).rejects.toThrow(/due\s+at\s+\d{4}-/);
-  });
-
-  it('verifies a retry, which counts only the new traffic', async () => {
+  it('verifies the next round, which counts only the new traffic', async () => {
     await sendTrafficForPeriod();
-    await finishRound(RETRY, 2, MEMBERS.length);
+    await finishRound(NEXT_RESULT, 2, MEMBERS.length);
   });
 
   it('scrapes the number of routers', async () => {
@@ -237,7 +232,7 @@ it('rehearses the commands of production', () => {
   });
 
   it('admits the same member to production at the same address', async () => {
-    // The guide asks for a new directory, because the operator's first one contains the trial.
+    // Production has a directory of its own.
     workingDirectories.set('operator', resolveOn('operator', 'production'));
     mkdirSync(resolveOn('operator'));
     await run('operator', readSection('Choose the policy')[0]);
