@@ -96,6 +96,25 @@ jobs:
       - run: npm run soak
         if: ${{ !cancelled() }}
 
+  # These specs boot machines with systemd, so they skip themselves in the unprivileged container above.
+  systemd:
+    if: github.event_name == 'schedule' || (github.event_name == 'workflow_dispatch' && !inputs.skip-scheduled)
+    runs-on: ubuntu-latest
+    container:
+      image: node:24-bookworm
+      options: --init --privileged
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: git config --system --add safe.directory '*'
+      - run: apt-get update && apt-get install --yes --no-install-recommends debootstrap iproute2 procps systemd-container
+      - run: npm test -- systemd.scheduled systemd-upgrade.scheduled
+        env:
+          # Makes the specs fail if they would otherwise skip themselves.
+          TEST_REQUIRE_SYSTEMD: 'true'
+
   # Runs the README's commands as a new user would, without installing anything first.
   laptop:
     name: README on ${{ matrix.os }}
