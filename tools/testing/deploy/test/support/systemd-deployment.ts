@@ -148,7 +148,7 @@ class SystemdDeployment {
       if (latest === before) return false;
       const found = await this.readResult();
       const { aggregation_round: round, reward_signals: pairs } = found.signal;
-      return round > before && found.participants.length === MEMBERS.length && 'gpt-4o:general' in pairs && found;
+      return round > before && found.participants?.length === MEMBERS.length && 'gpt-4o:general' in pairs && found;
     });
     expect(result.participants).toEqual(MEMBERS);
     // The standard error is at most 0.012.
