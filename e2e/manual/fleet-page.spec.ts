@@ -196,7 +196,7 @@ it("prints the guide's lines for a gateway when a node joins", async () => {
     ...readGuideCommands('connect-a-gateway', 'OpenTelemetry'),
   ];
   const printed = await run('npx secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir router-0');
-  for (const line of lines) expect(printed).toContain(adaptCommand(line.replace('npx ', '')));
+  for (const line of lines) expect(printed).toContain(useFreePorts(line.replace('npx ', '')));
 });
 
 it("lets a member audit with only its node's key", async () => {
