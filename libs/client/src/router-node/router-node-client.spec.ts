@@ -22,7 +22,7 @@ it('stops waiting for a vector result when the client closes', async () => {
 
 it('does not let a ranking wait for a slow name server', async () => {
   jest.useFakeTimers({ doNotFake: ['nextTick', 'queueMicrotask'] });
-  jest.spyOn(dns, 'lookup').mockImplementation((() => undefined) as unknown as typeof dns.lookup);
+  jest.spyOn(dns, 'lookup').mockImplementation(() => undefined);
   const client = new RouterNodeClient({ url: 'http://node.invalid', attempts: 1, environment: {} });
   try {
     const failure = client.rank({ task: 'code', candidates: ['a'] }).catch((error: Error) => error.message);

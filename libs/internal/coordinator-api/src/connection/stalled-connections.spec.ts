@@ -22,7 +22,7 @@ beforeEach(() => {
   sockets = [];
   lookups = [];
   stalls = 0;
-  // The clock advances only when a test says so.
+  // Only the tests advance the clock.
   jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate', 'queueMicrotask', 'hrtime'] });
   const hold = (_host: string, _options: unknown, callback: (typeof lookups)[number]) => {
     stalls += 1;
