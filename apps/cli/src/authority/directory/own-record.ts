@@ -1,7 +1,7 @@
 /**
  * Stores a second copy of what this directory has itself issued and revoked. Operators send fleet.json and
  * revocation-history.json to each other, which overwrites the recipient's files. Reading combines each file with this
- * one, so the recipient loses nothing, and can tell its own revocations from those that it has received.
+ * one, so the recipient loses nothing, and can distinguish its own revocations from those that it has received.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,13 @@ export const OWN_FILE = 'own-record.json';
 
 /** The fields of fleet.json that a received file must not undo. */
 const issuedSchema = z.object(
-  recordSchema.pick({ next_serial: true, revoked_serials: true, invitations: true, used_invitations: true }).shape,
+  recordSchema.pick({
+    next_serial: true,
+    revoked_serials: true,
+    invitations: true,
+    used_invitations: true,
+    hand_overs: true,
+  }).shape,
 );
 export type Issued = z.infer<typeof issuedSchema>;
 
@@ -69,6 +75,7 @@ export function addOwn<T extends Issued>(record: T, own: Issued | undefined): T 
     revoked_serials: normaliseSerials([...record.revoked_serials, ...own.revoked_serials]),
     ...(Object.keys(invitations).length > 0 && { invitations }),
     ...(own.used_invitations && { used_invitations: { ...record.used_invitations, ...own.used_invitations } }),
+    ...((own.hand_overs?.length ?? 0) > (record.hand_overs?.length ?? 0) && { hand_overs: own.hand_overs }),
   };
 }
 
@@ -83,5 +90,6 @@ export function applyChange(own: Issued, before: Issued | undefined, after: Issu
     revoked_serials: after.revoked_serials.filter((serial) => wasOwn.has(serial) || !wasRevoked.has(serial)),
     invitations: { ...own.invitations, ...Object.fromEntries(changed) },
     used_invitations: after.used_invitations,
+    hand_overs: after.hand_overs,
   };
 }

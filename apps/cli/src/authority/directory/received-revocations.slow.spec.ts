@@ -2,7 +2,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { verifyFleet } from '@secagg/protocol';
 import { type Applicant, AuthorityCopy } from '../../../test/support/authority-copy';
+import { handOver } from '../publishing/hand-over';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
 let original: AuthorityCopy;
@@ -114,6 +116,85 @@ it('does not date its own interrupted revocation as a received one', () => {
     outcomes.add(hasBegun);
   }
   expect([...outcomes]).toEqual([false, true]);
+});
+
+describe('when an earlier release has last written the recipient', () => {
+  const removeOwnRecord = (): void => rmSync(recipient.directory.at('own-record.json'));
+
+  it('retains its own revocation', () => {
+    sender.renew('operator');
+    recipient.revoke('lima');
+    removeOwnRecord();
+    recipient.receive(sender);
+    recipient.renew('operator');
+    expect(recipient.findKey('lima')).toBeUndefined();
+  });
+
+  it('does not use a serial number twice', () => {
+    const key = recipient.admit('rome');
+    removeOwnRecord();
+    recipient.receive(sender);
+    recipient.admit('riga');
+    recipient.revoke('riga');
+    expect(recipient.findKey('rome')).toBe(key);
+  });
+
+  it("applies the sender's revocation to its own renewal", () => {
+    sender.revoke('lima');
+    recipient.rotate('lima');
+    removeOwnRecord();
+    recipient.receive(sender);
+    recipient.merge(sender.documents);
+    sender.merge(recipient.documents);
+    expect([recipient.findKey('lima'), sender.findKey('lima')]).toEqual([undefined, undefined]);
+  });
+});
+
+it('applies a revocation whose witness it has revoked for another party', () => {
+  sender.renew('lima');
+  sender.revoke('lima');
+  recipient.admit('rome');
+  recipient.revoke('rome');
+  recipient.rotate('lima');
+  recipient.receive(sender);
+  recipient.renew('operator');
+  rmSync(recipient.directory.at('parties', 'rome'), { recursive: true });
+  recipient.renew('operator');
+  sender.merge(recipient.documents);
+  expect([recipient.findKey('lima'), sender.findKey('lima')]).toEqual([undefined, undefined]);
+});
+
+it("retains a replacement that has the number of the sender's revoked renewal", () => {
+  sender.renew('lima');
+  sender.revoke('lima');
+  recipient.revoke('lima');
+  const key = recipient.admit('lima');
+  recipient.receive(sender);
+  recipient.renew('operator');
+  expect(recipient.findKey('lima')).toBe(key);
+});
+
+it("accepts the sender's replacement after an interruption", () => {
+  sender.revoke('lima');
+  const key = sender.admit('lima');
+  recipient.renew('operator');
+  recipient.renew('lima');
+  recipient.receive(sender);
+  const lost: number[] = [];
+  for (let writes = 0; writes < 6; writes++) {
+    const copy = recipient.copy();
+    copy.interrupt(() => copy.renew('operator'), writes);
+    copy.merge(sender.documents);
+    if (copy.findKey('lima') !== key) lost.push(writes);
+  }
+  expect(lost).toEqual([]);
+});
+
+it('retains a hand-over if an earlier fleet.json arrives', async () => {
+  await handOver(recipient.directory, undefined, join(root, 'signed.json'));
+  recipient.receive(sender);
+  recipient.renew('operator');
+  expect(() => verifyFleet(original.directory.publicKey(), recipient.documents)).not.toThrow();
 });
 
 it('rejects a damaged own-record.json', () => {

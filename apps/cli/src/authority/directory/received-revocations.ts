@@ -1,8 +1,10 @@
 /** Applies the revocations that have arrived in another copy's fleet.json or revocation-history.json. */
 import { existsSync } from 'node:fs';
+import { hex } from '@secagg/protocol';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type Certificate } from '@secagg/schema';
 import { type FleetDirectory } from './fleet-directory';
+import { normaliseSerials } from './own-record';
 import {
   addRevoked,
   listReceived,
@@ -27,7 +29,7 @@ export function applyReceived(directory: FleetDirectory, parties: ReadonlyMap<st
   const own = new Set(directory.ownRecord().revoked_serials);
   const signed = new Set(directory.listSignedRevocations());
   const serials = new Set(directory.record().revoked_serials.filter((held) => !own.has(held) && !signed.has(held)));
-  const revocations = listReceived(directory.path);
+  const revocations = listReceived(directory.path, signed);
   if (serials.size === 0 && revocations.size === 0) return;
   const history = readRevocations(directory.path);
   const named = new Set([...history.revoked.values()].flatMap((revocation) => revocation.serials));
@@ -36,8 +38,11 @@ export function applyReceived(directory: FleetDirectory, parties: ReadonlyMap<st
   for (const certificate of parties.values()) {
     const { id, serial } = certificate;
     if (own.has(serial) || signed.has(serial)) continue;
+    const recorded = history.revoked.get(id);
+    // A replacement can have the number that the other copy gave to a renewal of the revoked key.
+    const isForKey = recorded?.keys.includes(hex(certificate.public_key)) === true;
     const isForParty = (held: number): boolean =>
-      serials.has(held) && (!named.has(held) || history.revoked.get(id)?.serials.includes(held) === true);
+      serials.has(held) && (!named.has(held) || (isForKey && recorded.serials.includes(held)));
     const revocation = revocations.get(id);
     const renewedFrom = history.renewed.get(id) ?? [];
     const witness = revocation ? revocation.witness : [serial, ...renewedFrom].find(isForParty);
@@ -47,18 +52,21 @@ export function applyReceived(directory: FleetDirectory, parties: ReadonlyMap<st
     if (isCovered) covered.push({ certificate, witness, latestMs });
     else if (serials.has(serial) && canSign) directory.reissue(certificate);
   }
-  // After an interruption between these writes, the revocations count as this directory's own, so no party returns.
-  const coveredSerials = covered.map(({ certificate }) => certificate.serial);
-  directory.revoke([...serials, ...coveredSerials]);
-  updateRevocations(directory.path, (next) => covered.forEach((entry) => addCovered(next, entry)));
+  // One write stores the numbers with their dates, so an interruption neither loses a revocation nor dates it as new.
+  const added = [...serials, ...covered.map(({ certificate }) => certificate.serial)];
+  const before = directory.ownRecord();
+  const issued = { ...before, revoked_serials: normaliseSerials([...before.revoked_serials, ...added]) };
+  updateRevocations(directory.path, (next) => covered.forEach((entry) => addCovered(next, entry)), issued);
+  directory.revoke(added);
 }
 
 /** Applies the first two conditions of docs/design/adr/0252-revocations-by-name.md to this directory's own roster. */
 const isReadmission = (
   { not_before_ms: fromMs }: Certificate,
-  { latest_ms: latestMs, witness }: Revocation,
+  { latest_ms: latestMs, witness, origin }: Revocation,
   signed: ReadonlySet<number>,
-): boolean => fromMs + BACKDATED_MS > latestMs && witness !== undefined && signed.has(witness);
+): boolean =>
+  fromMs + BACKDATED_MS > latestMs && witness !== undefined && signed.has(witness) && signed.has(origin ?? witness);
 
 /**
  * Records a covered certificate. It must not receive today's date or become the witness, because the other copy may

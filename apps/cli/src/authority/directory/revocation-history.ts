@@ -9,7 +9,7 @@ import { hex } from '@secagg/protocol';
 import { type Certificate, certificateMessage, rosterMessage, type Signed } from '@secagg/schema';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../../files';
-import { createDamageError, OWN_FILE, readOwn, writeOwn } from './own-record';
+import { createDamageError, type Issued, OWN_FILE, readOwn, writeOwn } from './own-record';
 
 const HISTORY_FILE = 'revocation-history.json';
 
@@ -68,10 +68,18 @@ function readLastWritten(path: string): RevocationHistory {
 const isLater = (received: Revocation, own: Revocation | undefined): boolean =>
   own === undefined || received.latest_ms > own.latest_ms;
 
-/** Returns the revocations in a received file that are later than the directory's own. */
-export function listReceived(path: string): Map<string, Revocation> {
+/**
+ * Returns the revocations in a received file that are later than the directory's own.
+ * @param signed the serial numbers that the roster revokes, which identify an earlier release's own revocations
+ */
+export function listReceived(path: string, signed: ReadonlySet<number>): Map<string, Revocation> {
+  const shared = [...readShared(path).revoked];
+  if (readOwn(path).history === undefined)
+    return new Map(
+      shared.filter(([, { witness, keys }]) => keys.length > 0 && witness !== undefined && !signed.has(witness)),
+    );
   const own = readLastWritten(path).revoked;
-  return new Map([...readShared(path).revoked].filter(([id, revocation]) => isLater(revocation, own.get(id))));
+  return new Map(shared.filter(([id, revocation]) => isLater(revocation, own.get(id))));
 }
 
 function combine(received: Revocation, own: Revocation | undefined): Revocation {
@@ -97,11 +105,14 @@ export function readRevocations(path: string): RevocationHistory {
   return history;
 }
 
-/** Applies a change, and writes the files whose content differs. */
-export function updateRevocations(path: string, change: (history: RevocationHistory) => void): void {
+/**
+ * Applies a change, and writes the files whose content differs.
+ * @param issued the directory's own entries, if they must be stored in the same write
+ */
+export function updateRevocations(path: string, change: (history: RevocationHistory) => void, issued?: Issued): void {
   const history = readRevocations(path);
   change(history);
-  writeOwn(path, { history: encodeHistory(history) });
+  writeOwn(path, { history: encodeHistory(history), ...(issued && { issued }) });
   const [before, after] = [readShared(path), history].map((each) => jsonText(encodeHistory(each)));
   if (Buffer.compare(before, after) !== 0) replaceFile(join(path, HISTORY_FILE), after);
 }
