@@ -1,4 +1,4 @@
-// Runs the specs of `@secagg/ai-sdk` with `ai` 7. apps/router-node/test/ai-sdk-7.spec.ts starts Jest with this file.
+// Runs the specs of `@secagg/ai-sdk` with `ai` 7. apps/router-node/test/reports/ai-sdk-7.spec.ts starts Jest with this file.
 const { homedir } = require('node:os');
 const { join } = require('node:path');
 const preset = require('../../jest.preset.cjs');

@@ -13,8 +13,8 @@ const HTTP_SPECS = [
   'libs/internal/http/src/',
   'libs/internal/coordinator-api/src/http/',
   'apps/coordinator/test/reads.spec.ts',
-  'apps/router-node/test/api.spec.ts',
-  'apps/router-node/test/split-bodies.spec.ts',
+  'apps/router-node/test/service/api.spec.ts',
+  'apps/router-node/test/service/split-bodies.spec.ts',
 ];
 const CLI = 'node_modules/secagg/dist/tools/cli/main.js';
 

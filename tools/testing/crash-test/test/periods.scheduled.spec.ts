@@ -1,6 +1,6 @@
 /**
  * Kills the processes of a whole recommended fleet during rounds that run in real time.
- * apps/router-node/test/crash.spec.ts reaches the same crash points in one held round.
+ * apps/router-node/test/storage/crash.spec.ts reaches the same crash points in one held round.
  */
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { ROUTERS } from '@secagg/testbed/periods/period-fleet';

@@ -12,7 +12,7 @@ export { type CrashPoint, type Need, type Role } from './crash-point';
 export const crashPoints: readonly CrashPoint[] = [...coordinatorPoints, ...memberPoints, ...routerPoints];
 
 /**
- * Covered by `apps/router-node/test/at-rest.spec.ts`. Here, only the soak test rotates store keys, and it injects no
+ * Covered by `apps/router-node/test/storage/at-rest.spec.ts`. Here, only the soak test rotates store keys, and it injects no
  * crashes.
  */
 const killedElsewhere = ['in-durable:secrets-sealed-anew'];

@@ -1,3 +1,0 @@
-import { testClosedLoop } from './suites/closed-loop';
-
-testClosedLoop('recommended-exact');

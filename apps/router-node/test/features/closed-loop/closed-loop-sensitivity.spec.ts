@@ -1,0 +1,3 @@
+import { testClosedLoop } from './closed-loop';
+
+testClosedLoop('recommended-exact');

@@ -1,0 +1,73 @@
+/** Checks that a period of rejected batches degrades a node, unless a stranger sent them. */
+import { writeFileSync } from 'node:fs';
+import { type RouterNodeStatus } from '@secagg/client';
+import { DAY_MS } from '@secagg/schema/internal';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { useTestNode } from '../support/use-test-node';
+
+const [OLD, NEW, STRANGER] = ['old', 'renewed', 'stranger'].map((name) => `${name}-token-0123456789abcdef`);
+const ROW = JSON.stringify({ model: 'm1', task: 't1', success: true, latency_s: 1 });
+const node = useTestNode();
+let clock: ShiftedClock;
+let current: string;
+
+function setToken(token: string): void {
+  current = token;
+  writeFileSync(node.fleet.at('token'), token, { mode: 0o600 });
+}
+
+const start = (): Promise<void> => node.start({ ...clock.environment, SECAGG_TOKEN_FILE: node.fleet.at('token') });
+const getHeaders = (token: string) => ({ 'content-type': 'application/json', authorization: `Bearer ${token}` });
+const report = async (token: string, body = ROW): Promise<number> =>
+  (await node.call('POST', '/v1/observations', body, getHeaders(token))).status;
+
+async function readStatus(): Promise<RouterNodeStatus> {
+  const response = await fetch(`${node.url}/v1/status`, { headers: getHeaders(current) });
+  return (await response.json()) as RouterNodeStatus;
+}
+
+const findProblem = async () => (await readStatus()).due?.find(({ reason }) => reason === 'batches_rejected');
+
+beforeEach(async () => {
+  clock = ShiftedClock.install();
+  setToken(OLD);
+  await start();
+  await report(OLD);
+  expect((await readStatus()).reports?.accepted).toBe(1);
+});
+afterEach(() => clock.uninstall());
+
+it.each([
+  ['while it runs', false],
+  ['during a restart', true],
+])('reports a token that was rotated %s', async (_name, restarts) => {
+  if (restarts) await node.stop();
+  setToken(NEW);
+  if (restarts) await start();
+  clock.advance(0.9 * DAY_MS);
+  expect([await report(OLD), await findProblem()]).toEqual([401, undefined]);
+  clock.advance(0.2 * DAY_MS);
+  expect(await findProblem()).toMatchObject({ severity: 'due', action: expect.stringContaining('token') as string });
+  expect((await readStatus()).account?.current.summary).toContain("rejected the gateway's latest batch");
+  expect([await report(NEW), await findProblem()]).toEqual([202, undefined]);
+});
+
+describe('after a period without an accepted request', () => {
+  beforeEach(() => clock.advance(1.1 * DAY_MS));
+
+  it.each([
+    ['an unreadable body', '{'],
+    ['only invalid rows', '[{"model":1}]'],
+  ])('reports a batch with %s, for one period', async (_name, body) => {
+    await report(OLD, body);
+    expect(await findProblem()).toMatchObject({ severity: 'due' });
+    clock.advance(DAY_MS);
+    expect(await findProblem()).toBeUndefined();
+  });
+
+  it("ignores a stranger's batches", async () => {
+    expect([await report(STRANGER), await report(STRANGER, '{'), await report('')]).toEqual([401, 401, 401]);
+    expect(await findProblem()).toBeUndefined();
+    expect((await readStatus()).account?.current.summary).not.toContain('rejected');
+  });
+});
