@@ -381,7 +381,14 @@ export default tseslint.config(
     },
   },
   {
-    // The package's entry point is the only code that imports the services.
+    // The command needs the types of the settings that it writes.
+    files: ['apps/cli/src/service-settings.ts'],
+    rules: {
+      '@nx/enforce-module-boundaries': moduleBoundaries(boundaries, ['(coordinator|router-node)/src/config$']),
+    },
+  },
+  {
+    // The package's entry point is the only code that imports the services' implementations.
     files: ['libs/internal/library/src/**/*.ts'],
     rules: {
       '@nx/enforce-module-boundaries': moduleBoundaries(boundaries, [

@@ -15,6 +15,7 @@ import {
 import { partyKey } from '../node/party-key';
 import { ignoreSecretsInGit } from '../files';
 import { CommandError } from '../output';
+import { type NodeChanges } from '../service-settings';
 
 export async function setUpStandalone(
   directory: string,
@@ -29,12 +30,15 @@ export async function setUpStandalone(
     );
   if (before && Object.keys(comparisons).length > 0 && isNodeRunning(readLocalSetUp(directory)))
     throw new CommandError(`the node in ${directory} is already running; stop it to change its comparisons`);
-  const changes = { ...setUpComparisons(directory, comparisons, before ?? {}), ...(port !== undefined && { port }) };
+  const changes = {
+    ...setUpComparisons(directory, comparisons, before ?? {}),
+    ...(port !== undefined && ({ port } satisfies NodeChanges)),
+  };
   if (!before) {
     ignoreSecretsInGit(directory);
     await partyKey(directory, STANDALONE_PARTY);
   }
-  const settings = before ?? { id: STANDALONE_PARTY, standalone: true, ...NEW_NODE_SETTINGS };
+  const settings = before ?? ({ id: STANDALONE_PARTY, standalone: true, ...NEW_NODE_SETTINGS } satisfies NodeChanges);
   if (!before || Object.keys(changes).length > 0) writeNodeSettings(directory, { ...settings, ...changes });
   return { isNew: !before, isTokenNew: 'tokenFile' in changes };
 }

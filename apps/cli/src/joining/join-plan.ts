@@ -21,12 +21,13 @@ import {
 } from '../node/node-directory';
 import { CommandError } from '../output';
 import { declareMeasures } from './signal-declarations';
+import { type NodeChanges } from '../service-settings';
 
 export interface MemberOptions extends SignalDeclarations {
   readonly dir?: string;
   readonly port?: number;
   /** Overrides the settings that joining would choose. */
-  readonly settings?: NodeSettings;
+  readonly settings?: NodeChanges;
   readonly maxDrawnEpsilon?: number;
   readonly assumeSpentRho?: number;
   readonly unit?: 'example';

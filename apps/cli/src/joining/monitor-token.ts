@@ -4,11 +4,12 @@ import { systemRandom } from '@secagg/host';
 import { type FleetView, hex } from '@secagg/protocol';
 import { isWritten, writeSecret } from '../files';
 import { type NodeSettings } from '../node/node-directory';
+import { type NodeChanges } from '../service-settings';
 
 /** The extension makes Git ignore the file. */
 const TOKEN_FILE = 'monitor.key';
 
-export const chooseMonitorToken = ({ policy }: FleetView, settings: NodeSettings | undefined): NodeSettings =>
+export const chooseMonitorToken = ({ policy }: FleetView, settings: NodeSettings | undefined): NodeChanges =>
   policy.readers === 'members' && settings?.monitorTokenFile === undefined ? { monitorTokenFile: TOKEN_FILE } : {};
 
 /** Generates the token, unless it exists or the owner has chosen another file. */

@@ -2,6 +2,7 @@
 import { type ClusterPolicy } from '@secagg/schema';
 import { findPairQuota, type OwnLimits, ROWS_PER_NODE } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';
+import { type NodeChanges } from '../service-settings';
 
 const toLimit = (value: unknown): number | undefined => (Number(value) > 0 ? Number(value) : undefined);
 
@@ -11,7 +12,7 @@ const readOwnLimits = (settings: NodeSettings): OwnLimits => ({
 });
 
 /** Without quotas, signed pairs have no limit per router, so the node's own limit decides how many requests count. */
-export function chooseRowLimit(policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeSettings {
+export function chooseRowLimit(policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeChanges {
   const pairs = policy?.layout?.pairs;
   const needsLimit = pairs !== undefined && pairs.quota === undefined && settings?.maxRequestsPerRound === undefined;
   return needsLimit ? { maxRequestsPerRound: ROWS_PER_NODE } : {};

@@ -18,6 +18,7 @@ import { type NodeSettings } from '../node/node-directory';
 import { pluralise } from '../output';
 import { roundUpCost } from '../privacy/round-up';
 import { describeOwnLimits } from './own-limits';
+import { type NodeChanges, type NodeSettingName } from '../service-settings';
 
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 
@@ -52,21 +53,18 @@ export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: 
   const { max_round_rho_units: round, budget_rho_units: budget, budget_window_days: days } = policy;
   // The settings must be positive, but a policy for rounds without noise may have limits of zero.
   const toRho = (units: number, max: number): number => Math.min(unitsToRho(Math.max(1, units)), max);
-  const limits = {
+  const limits: NodeChanges = {
     maxRoundRho: toRho(round, DEFAULT_NODE_LIMITS.maxRoundRho),
     budgetRho: toRho(budget, DEFAULT_NODE_LIMITS.budgetRho),
     budgetWindowDays: days === 0 ? 0 : Math.max(days, DEFAULT_NODE_LIMITS.budgetWindowDays),
-    ...(unit === 'request' && { maxDrawnEpsilon: drawn ?? toEpsilon(round) }),
+    ...(unit === 'request' && ({ maxDrawnEpsilon: drawn ?? toEpsilon(round) } satisfies NodeChanges)),
   };
-  const missing = Object.entries(limits).filter(([name]) => settings[name] === undefined);
+  const missing = Object.entries(limits).filter(([name]) => settings[name as NodeSettingName] === undefined);
   return { ...settings, ...Object.fromEntries(missing) };
 }
 
 /** Only a new member receives this setting, because an existing member accepted terms without these scores. */
-export const chooseScoreTarget = (
-  policy: ClusterPolicy | undefined,
-  settings: NodeSettings | undefined,
-): NodeSettings =>
+export const chooseScoreTarget = (policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeChanges =>
   policy?.layout?.input === 'requests' && hasScoredPairs(policy) && settings?.scoresPerPair === undefined
     ? { scoresPerPair: SCORES_PER_PAIR }
     : {};

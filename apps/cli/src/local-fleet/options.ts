@@ -7,6 +7,7 @@ import { type InitOptions } from '../authority/init/init-options';
 import { type NodeDeclarations } from '../joining/signal-declarations';
 import { NEW_NODE_SETTINGS } from '../node/node-directory';
 import { UsageError } from '../output';
+import { type NodeChanges } from '../service-settings';
 
 const DEFAULT_NODES = Array.from({ length: 6 }, (_, index) => partyId.parse(`router-${index}`));
 const MAX_PORT = 65_535;
@@ -18,7 +19,7 @@ const LOCAL_NODE_LIMITS = { maxRequestsPerRound: ROWS_PER_LOCAL_NODE, maxObserva
 const MIN_ROWS_PER_PAIR = 400;
 
 /** Returns the limits of a new local node. */
-export function chooseLocalLimits(pairs: SignedPairs | undefined): typeof LOCAL_NODE_LIMITS {
+export function chooseLocalLimits(pairs: SignedPairs | undefined): NodeChanges {
   if (!pairs?.quota) return LOCAL_NODE_LIMITS;
   const needed = chooseOwnLimits(pairs, MIN_ROWS_PER_PAIR);
   return {

@@ -41,7 +41,9 @@ export function checkSignalOptions(options: InitOptions, declarations: NodeDecla
 }
 
 export const hasDeclarations = (settings: NodeSettings, declarations: NodeDeclarations = {}): boolean =>
-  Object.entries(declarations).every(([name, value]) => isDeepStrictEqual(settings[name], value));
+  Object.entries(declarations).every(([name, value]) =>
+    isDeepStrictEqual(settings[name as keyof NodeDeclarations], value),
+  );
 
 /** States what the nodes declare for their routers' signals, or what happens to a signal without a declaration. */
 export function describeLocalSignals(directory: FleetDirectory, { nodes }: LocalLayout): string[] {

@@ -8,6 +8,7 @@ import { type PartyId, partyId, withoutNulls } from '@secagg/schema';
 import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../files';
 import { CommandError } from '../output';
 import { isConfigured, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
+import { type NodeChanges, type NodeSettingName } from '../service-settings';
 
 /** The default directory of `secagg start`. */
 export const STANDALONE_DIRECTORY = 'secagg-node';
@@ -21,9 +22,10 @@ export const NEW_NODE_SETTINGS = {
   dataDir: 'data',
   identityKeyFile: 'identity.key',
   storeKeyFile: 'store.key',
-};
+} satisfies NodeChanges;
 
-export type NodeSettings = Readonly<Record<string, unknown>>;
+/** The contents of a node's file. The owner may have edited it, and only the node validates the values. */
+export type NodeSettings = { readonly [Name in NodeSettingName]?: unknown };
 
 export const getConfigPath = (directory: string): string => resolve(directory, 'router-node.json');
 
@@ -34,7 +36,7 @@ export function readNodeSettings(directory: string): NodeSettings | undefined {
   const settings = withoutNulls(readJson(path));
   if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
     throw new CommandError(`${path} must hold a JSON object`);
-  return settings as NodeSettings;
+  return settings;
 }
 
 /** Only the owner may read the file, because the coordinator's URL may contain a password. */

@@ -13,6 +13,7 @@ import { warnAboutRefill } from '../policy/policy-warnings';
 import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from '../policy/vector-advice';
 import { createVectorSettings, type VectorOptions } from '../policy/vector-options';
 import { type ConfiguredCluster, apply, type ClusterOptions } from './configuration';
+import { type ClusterChanges } from '../../service-settings';
 
 type ChangeOptions = ClusterOptions & { readonly cluster?: ClusterHash };
 
@@ -49,7 +50,7 @@ export async function watchModels(
   const { dir: directory, judge } = options;
   const changed = await changeCluster(options, output, (entry) => ({
     ...(entry.fields?.quality || findSignedCluster(directory, entry.cluster)?.layout ? entry : addQuality(entry)),
-    ...(!entry.watch && { trigger: DAILY_TRIGGER }),
+    ...(!entry.watch && ({ trigger: DAILY_TRIGGER } satisfies ClusterChanges)),
     watch: createWatchSettings(models, judge ?? entry.watch?.judge),
   }));
   const allowsSampling =
@@ -143,7 +144,10 @@ export async function stopSchedule(options: ChangeOptions, output: Output): Prom
   return { cluster: clusterName(changed.cluster, options.dir), schedule: describeSchedule(changed) };
 }
 
-function omit<Value extends object, Name extends string>(value: Value, names: readonly Name[]): Omit<Value, Name> {
+function omit<Value extends object, Name extends keyof Value & string>(
+  value: Value,
+  names: readonly Name[],
+): Omit<Value, Name> {
   const entries = Object.entries(value).filter(([name]) => !names.includes(name as Name));
   return Object.fromEntries(entries) as Omit<Value, Name>;
 }

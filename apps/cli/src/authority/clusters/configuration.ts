@@ -21,14 +21,13 @@ import { warnAboutClosedPairs, warnAboutLowCap } from '../signing/pair-minimum';
 import { checkPlanChanges, findSignedCluster, type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
 import { signRequest } from '../signing/operator';
 import { listCountedRouters } from '../signing/period-minimum';
-import { checkServed, type ConfiguredCatalogue, warnAboutUnconfirmed } from './served-catalogue';
+import { checkServed, warnAboutUnconfirmed } from './served-catalogue';
 import { type VectorSettings } from '../policy/vector-options';
+import { type ClusterChanges } from '../../service-settings';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
-export interface ConfiguredCluster extends ConfiguredCatalogue, Partial<VectorSettings> {
-  readonly privacy?: { readonly allocation?: { readonly kind: string } };
-  readonly adaptiveMinimum?: boolean;
-  readonly sampled?: boolean;
+export interface ConfiguredCluster extends Omit<ClusterChanges, 'trigger'>, Pick<VectorSettings, 'trigger'> {
+  readonly cluster: string;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];

@@ -8,6 +8,7 @@ import { type FleetDirectory } from '../directory/fleet-directory';
 import { chooseRetentionDays } from '../policy/owners/capacity';
 import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
 import { type FleetDraft } from './fleet-draft';
+import { type CoordinatorConfiguration } from '../../service-settings';
 
 export const LOOPBACK_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '[::1]'];
 
@@ -29,15 +30,15 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
   const documents = DOCUMENTS.filter((name) => name !== 'freshness.cbor' || directory.freshness() !== undefined);
   for (const name of documents) copyFileSync(directory.at(name), join(own, name));
   const retentionDays = capacity ? chooseRetentionDays(capacity) : TRANSCRIPT_RETENTION_DAYS;
-  const configuration = {
+  const configuration: CoordinatorConfiguration = {
     ...chooseListenAddress(url),
     dataDir: 'data',
     identityKeyFile: 'identity.key',
     authorityKeyFile: 'authority.pub',
     policyFile: 'policy.cbor',
     rosterFile: 'roster.cbor',
-    ...(documents.length === DOCUMENTS.length ? { freshnessFile: 'freshness.cbor' } : {}),
-    ...(!('vector' in content) && { transcriptRetentionMs: retentionDays * DAY_MS }),
+    freshnessFile: documents.length === DOCUMENTS.length ? 'freshness.cbor' : undefined,
+    transcriptRetentionMs: 'vector' in content ? undefined : retentionDays * DAY_MS,
     clusters: [
       {
         cluster: cluster.cluster,
@@ -56,7 +57,7 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
 }
 
 /** Listens on loopback behind a TLS proxy, and on all addresses if other machines connect directly. */
-function chooseListenAddress(url: string): { host: string; port: number } {
+function chooseListenAddress(url: string): Pick<CoordinatorConfiguration, 'host' | 'port'> {
   const { protocol, hostname, port } = new URL(url);
   const isDirect = protocol === 'http:' && !LOOPBACK_HOSTS.includes(hostname);
   const loopback = protocol === 'http:' && hostname === '[::1]' ? '::1' : '127.0.0.1';

@@ -20,15 +20,13 @@ import {
 import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
 import { chooseNodeDefaults } from './node-defaults';
 import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas } from './owner-defaults';
+import { type ClusterConfiguration } from '../../service-settings';
 
 /** A cluster aggregates either the reward signals of model–task pairs, or vectors. */
 type Content = SignalSettings | VectorSettings;
 
 /** The settings that `fleet up --local` overrides in the coordinator's plan. */
-interface LocalRounds {
-  readonly maxParticipants: number;
-  readonly trigger?: { readonly kind: 'manual' };
-}
+type LocalRounds = Pick<ClusterConfiguration, 'maxParticipants' | 'trigger'>;
 
 /** A fleet that has passed validation, but has no directory yet. */
 export interface FleetDraft {
@@ -137,7 +135,8 @@ function prepareFirstPolicy(
 function planLocalRounds({ nodes = [], everyS }: FleetDefinition, minRouters: number): LocalRounds {
   if (nodes.length < minRouters)
     throw new UsageError(`a round needs ${minRouters} routers, got ${nodes.length}; name more in --nodes`);
-  return { maxParticipants: nodes.length, ...(everyS === undefined && { trigger: { kind: 'manual' } }) };
+  const maxParticipants = nodes.length;
+  return everyS === undefined ? { maxParticipants, trigger: { kind: 'manual' } } : { maxParticipants };
 }
 
 /** With `--rounds`, a round requests the whole budget, and the policy's limit per round then reduces that cost. */

@@ -5,7 +5,7 @@
  */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { createDecayAllocation, type DecayAllocation, DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
+import { createDecayAllocation, DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import {
   type ClusterPolicy,
   DEFAULT_ROUND_PLAN,
@@ -18,6 +18,7 @@ import { clamp, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
 import { pluralise } from '../../output';
+import { type ClusterChanges, type ClusterConfiguration } from '../../service-settings';
 
 /** The largest fleet for which `fleet init` estimates the detectable loss. */
 export const MAX_PARTICIPANTS = 1000;
@@ -42,34 +43,12 @@ export interface RoundCost {
 }
 
 /** The part of a plan's `privacy` setting that selects the cost of a round. */
-type CostSetting =
-  | { readonly epsilon: number }
-  | { readonly rho: number | 'unsafe-none' }
-  | { readonly allocation: DecayAllocation };
+type CostSetting = Pick<ClusterConfiguration['privacy'], 'epsilon' | 'rho' | 'allocation'>;
 
 /** The settings of a plan with the privacy unit `router`. */
-interface UnitRouterPlan {
-  readonly fields: FieldOptions;
-  readonly maxRequestsPerRouter: number;
-  readonly privacy: CostSetting & { readonly unit: 'router'; readonly routerClipNorm: number };
-}
+type UnitRouterPlan = Pick<ClusterConfiguration, 'fields' | 'maxRequestsPerRouter' | 'privacy'>;
 
-interface FirstSignalPlan {
-  readonly minParticipantsPerGroup: number;
-  readonly adaptiveMinimum: true;
-  readonly fields?: FieldOptions;
-  readonly maxRequestsPerRouter?: number;
-  readonly privacy: CostSetting | UnitRouterPlan['privacy'];
-  readonly durationMs: number;
-  readonly trigger: { readonly kind: 'interval'; readonly everyMs: number; readonly sampledEveryMs?: number };
-}
-
-interface FirstVectorPlan {
-  readonly minParticipantsPerGroup: number;
-  readonly privacy: CostSetting;
-  readonly durationMs: number;
-  readonly trigger: { readonly kind: 'manual' };
-}
+type FirstPlan = Omit<ClusterConfiguration, 'cluster'>;
 
 /** Returns the fields of a cluster's configuration that must fit its policy. */
 export function createFirstPlan(
@@ -77,7 +56,7 @@ export function createFirstPlan(
   suites: FleetPolicy['suites'],
   roundCost: RoundCost,
   isSampled = false,
-): FirstSignalPlan {
+): FirstPlan {
   const { rho, setting } = planSignalCost(policy, roundCost);
   // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
   const minParticipantsPerGroup = policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group;
@@ -86,14 +65,14 @@ export function createFirstPlan(
     minParticipantsPerGroup,
     adaptiveMinimum: true,
     // A signed layout determines the fields itself.
-    ...(!policy.layout && { fields: chooseFields(suites) }),
+    ...(!policy.layout && ({ fields: chooseFields(suites) } satisfies ClusterChanges)),
     // The privacy unit `router` needs other fields, which replace those above.
     ...(protectsRequests ? { privacy: setting } : planUnitRouter(policy, rho, setting)),
     durationMs: 30_000,
     trigger: {
       kind: 'interval',
       everyMs: DEFAULT_ROUND_PLAN.intervalMs,
-      ...(isSampled && { sampledEveryMs: SAMPLED_ROUND_INTERVAL_MS }),
+      sampledEveryMs: isSampled ? SAMPLED_ROUND_INTERVAL_MS : undefined,
     },
   };
 }
@@ -107,7 +86,7 @@ function chooseFields(suites: FleetPolicy['suites']): FieldOptions {
  * Returns the same fields for a vector cluster. Its rounds cost the policy's maximum and start only on request, because
  * a round spends budget even if no node has a vector.
  */
-export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): FirstVectorPlan {
+export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): FirstPlan {
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
     privacy: planCost(policy, epsilon, decay).setting,

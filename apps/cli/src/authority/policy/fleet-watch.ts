@@ -8,17 +8,15 @@ import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
 import { oneModel } from '../../parse';
 import { UsageError } from '../../output';
 import { rejectConflicts } from './signed-terms/conflicts';
+import { type ClusterConfiguration, type IntervalTrigger } from '../../service-settings';
 
-export interface WatchSettings {
-  readonly models: readonly string[];
-  readonly judge?: string;
-}
+export type WatchSettings = NonNullable<ClusterConfiguration['watch']>;
 
 /** Returns the keys that watching adds to a round's catalogue. */
 export const listWatchKeys = (watch: WatchSettings | undefined): string[] =>
   watch ? buildWatchKeys(watch.models, watch.judge ?? undefined) : [];
 
-export const DAILY_TRIGGER = { kind: 'interval', everyMs: DAY_MS };
+export const DAILY_TRIGGER: IntervalTrigger = { kind: 'interval', everyMs: DAY_MS };
 
 export const fleetJudgeOption = [
   '--judge <model>',
@@ -28,7 +26,7 @@ export const fleetJudgeOption = [
 
 /** @throws UsageError if the models cannot be watched */
 export function createWatchSettings(models: readonly string[], judge: string | undefined): WatchSettings {
-  const watch = { models, ...(judge !== undefined && { judge }) };
+  const watch: WatchSettings = judge === undefined ? { models } : { models, judge };
   for (const [index, model] of models.entries()) {
     const alike = lookAlike(model, models.slice(0, index));
     if (alike !== undefined)

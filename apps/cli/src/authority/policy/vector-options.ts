@@ -11,6 +11,12 @@ import { positive, positiveCount } from '../../parse';
 import { rejectConflicts } from './signed-terms/conflicts';
 import { DAILY_TRIGGER, type WatchSettings } from './fleet-watch';
 import { checkCatalogue } from './catalogue-names';
+import {
+  type ClusterChanges,
+  type ClusterConfiguration,
+  type IntervalTrigger,
+  type Trigger,
+} from '../../service-settings';
 
 const DEFAULT_MAX_EXAMPLES = 10_000;
 const MAX_PARTICIPANTS = 1_000_000;
@@ -43,20 +49,15 @@ export const addVectorOptions = <Result, Arguments extends unknown[], Options>(
 export type VectorOptions = OptionsOf<typeof addVectorOptions> & { readonly rounds?: number };
 
 /** The fields of a cluster's configuration that the vector options set. */
-export interface VectorSettings {
-  readonly vector: VectorShape;
-  readonly maxParticipants?: number;
-  readonly durationMs?: number;
-  readonly trigger?: { readonly kind: string; readonly everyMs?: number; readonly spreadBudget?: boolean };
-  readonly maxRounds?: number;
+export interface VectorSettings extends Pick<ClusterConfiguration, 'maxParticipants' | 'durationMs' | 'maxRounds'> {
+  readonly vector: NonNullable<ClusterConfiguration['vector']>;
+  readonly trigger?: Trigger & { readonly everyMs?: number };
 }
 
 /** The same for a cluster that aggregates reward signals. */
-export interface SignalSettings {
+export interface SignalSettings extends Pick<ClusterConfiguration, 'tasks' | 'watch'> {
   readonly models: readonly string[];
-  readonly tasks?: readonly string[];
-  readonly watch?: WatchSettings;
-  readonly trigger?: { readonly kind: string; readonly everyMs: number; readonly sampledEveryMs?: number };
+  readonly trigger?: IntervalTrigger;
 }
 
 const hasVectorOptions = ({ vectorLength, l2Bound, maxExamples, maxParticipants, roundS }: VectorOptions): boolean =>
@@ -80,13 +81,14 @@ export function createVectorSettings(options: VectorOptions, before?: VectorShap
   checkRange('--round-s', roundS, 1, MAX_ROUND_SECONDS);
   checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
   return {
-    vector: { length, l2Bound, ...(maxExamples !== undefined && { maxExamples }) },
-    ...(maxParticipants !== undefined && { maxParticipants }),
-    ...(roundS !== undefined && { durationMs: roundS * 1000 }),
+    vector: maxExamples === undefined ? { length, l2Bound } : { length, l2Bound, maxExamples },
+    ...(maxParticipants !== undefined && ({ maxParticipants } satisfies ClusterChanges)),
+    ...(roundS !== undefined && ({ durationMs: roundS * 1000 } satisfies ClusterChanges)),
     // The value undefined replaces an earlier limit, so 0 rounds means no limit.
-    ...(rounds !== undefined && { maxRounds: rounds === 0 ? undefined : rounds }),
+    ...(rounds !== undefined && ({ maxRounds: rounds === 0 ? undefined : rounds } satisfies ClusterChanges)),
     // A training run spends its budget in one session, so do not spread its rounds over the budget window.
-    ...(everyS !== undefined && { trigger: { kind: 'interval', everyMs: everyS * 1000, spreadBudget: false } }),
+    ...(everyS !== undefined &&
+      ({ trigger: { kind: 'interval', everyMs: everyS * 1000, spreadBudget: false } } satisfies ClusterChanges)),
   };
 }
 
@@ -120,10 +122,10 @@ function createFirstSignals(
       '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
     );
   if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
-  const settings = {
+  const settings: SignalSettings = {
     models: [...new Set(models)],
-    ...(tasks && { tasks: [...new Set(tasks)] }),
-    ...(watch && { watch }),
+    ...(tasks && ({ tasks: [...new Set(tasks)] } satisfies ClusterChanges)),
+    ...(watch && ({ watch } satisfies ClusterChanges)),
   };
   checkCatalogue(settings.models, settings.tasks);
   if (everyS === undefined) return watch ? { ...settings, trigger: DAILY_TRIGGER } : settings;

@@ -13,6 +13,7 @@ import { isWritten, replaceSecret } from '../../files';
 import { UsageError } from '../../output';
 import { list, rejectValue } from '../../parse';
 import { getServiceUrl, readOwnToken, setUpSchema } from '../../service-set-up';
+import { type NodeChanges, type NodeSettingName } from '../../service-settings';
 
 const SETTING_BY_OPTION = {
   gateway: 'compareGatewayUrl',
@@ -23,7 +24,7 @@ const SETTING_BY_OPTION = {
   goal: 'compareGoal',
   tolerance: 'compareTolerance',
   prices: 'comparePricesFile',
-} as const;
+} as const satisfies Record<string, NodeSettingName>;
 const REQUIRED_OPTIONS = ['gateway', 'judge', 'candidates', 'traffic'] as const;
 const KEY_FILE = 'gateway.key';
 const TOKEN_FILE = 'token.key';
@@ -56,7 +57,7 @@ function parseCallers(text: string): string[] {
  * @throws UsageError if an option is invalid, or a required one is neither given nor stored, before anything is written
  */
 export function setUpComparisons(directory: string, options: ComparisonOptions, before: NodeSettings): NodeSettings {
-  const values: NodeSettings = { ...options, prices: options.prices && resolve(options.prices) };
+  const values: Record<string, unknown> = { ...options, prices: options.prices && resolve(options.prices) };
   const given = Object.entries(SETTING_BY_OPTION).filter(([option]) => values[option] !== undefined);
   if (given.length === 0) return {};
   const missing = REQUIRED_OPTIONS.filter(
@@ -75,7 +76,9 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
   }
   if (options.prices) readPriceFile(options.prices, []);
 
-  const changes = Object.fromEntries(given.map(([option, setting]) => [setting, values[option]]));
+  const changes: Partial<Record<NodeSettingName, unknown>> = Object.fromEntries(
+    given.map(([option, setting]) => [setting, values[option]]),
+  );
   const sharing = before.shareKeyFile === undefined ? undefined : readComparisonSetUp(getConfigPath(directory));
   if (sharing && options.gateway !== undefined && options.gateway !== sharing.compareGatewayUrl) {
     if (sharing.shareModels)
@@ -109,7 +112,7 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
 }
 
 /** Creates the node's token unless it has one, and returns the setting to change. */
-export function setUpToken(directory: string, before: NodeSettings): NodeSettings {
+export function setUpToken(directory: string, before: NodeSettings): NodeChanges {
   if (before.tokenFile ?? process.env.SECAGG_TOKEN_FILE) return {};
   const path = join(directory, TOKEN_FILE);
   if (!isWritten(path)) replaceSecret(path, Buffer.from(`${randomBytes(24).toString('hex')}\n`));

@@ -18,6 +18,7 @@ import { groupedCount, oneModel } from '../../parse';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { readJson, replaceSecret } from '../../files';
 import { CommandError, UsageError, type Command } from '../../output';
+import { type NodeChanges, type NodeSettingName } from '../../service-settings';
 
 const KEY_FILE = 'shared-gateway.key';
 
@@ -47,7 +48,7 @@ const SETTING_BY_OPTION = {
   dailyComparisons: 'shareDailyComparisons',
   maxComparisonUsd: 'shareMaxPriceUsd',
   prices: 'comparePricesFile',
-} as const;
+} as const satisfies Record<string, NodeSettingName>;
 type Option = keyof typeof SETTING_BY_OPTION;
 const REQUIRED_OPTIONS = ['gateway', 'judge', 'traffic', 'dailyRequests'] as const;
 
@@ -112,7 +113,11 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
   ].filter((warning) => typeof warning === 'string');
   const save = (): NodeSettings => {
     if (key) replaceSecret(join(directory, KEY_FILE), Buffer.from(`${key}\n`));
-    return { ...changes, ...(key && { shareKeyFile: KEY_FILE }), ...setUpToken(directory, before) };
+    return {
+      ...changes,
+      ...(key && ({ shareKeyFile: KEY_FILE } satisfies NodeChanges)),
+      ...setUpToken(directory, before),
+    };
   };
   return { warnings, save };
 }
