@@ -51,7 +51,7 @@ export {
 } from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
 export { type AssumedCharge, boundPredecessor, getLatestChargeDate, limitsSpending } from './core/router/predecessor';
-export { screenResult } from './local/withheld-advice';
+export { screenResult } from './local/screen-result';
 export {
   estimateProvenBytes,
   fitParticipants,

@@ -19,7 +19,8 @@ import { checkExpiry, type CoordinatorKeys } from './party-keys';
 import { inheritRoundNumber } from './previous-keys';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
-import { explainEmptySignal, screenResult } from './withheld-advice';
+import { screenResult } from './screen-result';
+import { explainEmptySignal } from './withheld-advice';
 
 /** Options for {@link SecureRewardAggregatorCoordinator.runRound}. */
 export interface RunRoundOptions {

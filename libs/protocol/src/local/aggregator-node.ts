@@ -38,7 +38,7 @@ import { inheritFromKeys } from './previous-keys';
 import { type Declarations, encodeLocalSignal, resolveDeclarations, warnAboutPairs } from './signal-encoding';
 import { emitWarningOnce, sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
-import { screenResult } from './withheld-advice';
+import { screenResult } from './screen-result';
 
 /** Provides the open round to a node. The node verifies everything that it receives from this source. */
 export interface RoundSource {
