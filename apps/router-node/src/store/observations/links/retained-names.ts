@@ -4,6 +4,14 @@
  *
  * The names of a forgotten request move here if its row still exists. That depends on the time of an eviction, so these
  * names serve only scores: a row that may or may not have been evicted enters no round, and neither does its score.
+ *
+ * These invariants hold for the names that a score can use, until they expire:
+ *
+ * 1. If the latest request with a name has a stored row, `find` returns that request.
+ * 2. `find` never returns an earlier request with the name, even if the latest one has no row. With the first invariant,
+ *    this means that the time of an eviction never decides which row receives a score.
+ * 3. A request without a row is added only if its name may hide an earlier entry. Such entries, and those whose rows are
+ *    evicted later, are deleted once no entry with a row precedes them.
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { KnownNames } from './known-names';
