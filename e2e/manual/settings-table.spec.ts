@@ -56,7 +56,8 @@ it('mentions no undocumented variable in sources or docs', () => {
   const known = new Set(rows.map(({ variable }) => variable));
   const found = ['apps', 'libs', 'tools']
     .flatMap(sources)
-    .concat('README.md', 'docs/design/protocol.md', ...listPages('docs/reference'), ...listPages('docs/features'));
+    .concat('README.md', 'docs/design/protocol.md', 'docs/design/annex.md')
+    .concat(listPages('docs/reference'), listPages('docs/features'));
   const named = found.flatMap((path) =>
     [...readFileSync(join(workspace, path), 'utf8').matchAll(/\bSECAGG_[A-Z][A-Z_]*[A-Z]\b/g)].map(([name]) => ({
       path,

@@ -9,7 +9,7 @@ const { epsilonToRho, rhoToEpsilon } = await importSource('libs/dp-noise/src/ind
 const { DEFAULT_ROUND_PLAN } = await importSource('libs/schema/src/index.ts');
 const { ROWS_PER_NODE } = await importSource('libs/schema/src/internal.ts');
 
-/** The factors on rho from docs/design/privacy-analysis.md, "Quotas" and "A limit per pair". */
+/** The factors on rho from docs/design/privacy-analysis.md, "Quotas", and docs/design/annex.md, "A limit per pair". */
 const FACTORS = {
   changedPair: 2,
   beforeFirstPolicy: 2,

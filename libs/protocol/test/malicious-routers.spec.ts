@@ -1,5 +1,5 @@
 /**
- * Simulates 55 routers in 11 groups, 5 of them malicious (docs/design/protocol.md, "The signal"). Groups change every
+ * Simulates 55 routers in 11 groups, 5 of them malicious (docs/design/annex.md, "Robust groups"). Groups change every
  * round. There is no guarantee if the malicious routers land in half or more of the opened groups, so such rounds are
  * counted but not compared with the true values.
  */

@@ -1,6 +1,6 @@
 /**
  * Tests how the coordinator rejects a quarantined router, and how the router responds (docs/design/protocol.md,
- * "The signal").
+ * "Collecting" and "Checks by a router").
  */
 import { ledgerBalance } from '@secagg/dp-noise';
 import { quarantineMessage, SecaggError, type Signed, signedMessage } from '@secagg/schema';

@@ -1,5 +1,5 @@
-// Verifies the transcript of one round. This implementation is based only on docs/design/protocol.md and
-// docs/design/verified-inputs.md.
+// Verifies the transcript of one round. This implementation is based only on docs/design/protocol.md,
+// docs/design/verified-inputs.md and docs/design/annex.md.
 //
 //   node tools/testing/second-auditor/audit.mjs DIR [AUTHORITY_PUBLIC_KEY]
 //

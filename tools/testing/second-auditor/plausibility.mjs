@@ -1,4 +1,4 @@
-// Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal").
+// Detects groups whose sums could not have come from honest routers (docs/design/annex.md, "Implausible groups").
 import { isComparisonKey, KNOTS, rescaleForComparison } from './signed-layout.mjs';
 import { getKeyLimit, hasPairs } from './signed-pairs.mjs';
 import { deriveBounds } from './verified-inputs/parameters.mjs';

@@ -1,4 +1,4 @@
-// Implements the lattice suites (docs/design/protocol.md, "Suites"). Arithmetic uses doubles if they are exact and
+// Implements the lattice suites (docs/design/annex.md, "Lattice suites"). Arithmetic uses doubles if they are exact and
 // BigInt otherwise. All values handled here are public.
 import { createHash } from 'node:crypto';
 import { domainMessage } from './crypto.mjs';

@@ -1,4 +1,4 @@
-// Checks and charges a sampled round (docs/design/protocol.md, "Sampled rounds").
+// Checks and charges a sampled round (docs/design/annex.md, "Sampled rounds").
 import { check } from './errors.mjs';
 import { rhoToEpsilon, unitsToRho } from './privacy.mjs';
 

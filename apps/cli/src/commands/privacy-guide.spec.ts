@@ -87,7 +87,7 @@ describe('the option --quotas', () => {
   });
 });
 
-// The factors are derived in docs/design/privacy-analysis.md, "Quotas" and "A limit per pair".
+// The factors are derived in docs/design/privacy-analysis.md, "Quotas", and docs/design/annex.md, "A limit per pair".
 it.each([1, 2, 3.45, 4, 9, 16])('converts %d times the rho of a round, schedule and budget', (factor) => {
   for (const rho of [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO])
     expect(rhoToEpsilon(factor * rho, 1e-6)).toBeCloseTo(toEpsilon(factor * rho), 3);

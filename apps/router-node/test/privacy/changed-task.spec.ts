@@ -1,4 +1,4 @@
-/** Measures the epsilon of a request that changes its task (docs/design/privacy-analysis.md, "A limit per pair"). */
+/** Measures the epsilon of a request that changes its task (docs/design/annex.md, "A limit per pair"). */
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { requestNorm, type RewardObservation } from '@secagg/schema';
 import { getChangedRequestFactor } from '@secagg/schema/internal';

@@ -1,4 +1,4 @@
-/** Changes each request in turn, and checks the bounds in docs/design/privacy-analysis.md, "A limit per pair". */
+/** Changes each request in turn, and checks the bounds in docs/design/annex.md, "A limit per pair". */
 import { createHash } from 'node:crypto';
 import { requestNorm } from '@secagg/schema';
 import { getChangedRequestFactor } from '@secagg/schema/internal';

@@ -1,6 +1,6 @@
 /**
  * Accounts for a round in which each request is included only if its own secret coin selects it (Poisson sampling).
- * docs/design/privacy-analysis.md, "Sampled rounds", has the proofs.
+ * docs/design/annex.md, "Analysis of sampled rounds", has the proofs.
  *
  * A sampled Gaussian has no useful zCDP bound, because sampling hardly reduces its Renyi divergence at high orders. The
  * round is therefore charged a rho that is valid in two restricted senses:

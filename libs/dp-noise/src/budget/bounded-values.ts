@@ -1,5 +1,5 @@
 /**
- * Encodes bounded, fractional values as integer totals, and decodes the noisy totals (docs/design/privacy-analysis.md,
+ * Encodes bounded, fractional values as integer totals, and decodes the noisy totals (docs/design/annex.md,
  * "Sums and means of one data holder"). Neighbouring inputs differ by one added or removed value.
  */
 import { DpNoiseError } from '../errors';

@@ -1,4 +1,4 @@
-/** Adds up the rounds of several cohorts (docs/design/protocol.md, "Totals of cohorts"). */
+/** Adds up the rounds of several cohorts (docs/design/annex.md, "Totals of cohorts"). */
 import {
   type Bytes,
   type CohortRound,

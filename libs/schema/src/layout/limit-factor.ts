@@ -1,4 +1,4 @@
-/** Bounds how many times the charged rho a request can cost (docs/design/privacy-analysis.md, "A limit per pair"). */
+/** Bounds how many times the charged rho a request can cost (docs/design/annex.md, "A limit per pair"). */
 import { type FieldSpec } from './fields';
 import { getChangedRequestFactor } from './request-distance';
 import { buildSignedFields, type SignedLayout } from './signed-layout';

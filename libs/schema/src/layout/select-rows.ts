@@ -1,5 +1,5 @@
 /**
- * Selects the rows that a router counts under a limit per pair (docs/design/privacy-analysis.md, "A limit per pair").
+ * Selects the rows that a router counts under a limit per pair (docs/design/annex.md, "A limit per pair").
  * Each pair is a bottom-k sample (Cohen and Kaplan, "Summarizing data using bottom-k sketches", PODC 2007).
  *
  * Equally large pairs give way in the order of their names, because comparing their draws would make the size of a

@@ -1,6 +1,6 @@
 /**
- * Checks that the second auditor, which is based only on docs/design/protocol.md, agrees with the first on a range of
- * rounds and rejects tampered transcripts.
+ * Checks that the second auditor, which is based only on docs/design/protocol.md and its annex, agrees with the first
+ * on a range of rounds and rejects tampered transcripts.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

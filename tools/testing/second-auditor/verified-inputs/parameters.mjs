@@ -1,5 +1,5 @@
 // Derives the parameters of a round with verified inputs, and checks its announcement against the policy
-// (docs/design/verified-inputs.md, "Parameters").
+// (docs/design/verified-inputs.md, "Parameters", and docs/design/annex.md, "Checks with limits per router").
 import { check } from '../errors.mjs';
 import { ceilDivide, ceilSqrt } from '../integers.mjs';
 import { getDimension } from '../messages.mjs';

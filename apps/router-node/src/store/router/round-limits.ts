@@ -1,6 +1,6 @@
 /**
  * Describes the limits at which one request could displace others in a round. The ledger does not charge for them
- * (docs/design/privacy-analysis.md, "A limit per pair").
+ * (docs/design/annex.md, "A limit per pair").
  */
 import { getLimitFactor, type SignedLayout } from '@secagg/schema/internal';
 

@@ -3,7 +3,7 @@ import { type RoundConfig } from '@secagg/schema';
 import { scoresDiscarded } from '../../conditions/limit-conditions';
 
 /**
- * Enforces a round's limit on scored requests (docs/design/verified-inputs.md, "Selecting requests"). The scored
+ * Enforces a round's limit on scored requests (docs/design/annex.md, "Selecting requests"). The scored
  * requests with the lowest secret draws retain their scores, and the others count as unscored. One request therefore
  * displaces at most one other score, which the round's sensitivity includes.
  */

@@ -1,5 +1,5 @@
 /**
- * Imports other cohorts' totals, signed by the parent, as evidence for priors (docs/design/protocol.md,
+ * Imports other cohorts' totals, signed by the parent, as evidence for priors (docs/design/annex.md,
  * "Totals of cohorts").
  */
 import { backoffDelay, ParentClient, pause, type RouterNodeStatus } from '@secagg/client';

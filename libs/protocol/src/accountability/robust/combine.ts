@@ -1,6 +1,6 @@
 /**
  * Combines examined groups into robust estimates, with standard errors that include the cost of robustness
- * (docs/design/protocol.md, "The signal").
+ * (docs/design/annex.md, "Robust combinations").
  */
 import {
   type Combination,

@@ -1,4 +1,4 @@
-/** Detects groups whose sums could not have come from honest routers (docs/design/protocol.md, "The signal"). */
+/** Detects groups whose sums could not have come from honest routers (docs/design/annex.md, "Implausible groups"). */
 import { computeUnitNorm, DENOMINATOR, type FieldSpec, NOISE_TAIL_STD_DEVS, type RoundConfig } from '@secagg/schema';
 import {
   HISTOGRAM_MEASURES,

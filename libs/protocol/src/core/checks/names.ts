@@ -1,4 +1,4 @@
-/** The named security checks of the protocol. docs/design/threat-model.md describes how they are tested. */
+/** The named security checks of the protocol. docs/design/tested-attacks.md describes how they are tested. */
 
 /**
  * Maps the name of each check to the property that it enforces. Rejections report the name in their `check` field. Like

@@ -1,4 +1,4 @@
-/** Decodes the result of a round that sums arbitrary vectors (docs/design/protocol.md, "Results of vector rounds"). */
+/** Decodes the result of a round that sums arbitrary vectors (docs/design/annex.md, "Results of vector rounds"). */
 import { computeUnitNorm, decodeVector, getVectorResolution, getVectorShape, type VectorLayout } from '@secagg/schema';
 import { noiseVariance } from '../round/privacy';
 import { type OpenedSums } from './audited-round';

@@ -1,5 +1,5 @@
 /**
- * The rules for sampled rounds, which contain only secretly drawn requests (docs/design/protocol.md, "Sampled rounds").
+ * The rules for sampled rounds, which contain only secretly drawn requests (docs/design/annex.md, "Sampled rounds").
  *
  * A sampled Gaussian has no useful zCDP bound, so a round is charged one rho that covers every real Rényi order up to
  * 12. Covering only integer orders would change the meaning of signed budgets, and one total per order would need a

@@ -208,7 +208,7 @@ export function observeRound(
   return audit ?? auditTranscript(authorityKey, transcript);
 }
 
-// Quarantine (docs/design/protocol.md, "Announcement" and "The signal"). A quarantined router skips rounds before it
+// Quarantine (docs/design/protocol.md, "Checks by a router"). A quarantined router skips rounds before it
 // charges any budget or selects any data. Only the rejection that first reports the quarantine has a cost: as with any
 // rejection, the charge stays open until the round's outcome is known.
 //

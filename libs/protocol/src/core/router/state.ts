@@ -44,7 +44,7 @@ export interface Participation {
   outcome?: RoundOutcome;
 }
 
-/** A quarantine as reported by the coordinator (docs/design/protocol.md, "The signal"). */
+/** A quarantine as reported by the coordinator (docs/design/annex.md, "Scores over rounds"). */
 export interface ToldQuarantine {
   /** The round in which the contribution was rejected. */
   readonly round: number;

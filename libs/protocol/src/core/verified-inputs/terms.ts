@@ -66,7 +66,7 @@ const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
 
 /**
  * Checks an announced round against the cluster's policy. The numbers of the checks refer to
- * docs/design/verified-inputs.md, "Parameters". Signed pairs have checks with the same numbers in
+ * docs/design/annex.md, "Checks with limits per router". Signed pairs have checks with the same numbers in
  * docs/design/verified-inputs.md, "Checks of an announcement".
  *
  * @throws SecaggError `policy` if the round omits the required proofs, adds proofs that the policy does not enable, or
@@ -108,7 +108,7 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
   rejectUnless(layout.word_bits >= bits, `valid contributions need words of ${bits} bits, got ${layout.word_bits}`);
 
   // Check 7 applies only to limits per router. Removing one scored request can admit the score of another request, so
-  // the clip norm must cover both changes (docs/design/verified-inputs.md, "Selecting requests").
+  // the clip norm must cover both changes (docs/design/annex.md, "Selecting requests").
   if (!routerLimits) return;
   const norm = verifiedRequestNorm(terms);
   rejectUnless(privacy.clip_norm >= norm, `the limit on scores needs a clip norm of ${norm}, got ${privacy.clip_norm}`);
@@ -193,7 +193,7 @@ export function planInputs(
   if (!routerLimits) return planPairInputs(plan);
 
   // The statement with limits per router does not support `latency_samples`. Coarser fields make its proof shorter
-  // (docs/design/verified-inputs.md, "Resolution").
+  // (docs/design/annex.md, "Resolution").
   const fields = coarsenFields(omitLatencyCount(plan.fields));
   const maxRequests = Math.min(plan.maxRequestsPerRouter, routerLimits.max_requests_per_router);
   const maxScored = Math.min(maxRequests, routerLimits.max_scored_per_router);
