@@ -4,7 +4,7 @@ import { LocalFleet } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';
-import { chooseScoreTarget, recordConsent } from './privacy-consent';
+import { chooseScoreTarget, describeGuarantee, recordConsent } from './privacy-consent';
 
 function record(roundRho: number, budgetRho: number, days: number, settings: NodeSettings = {}) {
   const cluster = {
@@ -28,6 +28,16 @@ it('does not let a policy relax the defaults', () => {
 it("retains the owner's settings", () => {
   const own = { maxRoundRho: 1, budgetRho: 2, budgetWindowDays: 7, maxDrawnEpsilon: 3 };
   expect(record(1 / 64, 1 / 4, 0, own)).toEqual(own);
+});
+
+it('states speed in the words that earlier releases search for', () => {
+  const committee = { size: 1, threshold: 1 };
+  const { view } = new LocalFleet({ routers: 1, committee, random: randomBytes, nowMs: Date.UTC(2026, 0) });
+  const pairs = { models: ['m'], maxRequests: 2500 };
+  const layout = createSignedLayout({ measures: ['success', 'latency', 'speed'], pairs });
+  expect(describeGuarantee(view, { ...view.policy.clusters[0], layout }, {})).toContain(
+    'The fleet measures speed, so the output tokens per second of your requests enter its sums.',
+  );
 });
 
 describe('chooseScoreTarget', () => {

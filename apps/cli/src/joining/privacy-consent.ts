@@ -4,13 +4,7 @@ import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { clusterBudget, type FleetView, protectionStatement } from '@secagg/protocol';
 import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import {
-  getLimitFactor,
-  MAX_CHANGED_FACTOR,
-  type PrivacyUnit,
-  SCORES_PER_PAIR,
-  SPEED_STATEMENT,
-} from '@secagg/schema/internal';
+import { getLimitFactor, MAX_CHANGED_FACTOR, type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';
 import { positive } from '../parse';
 import { describeExposure, hasSpeed } from '../authority/policy/signed-terms/describe';
@@ -23,6 +17,9 @@ import { type NodeChanges, type NodeSettingName } from '../service-settings';
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 
 const EXTRA_SCORES_NOTE = 'Scores beyond the limit let a large router dominate quality, and reveal its volume.';
+
+/** Releases before 0.12.0 search `privacy.txt` for this sentence, so it must not change. */
+const SPEED_STATEMENT = 'The fleet measures speed, so the output tokens per second of your requests enter its sums.';
 
 const describeSpeed = (policy: ClusterPolicy): string[] => (hasSpeed(policy) ? [SPEED_STATEMENT] : []);
 

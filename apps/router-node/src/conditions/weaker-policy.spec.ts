@@ -2,7 +2,7 @@ import { utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTermsRecord, locateTermsRecord } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
-import { describePairMinimum, SPEED_STATEMENT } from '@secagg/schema/internal';
+import { describePairMinimum } from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
 import { checkWeakerPolicy, logUnreadableTerms, logWeakerPolicy } from './weaker-policy';
 
@@ -68,6 +68,7 @@ it.each<[string, (object | undefined)[], string[]]>([
 describe("with a node's first policy and only privacy.txt", () => {
   const directory = useTestFolder();
   const MINIMUM_OF_3 = describePairMinimum({ routers: 3, requests: 400 });
+  const SPEED_STATEMENT = 'The fleet measures speed, so the output tokens per second of your requests enter its sums.';
 
   it.each([
     ['warns if join did not state its speed', accept(['speed']), 'Noise protects each request.', [1, 0]],

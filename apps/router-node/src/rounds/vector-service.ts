@@ -22,12 +22,12 @@ import {
   type VectorShape,
   voteBodyMessage,
 } from '@secagg/schema';
-import { checkAfter, checkExampleBound } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { type RouterStore } from '../store/router/router-store';
 import { formatCondition } from '../conditions/reader';
 import { budgetExhausted, type InsufficientBudget } from '../conditions/round-conditions';
+import { checkAfter, checkExampleBound } from './vector-options';
 
 /** How long a submission waits for the first responses from the coordinator after the node has started. */
 const START_WAIT_MS = 5000;

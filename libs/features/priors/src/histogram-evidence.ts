@@ -9,7 +9,7 @@ import {
   decodeHistogram,
   findHistogram,
   hasVersion2Fields,
-  type HistogramMeasureName,
+  type HISTOGRAM_MEASURES,
   limitKnots,
   readKnotCounts,
   selectKnots,
@@ -18,6 +18,9 @@ import {
 } from '@secagg/schema/internal';
 import { type MeasuredCell } from './evidence';
 import { type WeightedCell } from './round-pooling';
+
+/** The histograms whose mean is a field of a signal. */
+export type HistogramMeasureName = Exclude<(typeof HISTOGRAM_MEASURES)[number]['name'], 'speed'>;
 
 /** A pair's histogram in one round, without the router's own requests. */
 interface RoundHistogram {

@@ -5,10 +5,10 @@
  * Adding noisy counts to a Beta distribution would ignore the noise, the delta method fails for small counts, and
  * Markov chain Monte Carlo is slow and non-deterministic.
  */
-import { findHistogram, findMeasureBound, type HistogramMeasureName, KNOTS } from '@secagg/schema/internal';
+import { findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
 import { fitBeta } from './beta';
 import { type NoisyRatio, type Summary } from './evidence';
-import { resolveHistograms } from './histogram-evidence';
+import { type HistogramMeasureName, resolveHistograms } from './histogram-evidence';
 import { combineEvidence } from './likelihood';
 import { type Beta, type Prior } from './prior';
 import { isLatencyWithheld, poolRatios, type WeightedCell } from './round-pooling';

@@ -82,6 +82,20 @@ it('counts the rounds of a pair that is new in the catalogue', () => {
   });
 });
 
+it('counts the open rounds of a pair that some rounds left closed', () => {
+  const pairs = { models: ['a'], maxRequests: 2500, minimum: { routers: 3, requests: 400 } };
+  const fields = buildSignedFields(createSignedLayout({ measures: ['success'], pairs }));
+  const [{ scale }] = fields;
+  // A count of zero leaves the pair closed, with only its presence.
+  const createClosedRound = (round: number, counts: number[]): PoolableRound => {
+    const created = createRound(round, ['a:general', 'a:rare', 'b:general', 'b:rare'], fields);
+    const sums = counts.flatMap((count) => [count * scale, 0, 400 * scale]);
+    return { ...created, source: { ...created.source, sums } };
+  };
+  const { pooled } = serve([createClosedRound(9, [2000, 0, 0, 0]), createClosedRound(8, [2000, 1500, 0, 0])]);
+  expect(pooled?.open_rounds).toEqual({ 'a:rare': 1 });
+});
+
 it("describes each model's cost and latency distribution over all tasks", () => {
   const fields = buildSignedFields(createSignedLayout());
   const [profile, ...others] =

@@ -3,9 +3,9 @@ import { type DecodeOptions } from '@secagg/schema';
 import {
   addBounds,
   addRounds,
-  countOpenRounds,
   decodeTotals,
   hasSums,
+  isClosed,
   type PoolableRound,
   presentResult,
   profileModels,
@@ -40,6 +40,17 @@ const listRounds = (recent: readonly StoredRound[], used: number[]): NonNullable
     .filter(({ round }) => !used.includes(round))
     .map((entry) => ({ round: entry.round, reason: hasSums(entry) ? 'different_settings' : 'no_sums' })),
 });
+
+/** Returns, for each pair that was closed in some of the rounds and open in others, the number of the latter. */
+function countOpenRounds(rounds: readonly PoolableRound[]): Record<string, number> {
+  const counts = new Map(rounds[0].layout.keys.map((key) => [key, { open: 0, closed: 0 }]));
+  for (const { layout, source } of rounds)
+    for (const [k, key] of layout.keys.entries()) {
+      const count = counts.get(key);
+      if (count) count[isClosed(layout, source.sums, k) ? 'closed' : 'open']++;
+    }
+  return Object.fromEntries([...counts].flatMap(([key, { open, closed }]) => (open && closed ? [[key, open]] : [])));
+}
 
 /**
  * Pools rounds if they are given, and withholds the values that are mostly noise.

@@ -2,7 +2,7 @@ import { decodeSums } from './decode';
 import { describeClosedPairs } from './displayed-values';
 import { type RoundLayout } from './layout';
 import { profileModels } from './model-profiles';
-import { addRounds, countOpenRounds, decodeTotals, type PoolableRound } from './pool-rounds';
+import { addRounds, decodeTotals, type PoolableRound } from './pool-rounds';
 import { addBounds } from './result-bounds';
 import { buildSignedFields, createSignedLayout } from './signed-layout';
 
@@ -39,7 +39,6 @@ it('pools only the rounds in which a pair was open', () => {
     standard_errors: { total_samples: 30 },
   });
   expect(withheld).toContainEqual({ key: 'b:general', reason: 'few_routers' });
-  expect(countOpenRounds(rounds)).toEqual({ 'a:rare': 1 });
 });
 
 it('profiles only the published models', () => {
@@ -60,7 +59,7 @@ it('states how many routers and requests a pair needs', () => {
 });
 
 it('states how many rounds a pooled pair covers', () => {
-  const pooled = { rounds: [2, 1], open_rounds: countOpenRounds(rounds) };
+  const pooled = { rounds: [2, 1], open_rounds: { 'a:rare': 1 } };
   expect(describeClosedPairs({ ...decodeTotals(layout, addRounds(rounds), header), pooled })).toBe(
     'Not decrypted, because too few routers had enough requests: b. Only some rounds decrypted a:rare (1 of 2).',
   );

@@ -108,17 +108,6 @@ export function addRounds(
   return groups;
 }
 
-/** Returns, for each pair that was closed in some of the rounds and open in others, the number of the latter. */
-export function countOpenRounds(rounds: readonly PoolableRound[]): Record<string, number> {
-  const counts = new Map(rounds[0].layout.keys.map((key) => [key, { open: 0, closed: 0 }]));
-  for (const { layout, source } of rounds)
-    for (const [k, key] of layout.keys.entries()) {
-      const count = counts.get(key);
-      if (count) count[isClosed(layout, source.sums, k) ? 'closed' : 'open']++;
-    }
-  return Object.fromEntries([...counts].flatMap(([key, { open, closed }]) => (open && closed ? [[key, open]] : [])));
-}
-
 /** Converts each count to the unit in which its noise has `noiseVariance`, because the decoder assumes equal noise. */
 function equaliseNoise(
   fields: readonly FieldSpec[],

@@ -101,10 +101,6 @@ export const SPEED = {
   minOutputTokens: 100,
 } as const;
 
-/** Releases before 0.12.0 search `privacy.txt` for this sentence, so it must not change. */
-export const SPEED_STATEMENT =
-  'The fleet measures speed, so the output tokens per second of your requests enter its sums.';
-
 function readSpeed(observation: RewardObservation): number | undefined {
   const { success, latency_s: latency } = observation;
   const tokens = countOutputTokens(observation) ?? 0;
@@ -136,8 +132,6 @@ export const CONTINUOUS_MEASURES = MEASURES.filter((measure) => measure.name !==
 export const OPTIONAL_MEASURES = MEASURES.filter((measure) => measure.count !== 'samples');
 export const BOUNDED_MEASURES = MEASURES.filter((measure) => measure.bound !== undefined);
 export const HISTOGRAM_MEASURES = [...MEASURES.filter((measure) => measure.histogram !== undefined), SPEED];
-/** The histograms whose mean is a field of a signal. */
-export type HistogramMeasureName = Exclude<(typeof HISTOGRAM_MEASURES)[number]['name'], 'speed'>;
 
 /** The measures that every input and every version of the signed layout supports. */
 export const DEFAULT_MEASURES = MEASURES.map(({ policyName }) => policyName);
