@@ -1,14 +1,32 @@
-/** Pastes every command of the README into interactive shells, in which stand-ins record the arguments. */
+/**
+ * Pastes every command of the README, and of the sections that continue it, into interactive shells, in which stand-ins
+ * record the arguments.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Terminal } from '@secagg/testbed/terminal';
 
-const readme = readFileSync(resolve(__dirname, '../../README.md'), 'utf8');
+const readPage = (page: string): string => readFileSync(resolve(__dirname, '../..', page), 'utf8');
+
+function readSection(page: string, heading: string): string {
+  const section = readPage(page)
+    .split(/^#{2,} /m)
+    .find((part) => part.startsWith(`${heading}\n`));
+  if (!section) throw new Error(`${page} has no section "${heading}"`);
+  return section;
+}
+
+const text = [
+  readPage('README.md'),
+  readSection('docs/guide/reward-signals.md', 'Unmodified routers'),
+  readSection('docs/design/accuracy.md', 'Accuracy of a new fleet'),
+  readSection('docs/design/audit.md', "Check the design's goals"),
+].join('\n');
 const commands = [
-  ...readme.matchAll(/^((?:\w+=\S+ )*(?:npm|npx|node) (?:.*\\\n)*.*)$/gm),
-  ...readme.matchAll(/`((?:npm|npx|node) [^`]+)`/g),
+  ...text.matchAll(/^((?:\w+=\S+ )*(?:npm|npx|node) (?:.*\\\n)*.*)$/gm),
+  ...text.matchAll(/`((?:npm|npx|node) [^`]+)`/g),
 ].map(([, command]) => command.replace('/PATH/TO', '.'));
 const hasZsh = !spawnSync('zsh', ['--version']).error;
 if (!hasZsh) console.warn("zsh is not installed, so the README's commands are not tested in it");

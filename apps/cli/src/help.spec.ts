@@ -46,7 +46,7 @@ describe('examples', () => {
     ['round', 'README', 'Start a fleet'],
     ['round start', 'README', 'Start a fleet'],
     ['check-source', 'connect-a-gateway', 'Check your instrumentation'],
-    ['check-source', 'README', 'Check your own signals'],
+    ['check-source', 'reward-signals', 'Connect your own router'],
     ['start', 'docs/features/route-requests', 'Quick start'],
     ['compare', 'docs/features/find-a-cheaper-model', 'Compare a file of prompts'],
   ];
