@@ -119,12 +119,14 @@ const killService = ({ pid }: Service): void => {
   it('returns data for every Grafana query', async () => {
     await routeScoredRequest(findServices('router-node')[0]);
     const board = JSON.parse(readDeployText('grafana/secagg.json')) as {
-      panels: { title: string; targets?: { expr: string }[] }[];
+      panels: { title: string; targets?: { expr: string; legendFormat?: string }[] }[];
     };
     for (const { title, targets = [] } of board.panels)
-      for (const { expr } of targets) {
+      for (const { expr, legendFormat } of targets) {
         const query = expr.replaceAll('$cluster', '.*');
         if (EMPTY_PANELS.includes(title)) await prometheus.query(query);
+        // This round has no histograms, so no value is only a lower bound. grafana.spec.ts covers that case.
+        else if (legendFormat?.endsWith('(at least)')) expect(await prometheus.query(query)).toEqual([]);
         else await eventually(`${title}: ${query}`, async () => (await prometheus.query(query)).length > 0);
       }
   });
