@@ -115,6 +115,7 @@ const WITH_CURRENT_SCHEMA: readonly string[] = [
   'e66573f6',
   '05eb19e3',
   '9d10cc06',
+  'ce6b8ff5',
 ];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {

@@ -39,6 +39,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
   '6ed3fe02': { requests: routedRequests, reads: allReads },
   e66573f6: { requests: routedRequests, reads: allReads },
   '9d10cc06': { requests: routedRequests, reads: allReads },
+  ce6b8ff5: { requests: routedRequests, reads: allReads },
   '05eb19e3': { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */
