@@ -45,6 +45,11 @@ static_resources:
     - name: coordinator
       type: STRICT_DNS
       connect_timeout: 5s
+      # Every long poll holds a request and a connection, and each limit defaults to 1,024. These limits match the
+      # coordinator's limits.connections. Envoy needs two open files for each, so raise its `ulimit -n` too.
+      circuit_breakers:
+        thresholds:
+          - { priority: DEFAULT, max_connections: 20000, max_pending_requests: 20000, max_requests: 20000 }
       load_assignment:
         cluster_name: coordinator
         endpoints:

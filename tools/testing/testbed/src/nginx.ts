@@ -1,9 +1,10 @@
-/** Runs nginx with deploy/nginx/secagg.conf and a self-signed certificate. */
+/** Runs one nginx worker with deploy/nginx/secagg.conf, the guide's limits and a self-signed certificate. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pollUntil } from '@secagg/test-support/wait';
+import { readGuideBlocks } from './guide';
 
 const SAMPLE = join(__dirname, '../../../../deploy/nginx/secagg.conf');
 
@@ -14,6 +15,37 @@ export const canRunNginx = (): boolean =>
   spawnSync(NGINX, ['-v']).status === 0 && spawnSync('openssl', ['version']).status === 0;
 
 export const getCertificatePath = (directory: string): string => join(directory, 'cert.pem');
+
+/** Returns nginx's warnings and errors. */
+export const readErrorLog = (directory: string): string => readFileSync(join(directory, 'error.log'), 'utf8');
+
+export interface LoggedRequest {
+  readonly uri: string;
+  readonly status: number;
+  /** These sizes include the HTTP headers, but not TLS. */
+  readonly sentBytes: number;
+  readonly receivedBytes: number;
+  /** The `Secagg-Signature` header, or an empty string. */
+  readonly signature: string;
+}
+
+const LOG_FORMAT =
+  '{"uri":"$request_uri","status":"$status","sentBytes":$bytes_sent,"receivedBytes":$request_length,' +
+  '"signature":"$http_secagg_signature"}';
+
+/** Returns the requests that have finished, in that order. */
+export function readAccessLog(directory: string): LoggedRequest[] {
+  const lines = readFileSync(join(directory, 'access.log'), 'utf8').split('\n').slice(0, -1);
+  return lines
+    .map((line) => JSON.parse(line) as LoggedRequest)
+    .map((entry) => ({ ...entry, status: Number(entry.status) }));
+}
+
+/** Returns the value that the guide gives a directive of nginx.conf, or else the default of Debian with systemd. */
+function findLimit(directive: string, otherwise: number): number {
+  const [commands] = readGuideBlocks('run-a-fleet', 'Put nginx in front', 'sh');
+  return Number(new RegExp(`${directive} (\\d+);`).exec(commands)?.[1] ?? otherwise);
+}
 
 /** Writes a configuration that includes the sample, plus a certificate, and returns the arguments for nginx. */
 export function configureNginx(directory: string, changes: Readonly<Record<string, string>> = {}): string[] {
@@ -29,8 +61,20 @@ export function configureNginx(directory: string, changes: Readonly<Record<strin
     sample = sample.replace(from, () => to);
   }
   const file = join(directory, 'nginx.conf');
-  const main = `pid ${directory}/nginx.pid;\nerror_log stderr;\nevents {}\nhttp {\naccess_log off;\n${sample}\n}\n`;
-  writeFileSync(file, main);
+  const main = [
+    `pid ${directory}/nginx.pid;`,
+    'error_log stderr;',
+    `error_log ${directory}/error.log warn;`,
+    'worker_processes 1;',
+    `worker_rlimit_nofile ${findLimit('worker_rlimit_nofile', 1024)};`,
+    `events { worker_connections ${findLimit('worker_connections', 768)}; }`,
+    'http {',
+    `log_format json escape=json '${LOG_FORMAT}';`,
+    `access_log ${directory}/access.log json;`,
+    sample,
+    '}',
+  ];
+  writeFileSync(file, `${main.join('\n')}\n`);
   return ['-p', directory, '-c', file];
 }
 
