@@ -29,6 +29,13 @@ export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
 export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
 export { getPresenceThreshold, listOpenPairs, planPairMinimum } from './core/round/pair-minimum';
+export {
+  COORDINATOR_BYTES_PER_MS,
+  countDecided,
+  getAttestationTimes,
+  MIN_ATTESTATION_MS,
+  NODE_BYTES_PER_MS,
+} from './core/round/attestation-time';
 export { getWaitFactor } from './core/round/committee-time';
 export { findQuotaRowsMs, PREPARATION_MS } from './core/round/preparation-time';
 export { getSampling, PPM } from './core/round/privacy';

@@ -1,6 +1,12 @@
 /** Lets a round's deadline follow the roster and the signed pairs (docs/reference/rounds.md, "When a router sends"). */
 import { type FleetView } from '@secagg/protocol';
-import { estimateProvenBytes, findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
+import {
+  COORDINATOR_BYTES_PER_MS,
+  estimateProvenBytes,
+  findQuotaRowsMs,
+  NODE_BYTES_PER_MS,
+  PREPARATION_MS,
+} from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema';
 import { ROWS_PER_NODE, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { type ClusterPlan, DEFAULT_REQUESTS_PER_ROUTER } from '../cluster-config';
@@ -8,9 +14,6 @@ import { eligibleRouters } from '../fleet/routers';
 import { withRosterLimit } from './participant-limit';
 import { withActiveFields } from './sampling';
 
-/** Uploads are assumed to have 1 Mbit/s at each node, and to share 100 Mbit/s at the coordinator. */
-const NODE_BYTES_PER_MS = 125;
-const COORDINATOR_BYTES_PER_MS = 12_500;
 const MAX_WORD_BYTES = 8;
 /** The coordinator's time to receive, verify and store a contribution, apart from its vector. */
 const RECEIVE_MS = 10;

@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { type Part } from '@secagg/host';
 import { type CoordinatorState, emptyCoordinator, LocalFleet } from '@secagg/protocol';
+import { getAttestationTimes } from '@secagg/protocol/internal';
+import { defaultFields } from '@secagg/schema';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../runtime-state';
 import { createRetentionTask, RetentionClock } from './retention';
@@ -98,4 +100,60 @@ it.each<[string, (part: Part) => unknown]>([
   const part = createRetentionTask(runtime as unknown as RuntimeState, times);
   await part.applyRetention();
   expect(decisions).toEqual([false, true]);
+});
+
+describe('when a round has been published', () => {
+  const retention = { ...times, finishedRoundRetentionMs: 10 * MINUTE_MS };
+  const LARGE = 20_000;
+
+  /** Starts the service, and returns the minutes until it removes the round from memory. */
+  async function measureRetention(round: { size: number; attestations: number; ageMs: number }) {
+    jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick', 'queueMicrotask'] });
+    const nowMs = Date.now();
+    const fleet = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random: randomBytes, nowMs });
+    const verified = announce(fleet, nowMs);
+    const journal = memoryJournal(emptyCoordinator(fleet.view));
+    const rounds = journal.state.rounds as unknown as Map<string, object>;
+    const decision = { body: { kind: 'ready', groups: [{ size: round.size }] } };
+    rounds.set('a/1', { phase: 'published', verified, decision, outcomes: { size: round.attestations } });
+    const store = {
+      finishedRound: async () => ({ phase: 'published', finishedAtMs: nowMs - round.ageMs }),
+      pruneTranscripts: async () => 0,
+      pruneRecords: async () => 0,
+    };
+    const runtime = { journal, store, tasks: createTasks(), now: Date.now } as unknown as RuntimeState;
+    const part = createRetentionTask(runtime, retention);
+    let minutes = 0;
+    for (; rounds.size > 0 && minutes < 500; minutes++) {
+      jest.advanceTimersByTime(MINUTE_MS);
+      await part.applyRetention();
+    }
+    return { minutes, neededMinutes: getAttestationTimes(verified, round.size).attestationMs / MINUTE_MS };
+  }
+
+  function announce(fleet: LocalFleet, nowMs: number) {
+    fleet.startEpoch(nowMs);
+    const privacy = { unit: 'request' as const, rho: 0.01, deltaInverse: 1_000_000 };
+    const limits = { maxRequestsPerRouter: 10, minParticipantsPerGroup: 3, maxParticipants: 3, groups: 1 };
+    const plan = { keys: ['m:t'], fields: defaultFields(), ...limits, privacy, sendDelayMs: 0, durationMs: 1000 };
+    fleet.announce(plan, nowMs);
+    return [...fleet.coordinator.state.rounds.values()][0].verified;
+  }
+
+  it('removes a small round after the configured time', async () => {
+    expect((await measureRetention({ size: 3, attestations: 0, ageMs: 0 })).minutes).toBe(10);
+  });
+
+  it.each([
+    ['for the time that members need at 1 Mbit/s', { attestations: 1, ageMs: 0 }],
+    ['for that time again after an outage, unless it is attested', { attestations: 0, ageMs: DAY_MS }],
+  ])('retains a large round %s', async (_, round) => {
+    const { minutes, neededMinutes } = await measureRetention({ size: LARGE, ...round });
+    expect(neededMinutes).toBeGreaterThan(20);
+    expect(Math.abs(minutes - neededMinutes - 10)).toBeLessThan(1);
+  });
+
+  it('does not retain an attested round again after an outage', async () => {
+    expect((await measureRetention({ size: LARGE, attestations: 1, ageMs: DAY_MS })).minutes).toBe(10);
+  });
 });

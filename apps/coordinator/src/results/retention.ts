@@ -3,7 +3,8 @@
  * finally its record.
  */
 import { type Part } from '@secagg/host';
-import { type CoordinatorState, releaseEpochs } from '@secagg/protocol';
+import { type CoordinatorState, releaseEpochs, type RoundState } from '@secagg/protocol';
+import { countDecided, getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
 import { clamp, isFinalPhase, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type RuntimeState } from '../runtime-state';
@@ -22,9 +23,15 @@ type Retention = Pick<Config, 'finishedRoundRetentionMs' | 'transcriptRetentionM
 export class RetentionClock {
   /** Samples of the offset between the wall clock and the monotonic clock. */
   private samples: { readonly ranMs: number; readonly aheadMs: number }[] = [];
+  private readonly startedMs = performance.now();
 
   constructor(private readonly now: () => number) {
     this.sample();
+  }
+
+  /** The time since the service started, on the monotonic clock. */
+  get uptimeMs(): number {
+    return performance.now() - this.startedMs;
   }
 
   sample(): void {
@@ -47,6 +54,20 @@ export class RetentionClock {
   }
 }
 
+/**
+ * Returns the latest time at which a round must have finished to be removed from memory. Only a round in memory accepts
+ * attestations and has an attested outcome, so a large round also stays while members download its transcript.
+ */
+function findReleaseCutoff(round: RoundState, retentionMs: number, clock: RetentionClock): number {
+  const { phase, decision, verified, outcomes } = round;
+  if (phase !== 'published' || !decision) return clock.before(retentionMs);
+  const extraMs = getAttestationTimes(verified, countDecided(decision)).attestationMs - MIN_ATTESTATION_MS;
+  // After a restart, the members have to download the transcript again.
+  const isAttested = outcomes.size >= verified.epoch.threshold;
+  if (!isAttested && extraMs > 0 && clock.uptimeMs < retentionMs + extraMs) return 0;
+  return clock.before(retentionMs + extraMs);
+}
+
 async function deleteExpiredData(
   runtime: RuntimeState,
   retention: Retention,
@@ -59,8 +80,8 @@ async function deleteExpiredData(
     if (!isFinalPhase(round.phase)) continue;
     const record = await store.finishedRound(key);
     // If the phase has changed since the record was written, a new record is about to replace it.
-    if (record?.phase !== round.phase || record.finishedAtMs > clock.before(retention.finishedRoundRetentionMs))
-      continue;
+    if (record?.phase !== round.phase) continue;
+    if (record.finishedAtMs > findReleaseCutoff(round, retention.finishedRoundRetentionMs, clock)) continue;
     // Check the phase again, because a late vote may have decided the round.
     const isOver = ({ rounds }: CoordinatorState): boolean => rounds.get(key)?.phase === record.phase;
     await journal.recordIfDue((state) => (isOver(state) ? [{ type: 'round-released', key }] : []));

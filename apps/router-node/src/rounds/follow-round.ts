@@ -16,10 +16,13 @@ import {
   type VerifiedInclusion,
   verifyInclusionProof,
 } from '@secagg/protocol';
+import { countDecided } from '@secagg/protocol/internal';
 import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-responses';
+import { OutcomeWait, type RoundSize } from './outcome-wait';
+import { fetchAttested } from './results';
 import { type RouterParts, getRouterState } from './router-parts';
 import {
   checkOneDecision,
@@ -47,7 +50,10 @@ export class RoundFollower {
   private invalidOutcomes = 0;
   /** The verified inclusion proof of this node's contribution. It is undefined until a proof is valid. */
   private inclusion: Inclusion | undefined;
-  private hasTriedAttestedOutcome = false;
+  /** The wait begins when the coordinator first reports the round as published. */
+  private wait: OutcomeWait | undefined;
+  /** Whether an attested outcome has arrived that was invalid or insufficient. */
+  private needsTranscript = false;
   private isUndecidedLogged = false;
 
   /** @param undecided contains `key` while the coordinator reports the round as finished without an outcome */
@@ -74,6 +80,7 @@ export class RoundFollower {
         await this.settle(reported, attempt, signal);
       } else if (reported === 'away') {
         await router.contact.backOff(attempt, signal);
+        this.wait?.restart();
       } else {
         // The round is still in progress.
         this.undecided.delete(this.key);
@@ -111,13 +118,24 @@ export class RoundFollower {
 
   private async settlePublished(signal: AbortSignal): Promise<void> {
     const { router, key } = this;
-    this.inclusion ??= await checkInclusion(router, key, signal);
-    // The attested outcome is much smaller than the transcript. Request it only once, whatever the result.
-    if (this.inclusion && this.inclusion !== 'no-receipt' && !this.hasTriedAttestedOutcome) {
-      this.hasTriedAttestedOutcome = true;
-      if (await settleFromOutcome(router, key, this.inclusion, signal)) return;
+    const wait = (this.wait ??= new OutcomeWait(router, key, () => this.findSize()));
+    const inclusion = (this.inclusion ??= await checkInclusion(router, wait, signal));
+    // Only the transcript shows why this node was left out.
+    if (inclusion !== 'no-receipt' && inclusion?.standing.kind === 'included' && !this.needsTranscript) {
+      const attested = await fetchAttested(router, wait, false, signal);
+      if (attested && (await settleFromOutcome(router, key, attested, inclusion, signal))) return;
+      this.needsTranscript = attested !== undefined;
     }
     await settleFromTranscript(router, key, signal);
+  }
+
+  private findSize(): RoundSize | undefined {
+    const { view, participations } = getRouterState(this.router);
+    const participation = participations.get(this.key);
+    if (!participation) return undefined;
+    const round = answeredRound(view, participation);
+    if (typeof this.inclusion === 'object') return { round, contributions: countDecided(this.inclusion.decision) };
+    return { round, contributions: Math.min(round.config.max_participants, view.certificates.size) };
   }
 
   private recordUndecided(status: RoundStatus | undefined): void {
@@ -162,16 +180,19 @@ export class RoundFollower {
  * withholding or forging the proof, because the transcript also reveals a missing contribution.
  * @returns undefined if the coordinator provides no valid proof
  */
-async function checkInclusion(router: RouterParts, key: string, signal: AbortSignal): Promise<Inclusion | undefined> {
-  const { client, contact, context, log, metrics } = router;
-  const { cluster, round } = ofRoundKey(key);
+async function checkInclusion(
+  router: RouterParts,
+  wait: OutcomeWait,
+  signal: AbortSignal,
+): Promise<Inclusion | undefined> {
+  const { log, metrics } = router;
+  const { key } = wait;
+  const { round } = ofRoundKey(key);
   const participation = getRouterState(router).participations.get(key);
   if (!participation?.receipt) return 'no-receipt';
   let proof: InclusionProof | undefined;
   try {
-    proof = await contact.ask('inclusion', () =>
-      client.inclusion(cluster, round, context.identity.id, { signal, attempts: 2 }),
-    );
+    proof = await wait.fetchInclusion(signal);
     return storeInclusion(router, key, participation, proof);
   } catch (error) {
     assertSecaggError(error, signal);

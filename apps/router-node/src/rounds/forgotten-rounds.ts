@@ -10,20 +10,22 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { roundForgotten } from '../conditions/round-conditions';
 import { updateBudgetGauges } from './budget';
+import { type OutcomeWait } from './outcome-wait';
 import { getRouterState, type RouterParts } from './router-parts';
 
 const REPORTED_FOR_MS = 7 * DAY_MS;
 
 /** Returns true if a valid proof shows that the round lacks this node. An attested outcome does not list its routers. */
 export async function isProvenAbsent(
-  { client, contact, context, log }: RouterParts,
+  { context, log }: RouterParts,
+  wait: OutcomeWait,
   { round: verified, decision }: OpenedSums,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { cluster, round } = verified.config;
+  const { round } = verified.config;
   const { id } = context.identity;
   try {
-    const proof = await contact.ask('inclusion', () => client.inclusion(cluster, round, id, { signal, attempts: 2 }));
+    const proof = await wait.fetchInclusion(signal);
     return verifyInclusionProof(verified, id, { ...proof, decision: decision.decision }).standing.kind !== 'included';
   } catch (error) {
     assertSecaggError(error, signal);

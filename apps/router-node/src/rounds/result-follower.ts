@@ -3,31 +3,15 @@
  * The coordinator's responses are unsigned, so a failed lookup is never remembered permanently.
  */
 import { failureFields } from '@secagg/host';
-import {
-  decisionProofOf,
-  observeAttested,
-  observeRound as verifyObserved,
-  ofRoundKey,
-  proofOfRound,
-  roundKey,
-} from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
-import {
-  certificateMessage,
-  type DecisionProof,
-  rosterMessage,
-  roundConfigMessage,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
-import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
 import { TASKS } from '../tasks';
-import { chargeIfForgotten, isProvenAbsent } from './forgotten-rounds';
+import { observeRound } from './observe-round';
 import { readScheduleFacts } from './result-schedule';
-import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
 import { RollbackReminder } from './rollback-reminder';
 import { type RouterParts, getRouterState } from './router-parts';
 
@@ -267,77 +251,4 @@ export class ResultFollower {
     this.lastRejection = { round, times, untilMs: performance.now() + config.retryMaxMs * 2 ** Math.min(times, 10) };
     return true;
   }
-}
-
-/** Verifies and stores the result of a round that the node did not join, using attestations or the full transcript. */
-async function observeRound(
-  router: RouterParts,
-  key: string,
-  signal: AbortSignal,
-): Promise<'verified' | 'before-admission'> {
-  const { client, contact, store, now } = router;
-  const { cluster, round } = ofRoundKey(key);
-  const newest = () => store.aggregates.latestRound(cluster) ?? 0;
-  const isStored = await tryAttested(router, key, true, signal, async (attested) => {
-    if (!attested.terms) return false;
-    await refreshFor(router, attested.terms.announcement, signal);
-    // Only the transcript shows whether an earlier roster included this node.
-    const { roster_version: version } = roundConfigMessage.decode(attested.terms.announcement.body);
-    if (version < getRouterState(router).view.roster.version) return false;
-    const opened = observeAttested(getRouterState(router), attested, { cluster, round }, newest(), now());
-    const result = buildResult(router, opened, false);
-    if (needsRecord(result)) return false;
-    const { documents } = getRouterState(router).view;
-    if (!(await isProvenAbsent(router, opened, signal))) return false;
-    await store.unlocked();
-    storeObserved(router, key, result, proofOfRound(documents, opened.round, opened.decision));
-    return true;
-  });
-  if (isStored) return 'verified';
-  const transcript = await contact.ask('transcript', () => client.transcript(cluster, round, { signal }));
-  await refreshFor(router, transcript.announcement, signal);
-  const shown = await audit(getRouterState(router).view, transcript, { cluster, round }, signal);
-  const isForgotten = shown.kind === 'opened' && (await chargeIfForgotten(router, shown));
-  if (precedesAdmission(router, transcript.roster)) return 'before-admission';
-  const audited = verifyObserved(getRouterState(router), transcript, { cluster, round }, newest(), now(), shown);
-  if (audited.kind === 'opened')
-    storeObserved(router, key, buildResult(router, audited, false, isForgotten), decisionProofOf(transcript));
-  return 'verified';
-}
-
-/** @param roster the roster of an audited transcript */
-function precedesAdmission(router: RouterParts, roster: Signed): boolean {
-  const { version, certificates } = rosterMessage.decode(roster.body);
-  return (
-    version < getRouterState(router).view.roster.version &&
-    !certificates.some(({ body }) => certificateMessage.decode(body).id === router.context.identity.id)
-  );
-}
-
-/**
- * Fetches the documents that a round names.
- * @throws SecaggError `excluded` if the coordinator is excluded for misbehaviour
- */
-async function refreshFor(router: RouterParts, announcement: Signed, signal: AbortSignal): Promise<void> {
-  const config = roundConfigMessage.decode(announcement.body);
-  await router.fleet.catchUp(getRouterState(router).view, config, signal);
-  router.misbehaviour.check(getRouterState(router).view, config.coordinator);
-  await router.store.unlocked();
-}
-
-function storeObserved(router: RouterParts, key: string, result: Result, decision: DecisionProof): void {
-  const { store, log, now } = router;
-  // After a forged status, the node can join a round while it waits for the outcome. Settlement then stores the result.
-  if (getRouterState(router).participations.has(key)) return;
-  store.durably('aggregate-observed', () => {
-    storeResult(router, result);
-    store.decided.put(key, decision, now());
-  });
-  const { cluster, round } = ofRoundKey(key);
-  // The history immediately deletes a round that is older than its retention period.
-  if (result.known && !store.history.list(cluster).includes(round)) router.roundFeed.recordMissed(round);
-  else router.roundFeed.missed.delete(round);
-  announceResult(router, result);
-  const { participant_count: participants } = result.published.signal;
-  log.info({ round, participants }, 'verified a round in which this node did not take part');
 }

@@ -3,13 +3,13 @@ import { type PublishedSignal } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol';
-import { getWaitFactor } from '@secagg/protocol/internal';
-import { type AttestedOutcome, roundConfigMessage } from '@secagg/schema';
+import { type AttestedOutcome } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { type StoredVectorResult } from '../store/router/vector-results';
 import { updateBudgetGauges } from './budget';
-import { getRouterState, type RouterParts } from './router-parts';
+import { type OutcomeWait } from './outcome-wait';
+import { type RouterParts } from './router-parts';
 import { buildVectorResult } from './vector-rounds';
 
 export interface Result {
@@ -77,56 +77,46 @@ export function announceResult(
   updateBudgetGauges(router);
 }
 
-/** How long to wait for members to recompute the transcript. Many proxies time out a request after 30 seconds. */
-const ATTESTED_WITHIN_MS = 25_000;
-
 /**
- * Tries to settle a round from the attestations of t committee members, each of which has recomputed the transcript
+ * Waits for the attestations of t committee members, each of which has recomputed the transcript
  * (docs/design/protocol.md, "Attested outcome").
- * @returns the result of `take`, or false if the outcome is missing or invalid, in which case nothing has changed
+ * @param terms whether the outcome must include the announcement
+ * @returns undefined if the coordinator provides no outcome
  */
-export async function tryAttested(
-  router: RouterParts,
-  key: string,
-  terms: boolean,
-  signal: AbortSignal,
-  take: (attested: AttestedOutcome) => boolean | Promise<boolean>,
-): Promise<boolean> {
-  const { store, metrics, log } = router;
-  const { round } = ofRoundKey(key);
-  const attested = await pollAttested(router, key, terms, signal).catch((error: unknown) => {
-    assertSecaggError(error, signal);
-    log.debug({ round, ...failureFields(error) }, 'no attested outcome');
-  });
-  if (!attested) return false;
-  await store.unlocked();
-  try {
-    return await take(attested);
-  } catch (error) {
-    assertSecaggError(error, signal);
-    metrics.messageRefused(error.code);
-    log.warn({ round, ...failureFields(error) }, 'invalid attested outcome; falling back to the full transcript');
-    return false;
-  }
-}
-
-/** Waits longer for a large round, because every participant would otherwise download its transcript. */
-async function pollAttested(
-  router: RouterParts,
-  key: string,
+export async function fetchAttested(
+  { log }: RouterParts,
+  wait: OutcomeWait,
   terms: boolean,
   signal: AbortSignal,
 ): Promise<AttestedOutcome | undefined> {
-  const { cluster, round } = ofRoundKey(key);
-  const { participations, view } = getRouterState(router);
-  const announcement = participations.get(key)?.announcement;
-  const config = announcement && roundConfigMessage.decode(announcement.body);
-  const maxPolls = config ? getWaitFactor(config, Math.min(config.max_participants, view.certificates.size)) : 1;
-  for (let polls = 1; ; polls++) {
-    const attested = await router.contact.ask('attested-outcome', () =>
-      router.client.outcome(cluster, round, { waitMs: ATTESTED_WITHIN_MS, terms }, { signal, attempts: 2 }),
-    );
-    if (attested || polls >= maxPolls) return attested;
+  try {
+    return await wait.pollOutcome(terms, signal);
+  } catch (error) {
+    assertSecaggError(error, signal);
+    log.debug({ round: ofRoundKey(wait.key).round, ...failureFields(error) }, 'no attested outcome');
+    return undefined;
+  }
+}
+
+/**
+ * Tries to settle a round from an attested outcome.
+ * @returns the result of `settle`, or false if the outcome is invalid, in which case nothing has changed
+ */
+export async function tryAttested(
+  { store, metrics, log }: RouterParts,
+  key: string,
+  signal: AbortSignal,
+  settle: () => boolean | Promise<boolean>,
+): Promise<boolean> {
+  await store.unlocked();
+  try {
+    return await settle();
+  } catch (error) {
+    assertSecaggError(error, signal);
+    metrics.messageRefused(error.code);
+    const fields = { round: ofRoundKey(key).round, ...failureFields(error) };
+    log.warn(fields, 'invalid attested outcome; falling back to the full transcript');
+    return false;
   }
 }
 

@@ -34,6 +34,8 @@ export interface RouterParts extends Node, IngestParts {
   readonly names: Names;
   readonly reports: Reports;
   readonly roundFeed: RoundFeed;
+  /** The waits for an attested outcome that have a long poll in progress. */
+  readonly outcomePolls: Set<object>;
   readonly exposure: Exposure;
   readonly periods: PeriodService;
   readonly schedule: ResultSchedule;

@@ -24,6 +24,7 @@ import {
 } from '@secagg/protocol';
 import { chargeForgottenRound, isSameDecision } from '@secagg/protocol/internal';
 import {
+  type AttestedOutcome,
   type Decision,
   type DecisionProof,
   decisionProofMessage,
@@ -40,15 +41,14 @@ import { announceResult, storeResult, needsRecord, buildResult, tryAttested } fr
 import { type RouterParts, getRouterState } from './router-parts';
 
 /** @returns true if the round is settled. Otherwise nothing has changed, and the full transcript is needed. */
-export async function settleFromOutcome(
+export function settleFromOutcome(
   router: RouterParts,
   key: string,
+  attested: AttestedOutcome,
   inclusion: VerifiedInclusion,
   signal: AbortSignal,
-) {
-  // Only the transcript shows why this node was left out.
-  if (inclusion.standing.kind !== 'included') return false;
-  return tryAttested(router, key, false, signal, (attested) => {
+): Promise<boolean> {
+  return tryAttested(router, key, signal, () => {
     const { events, reply: opened } = settleAttested(getRouterState(router), key, attested, inclusion, router.now());
     const result = buildResult(router, opened, true);
     if (needsRecord(result)) return false;

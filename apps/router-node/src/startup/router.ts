@@ -57,6 +57,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     periods,
     trial,
     roundFeed,
+    outcomePolls: new Set(),
     names: createNames(node.aliases, config, mayDetect),
     exposure: new Exposure(node),
     schedule,

@@ -13,10 +13,16 @@ const COVERED_MS = 30_000;
 /** With default settings, the votes are then still due before members erase the secrets of a replaced epoch. */
 const MAX_FACTOR = 10;
 
-/** Returns the factor, from 1 to 10, by which members get more time to process this many contributions. */
-export function getWaitFactor(config: Pick<RoundConfig, 'layout' | 'verified_inputs'>, contributions: number): number {
+type RoundSize = Pick<RoundConfig, 'layout' | 'verified_inputs'>;
+
+/** Returns the time that a member on a busy machine needs to check this many contributions. */
+export function estimateCheckingMs(config: RoundSize, contributions: number): number {
   // Checking a contribution takes no longer than preparing it.
   const perCoordinate = config.verified_inputs ? PREPARATION_MS.perProvenCoordinate : PREPARATION_MS.perCoordinate;
-  const workMs = contributions * (PER_CONTRIBUTION_MS + layoutDimension(config.layout) * perCoordinate);
-  return Math.min(MAX_FACTOR, Math.max(1, workMs / COVERED_MS));
+  return contributions * (PER_CONTRIBUTION_MS + layoutDimension(config.layout) * perCoordinate);
+}
+
+/** Returns the factor, from 1 to 10, by which members get more time to process this many contributions. */
+export function getWaitFactor(config: RoundSize, contributions: number): number {
+  return Math.min(MAX_FACTOR, Math.max(1, estimateCheckingMs(config, contributions) / COVERED_MS));
 }

@@ -1,0 +1,157 @@
+/**
+ * Waits for the attested outcome of a published round, so that a router does not have to download the transcript
+ * (docs/design/adr/0261-wait-for-the-attested-outcome.md). The wait depends only on public values and on chance.
+ */
+import { pause } from '@secagg/client';
+import { ofRoundKey, type VerifiedRound } from '@secagg/protocol';
+import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
+import { type AttestedOutcome, type InclusionProof } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal';
+import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
+import { pollRoundStatus } from '../fleet/unsigned-responses';
+import { type RouterParts } from './router-parts';
+
+/** A coordinator that is stopping also ends a poll early, so only a repeated early 404 shows that a round has expired. */
+const EARLY_RESPONSES_UNTIL_EXPIRED = 2;
+/** If rounds follow each other faster than members attest them, more long polls would use up the node's connections. */
+const MAX_LONG_POLLS = 4;
+
+/** The public values from which the size of a round's transcript follows. */
+export interface RoundSize {
+  readonly round: VerifiedRound;
+  readonly contributions: number;
+}
+
+interface WaitPlan {
+  /** The time that the members may need. */
+  readonly attestationMs: number;
+  /** This node's random share of the time over which the routers spread their downloads. */
+  readonly delayMs: number;
+}
+
+type WaitParts = Pick<RouterParts, 'client' | 'contact' | 'config' | 'context' | 'outcomePolls'>;
+
+export class OutcomeWait {
+  private startMs = performance.now();
+  /** Undefined until the shortest wait is over, because most outcomes arrive before that. */
+  private plan: WaitPlan | undefined;
+
+  /** @param findSize resolves to undefined if an attested outcome would be of no use to this node */
+  constructor(
+    private readonly router: WaitParts,
+    readonly key: string,
+    private readonly findSize: () => RoundSize | undefined | Promise<RoundSize | undefined>,
+  ) {}
+
+  /** Starts the wait again after an outage, which has also interrupted the members' downloads. */
+  restart(): void {
+    this.startMs = performance.now();
+  }
+
+  /**
+   * Polls until the outcome arrives. If the wait is already over, it requests the outcome once more.
+   * @returns undefined if the node should now download the transcript
+   * @throws SecaggError if a response is invalid, or if requests still fail when the wait is over
+   */
+  async pollOutcome(terms: boolean, signal: AbortSignal): Promise<AttestedOutcome | undefined> {
+    let wasPending = false;
+    for (let earlyResponses = 0; earlyResponses < EARLY_RESPONSES_UNTIL_EXPIRED;) {
+      const response = await this.retry(() => this.pollOnce(terms, signal), signal);
+      if (typeof response !== 'string') return response;
+      earlyResponses = response === 'early' ? earlyResponses + 1 : 0;
+      if (response === 'pending') wasPending = true;
+      if (await this.isOver(signal)) return undefined;
+    }
+    // If the round expires during the wait, the coordinator ends the polls of all routers together.
+    if (wasPending) {
+      const { delayMs } = await this.makePlan(signal);
+      await pause(clamp(this.remainingMs, 0, delayMs), signal);
+    }
+    return undefined;
+  }
+
+  /**
+   * Fetches this node's inclusion proof, without verifying it.
+   * @throws SecaggError if there is no proof, or if requests still fail when the wait is over
+   */
+  fetchInclusion(signal: AbortSignal): Promise<InclusionProof> {
+    const { client, contact, context } = this.router;
+    const { cluster, round } = ofRoundKey(this.key);
+    const request = (): Promise<InclusionProof> =>
+      client.inclusion(cluster, round, context.identity.id, { signal, attempts: 1 });
+    return this.retry(() => contact.ask('inclusion', request), signal);
+  }
+
+  /**
+   * Repeats a request after transient errors, until the wait is over. It does not give up during an outage, because the
+   * transcript is then unavailable too.
+   * @throws the request's last error
+   */
+  private async retry<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await request();
+      } catch (error) {
+        assertSecaggError(error, signal);
+        if (!isTransient(error)) throw error;
+        if (!(await this.waitOutOutage(signal)) && (await this.isOver(signal))) throw error;
+        await this.router.contact.backOff(attempt, signal);
+      }
+    }
+  }
+
+  private get remainingMs(): number {
+    const { attestationMs = MIN_ATTESTATION_MS, delayMs = 0 } = this.plan ?? {};
+    return this.startMs + attestationMs + delayMs - performance.now();
+  }
+
+  /** The coordinator responds with 404 in both cases, but it holds the poll only while members can still attest. */
+  private async pollOnce(terms: boolean, signal: AbortSignal): Promise<AttestedOutcome | 'pending' | 'early'> {
+    const { client, contact, outcomePolls } = this.router;
+    const { cluster, round } = ofRoundKey(this.key);
+    const request = (waitMs: number): Promise<AttestedOutcome | undefined> =>
+      contact.ask('attested-outcome', () => client.outcome(cluster, round, { waitMs, terms }, { signal }));
+    const waitMs = Math.ceil(clamp(this.remainingMs, 0, MIN_ATTESTATION_MS));
+    if (outcomePolls.size >= MAX_LONG_POLLS) {
+      const attested = await request(0);
+      if (attested) return attested;
+      await pause(waitMs, signal);
+      return (await request(0)) ?? 'pending';
+    }
+    const polledAtMs = performance.now();
+    outcomePolls.add(this);
+    const attested = await request(waitMs).finally(() => outcomePolls.delete(this));
+    return attested ?? (performance.now() - polledAtMs < waitMs / 2 ? 'early' : 'pending');
+  }
+
+  private async isOver(signal: AbortSignal): Promise<boolean> {
+    if (this.remainingMs <= 0) await this.makePlan(signal);
+    return this.remainingMs <= 0;
+  }
+
+  private async makePlan(signal: AbortSignal): Promise<WaitPlan> {
+    while (!this.plan) {
+      let size: RoundSize | undefined;
+      try {
+        size = await this.findSize();
+      } catch (error) {
+        assertSecaggError(error, signal);
+        if (isTransient(error) && (await this.waitOutOutage(signal))) continue;
+      }
+      const { attestationMs = 0, spreadMs = 0 } = size ? getAttestationTimes(size.round, size.contributions) : {};
+      // eslint-disable-next-line no-restricted-properties -- jitter
+      this.plan = { attestationMs, delayMs: spreadMs * Math.random() };
+    }
+    return this.plan;
+  }
+
+  /** If the round's status is unavailable too, waits until it returns. @returns true if there was such an outage */
+  private async waitOutOutage(signal: AbortSignal): Promise<boolean> {
+    const { cluster, round } = ofRoundKey(this.key);
+    let failures = 0;
+    while ((await pollRoundStatus(this.router, cluster, round, signal)) === 'away')
+      await this.router.contact.backOff(++failures, signal);
+    if (failures > 0) this.restart();
+    return failures > 0;
+  }
+}

@@ -1,0 +1,152 @@
+/** Tests that real routers without a seat learn a result without the transcript, although the members are slow. */
+import { type IncomingMessage, type ServerResponse } from 'node:http';
+import { type RoundPlan } from '@secagg/protocol';
+import { readProofMessage } from '@secagg/schema/internal';
+import { eventually } from '@secagg/test-support/wait';
+import { CoordinatorDouble } from '../support/coordinator-double';
+import { NodeFleet } from '../support/fleet';
+import { TestNode } from '../support/test-node';
+
+const SMALL = { minParticipantsPerGroup: 1 };
+/** Members at 1 Mbit/s need more than 25 s for this round's transcript. */
+const LARGE = { ...SMALL, keys: Array.from({ length: 18_000 }, (_, i) => `m:${i}`).sort() };
+const ROLES = [
+  ['took part in', true, 'round settled by its attested outcome'],
+  ['missed', false, 'verified a round in which this node did not take part'],
+] as const;
+
+let fleet: NodeFleet;
+let coordinator: CoordinatorDouble;
+let monotonicMs: number;
+let member: TestNode;
+let router: TestNode | undefined;
+/** The last part of the path of each request of the router. */
+let requests: string[];
+/** While this is set, the coordinator holds the member's attestations. */
+let attestations: (() => void)[] | undefined;
+/** Handles a request of the router instead of the coordinator if it returns true. */
+let onRequest: (route: string, response: ServerResponse) => boolean;
+
+const readParty = ({ headers }: IncomingMessage): string | undefined =>
+  readProofMessage.decode(new Uint8Array(Buffer.from(String(headers['secagg-signature']), 'base64url'))).party;
+
+async function startFleet(preset?: 'unsigned-layout'): Promise<void> {
+  fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1, preset });
+  coordinator = new CoordinatorDouble(fleet);
+  [router, requests, attestations, onRequest] = [undefined, [], [], () => false];
+  coordinator.intercept = (request, response) => {
+    const route = String(request.url).replace(/\?.*/, '').replace(/.*\//, '');
+    if (route === 'outcomes' && attestations)
+      return attestations.push(() => coordinator.answerTo(request, response)) > 0;
+    if (request.method !== 'GET' || readParty(request) !== 'router-1') return false;
+    requests.push(route);
+    return onRequest(route, response);
+  };
+  await coordinator.listen();
+  member = await TestNode.start(fleet.environment('router-0', coordinator.port));
+}
+
+// The monotonic clock stands still, so that a router's wait does not depend on the machine's speed.
+beforeEach(() => {
+  monotonicMs = performance.now();
+  jest.spyOn(performance, 'now').mockImplementation(() => monotonicMs);
+});
+afterEach(async () => {
+  await Promise.all([member.stop(), router?.stop()]);
+  await coordinator.close();
+  fleet.remove();
+  jest.restoreAllMocks();
+});
+
+/** Publishes the first round. If the router does not take part, it starts afterwards. */
+async function publish(takesPart: boolean, plan: Partial<RoundPlan> = SMALL): Promise<TestNode> {
+  const start = (): Promise<TestNode> => TestNode.start(fleet.environment('router-1', coordinator.port));
+  if (takesPart) router = await start();
+  coordinator.startEpoch();
+  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+  await coordinator.publishRound(router ? [member, router] : [member], plan);
+  return (router ??= await start());
+}
+
+const count = (route: string): number => requests.filter((name) => name === route).length;
+
+function releaseAttestations(): void {
+  const held = attestations ?? [];
+  attestations = undefined;
+  for (const answer of held) answer();
+}
+
+const waitForLog = (node: TestNode, message: string): Promise<void> =>
+  eventually(message, () => node.log.some(({ msg }) => msg === message) || count('transcript') > 0);
+
+/** Responds as the coordinator does if there is no outcome, whether it is pending or has expired. */
+function sendNotFound(response: ServerResponse): true {
+  response.writeHead(404, { 'content-type': 'application/problem+json' }).end('{"code":"not_found"}');
+  return true;
+}
+
+describe.each(ROLES)('when a router %s a round', (_, takesPart, success) => {
+  async function expectNoDownload(node: TestNode): Promise<void> {
+    releaseAttestations();
+    await waitForLog(node, success);
+    expect(count('transcript')).toBe(0);
+  }
+
+  it('waits longer than 25 s for the outcome of a large round', async () => {
+    await startFleet('unsigned-layout');
+    let poll: ServerResponse | undefined;
+    onRequest = (route, response) => route === 'outcome' && !poll && Boolean((poll = response));
+    const node = await publish(takesPart, LARGE);
+    await eventually('a poll', () => poll !== undefined);
+    monotonicMs += 25_000;
+    sendNotFound(poll as ServerResponse);
+    await eventually('the next request', () => count('outcome') + count('transcript') > 1);
+    await expectNoDownload(node);
+  });
+
+  it('keeps waiting while the coordinator restarts', async () => {
+    await startFleet();
+    let isDown = false;
+    onRequest = (route, response) => {
+      if (isDown) return Boolean(response.writeHead(502).end());
+      // A coordinator that is stopping ends its long polls with 404.
+      isDown = route === 'outcome' && count('outcome') === 1;
+      return isDown && sendNotFound(response);
+    };
+    const node = await publish(takesPart);
+    await eventually('the outage', () => isDown);
+    const before = requests.length;
+    await eventually('several failures', () => requests.length > before + 10);
+    isDown = false;
+    await expectNoDownload(node);
+  });
+
+  it.each(['outcome', 'inclusion'])('retries a request for the %s that fails', async (failing) => {
+    await startFleet();
+    releaseAttestations();
+    onRequest = (route, response) => route === failing && count(route) <= 4 && Boolean(response.writeHead(503).end());
+    await expectNoDownload(await publish(takesPart));
+    expect(count(failing)).toBeGreaterThan(4);
+  });
+
+  it('downloads the transcript without a wait if the outcome has expired', async () => {
+    await startFleet();
+    onRequest = (route, response) => route === 'outcome' && sendNotFound(response);
+    const node = await publish(takesPart);
+    await eventually('the result', async () => (await node.client.status()).signal_round === 1);
+    expect([count('outcome'), count('transcript')]).toEqual([2, 1]);
+  });
+
+  it('takes part in the next round while it still waits', async () => {
+    await startFleet();
+    releaseAttestations();
+    let poll: ServerResponse | undefined;
+    onRequest = (route, response) => route === 'outcome' && !poll && Boolean((poll = response));
+    const node = await publish(takesPart);
+    await eventually('a poll', () => poll !== undefined);
+    // A node that has missed a round joins after its first full period.
+    if (!takesPart) await coordinator.publishRound([member], SMALL);
+    const key = await coordinator.publishRound([member, node], SMALL);
+    expect(coordinator.round(key).accepted.size).toBe(2);
+  });
+});
