@@ -210,11 +210,11 @@ export class Fleet {
   }
 
   /** Waits until every running node polls for rounds. The first period covers only the reports that arrive later. */
-  waitForNodes(): Promise<void> {
+  waitForNodes(count = this.nodes.size): Promise<void> {
     // Even a fleet that anyone can read shows this count only to an operator.
     return withCoordinator(this.url, { directory: this.directory }, (client) => {
       const isConnected = async () =>
-        Number((await client.overview({ timeoutMs: WAIT_LIMIT_MS })).clusters[0].waiting) >= this.nodes.size;
+        Number((await client.overview({ timeoutMs: WAIT_LIMIT_MS })).clusters[0].waiting) >= count;
       return eventually('every node to poll', isConnected, WAIT_LIMIT_MS);
     });
   }

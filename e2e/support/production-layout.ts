@@ -23,9 +23,17 @@ const NODE_TIMINGS = { SECAGG_POLL_WAIT_MS: '4000', SECAGG_RETRY_MAX_MS: '2000' 
 
 /**
  * Creates the fleet, and starts the coordinator, nginx and the maintainer, which all stop with the fleet.
+ * @param settings the changes to the cluster's plan and to the coordinator's other settings
  * @returns the maintainer's process
  */
-export async function deployBehindNginx(fleet: Fleet, initOptions: string): Promise<ServiceProcess> {
+export async function deployBehindNginx(
+  fleet: Fleet,
+  initOptions: string,
+  settings: { readonly plan: object; readonly config: object } = {
+    plan: { durationMs: HELD_ROUND_MS },
+    config: COORDINATOR_TIMEOUTS,
+  },
+): Promise<ServiceProcess> {
   const port = await freePort();
   const publicUrl = `https://127.0.0.1:${port}`;
   const created = await fleet.operate(`fleet init ${fleet.name} --coordinator ${publicUrl} ${initOptions}`);
@@ -36,7 +44,7 @@ export async function deployBehindNginx(fleet: Fleet, initOptions: string): Prom
   // The test follows the fleet's progress with a read-only login, which is cheaper than running `status` repeatedly.
   fleet.token = String((await runOnMachine(fleet, 'server', 'login add observer --file logins')).token);
   fleet.coordinatorFile = join(server, 'coordinator.json');
-  fleet.configure({ durationMs: HELD_ROUND_MS }, { ...COORDINATOR_TIMEOUTS, port: 0, loginsFile: 'logins' });
+  fleet.configure(settings.plan, { ...settings.config, port: 0, loginsFile: 'logins' });
   const coordinator = await fleet.startCoordinator({ SECAGG_LIMITS_TRUSTED_PROXIES: '1' });
 
   fleet.services.onClose(await startNginx(fleet.root, port, new URL(coordinator.url).host));
@@ -55,13 +63,17 @@ export async function deployBehindNginx(fleet: Fleet, initOptions: string): Prom
   return maintainer;
 }
 
-/** Gives each owner their own invitation, and starts their node. */
+/** Gives an owner their own invitation, and joins with it. */
+export async function joinNode(fleet: Fleet, name: string): Promise<void> {
+  const invitation = `${name}.txt`;
+  cpSync(fleet.directory.at('invitations', invitation), fleet.at('machines', name, invitation));
+  await runOnMachine(fleet, name, `join ${fleet.url} @${invitation} --port ${await freePort()}`);
+}
+
+/** Lets these owners join, and starts their nodes. */
 export async function addNodes(fleet: Fleet, names: readonly string[]): Promise<void> {
   for (const name of names) {
-    const invitation = `${name}.txt`;
-    const machine = fleet.at('machines', name);
-    cpSync(fleet.directory.at('invitations', invitation), join(machine, invitation));
-    await runOnMachine(fleet, name, `join ${fleet.url} @${invitation} --port ${await freePort()}`);
+    await joinNode(fleet, name);
     await fleet.startNode(name);
   }
 }
