@@ -97,10 +97,10 @@ export class Connector {
 
   private async connectTcp(url: URL, attempt: Attempt): Promise<Socket> {
     attempt.enter(`looking up ${url.hostname}`);
-    const addresses = await this.lookup.resolve(getHost(url));
+    const resolution = await this.lookup.resolve(getHost(url));
     attempt.limit(HANDSHAKE_TIMEOUT_MS);
     const report = (attempts: string): void => attempt.enter(`connecting to ${attempts}`);
-    return attempt.own(await raceAddresses(addresses, getPort(url), attempt.signal, report));
+    return attempt.own(await raceAddresses(resolution, getPort(url), attempt.signal, report));
   }
 }
 

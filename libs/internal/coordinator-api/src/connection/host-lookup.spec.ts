@@ -27,7 +27,7 @@ it.each([
   ['192.0.2.1', 4],
   ['2001:db8::1', 6],
 ])('does not look up the address %s', async (address, family) => {
-  expect(await lookup.resolve(address)).toEqual([{ address, family }]);
+  expect(await lookup.resolve(address)).toEqual({ addresses: [{ address, family }] });
   expect(lookups).toEqual([]);
 });
 
@@ -36,7 +36,7 @@ it('shares a slow lookup between connections', async () => {
   await jest.advanceTimersByTimeAsync(5000);
   const second = lookup.resolve(HOST);
   lookups[0](null, OLD);
-  expect(await Promise.all([first, second])).toEqual([OLD, OLD]);
+  expect(await Promise.all([first, second])).toEqual([{ addresses: OLD }, { addresses: OLD }]);
   expect(lookups).toHaveLength(1);
 });
 
@@ -50,7 +50,7 @@ describe('after a successful lookup', () => {
   /** Returns the result that is available after the given time, if the resolver does not respond. */
   async function resolveWithin(ms: number) {
     let result: readonly LookupAddress[] | undefined;
-    void lookup.resolve(HOST).then((addresses) => (result = addresses));
+    void lookup.resolve(HOST).then(({ addresses }) => (result = addresses));
     await jest.advanceTimersByTimeAsync(ms);
     return result;
   }
@@ -58,7 +58,7 @@ describe('after a successful lookup', () => {
   it('uses the new addresses if the next lookup is quick', async () => {
     const next = lookup.resolve(HOST);
     lookups[1](null, NEW);
-    expect(await next).toEqual(NEW);
+    expect(await next).toEqual({ addresses: NEW });
   });
 
   it('uses the previous addresses if the next lookup is slow', async () => {

@@ -16,26 +16,30 @@ interface Result {
   readonly atMs: number;
 }
 
+export interface Resolution {
+  /** The addresses, in the system's order of preference. */
+  readonly addresses: readonly LookupAddress[];
+  /** The lookup that is still in progress, if `addresses` is the previous result. */
+  readonly update?: Promise<readonly LookupAddress[]>;
+}
+
 /** Serves one client. If clients shared results, the requests of one could change the timing of another. */
 export class HostLookup {
   private readonly pending = new Map<string, Promise<readonly LookupAddress[]>>();
   private readonly results = new Map<string, Result>();
 
-  /**
-   * Returns the host's addresses in the system's order of preference.
-   * @throws the resolver's error, such as ENOTFOUND
-   */
-  async resolve(host: string): Promise<readonly LookupAddress[]> {
+  /** @throws the resolver's error, such as ENOTFOUND */
+  async resolve(host: string): Promise<Resolution> {
     const family = isIP(host);
-    if (family !== 0) return [{ address: host, family }];
+    if (family !== 0) return { addresses: [{ address: host, family }] };
     const lookup = this.pending.get(host) ?? this.start(host);
     const previous = this.results.get(host);
-    if (!previous || performance.now() - previous.atMs > MAX_RESULT_AGE_MS) return lookup;
+    if (!previous || performance.now() - previous.atMs > MAX_RESULT_AGE_MS) return { addresses: await lookup };
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const fallback = new Promise<Result['addresses']>((resolve) => {
-      timer = setTimeout(() => resolve(previous.addresses), PATIENCE_MS);
+    const fallback = new Promise<Resolution>((resolve) => {
+      timer = setTimeout(() => resolve({ addresses: previous.addresses, update: lookup }), PATIENCE_MS);
     });
-    return Promise.race([lookup, fallback]).finally(() => clearTimeout(timer));
+    return Promise.race([lookup.then((addresses) => ({ addresses })), fallback]).finally(() => clearTimeout(timer));
   }
 
   private start(host: string): Promise<readonly LookupAddress[]> {

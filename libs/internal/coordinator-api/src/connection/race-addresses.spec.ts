@@ -45,7 +45,7 @@ afterEach(async () => {
 });
 
 const race = (addresses = [IPV4, IPV6], port = 443) =>
-  raceAddresses(addresses, port, controller.signal, (text) => (progress = text));
+  raceAddresses({ addresses }, port, controller.signal, (text) => (progress = text));
 
 describe('when the first address is slow, and the second has no route', () => {
   it('still connects to the first address', async () => {
@@ -87,7 +87,7 @@ it('starts the next attempt as soon as one fails', async () => {
   expect(await connected).toBe(attempts[1].socket);
 });
 
-it("reports each address's cause, with the code of the last", async () => {
+it("reports each address's cause", async () => {
   const connected = race();
   await until(() => attempts.length === 2);
   attempts[1].fail('ENETUNREACH');
@@ -95,6 +95,75 @@ it("reports each address's cause, with the code of the last", async () => {
   await expect(connected).rejects.toMatchObject({
     code: 'ECONNREFUSED',
     message: 'failed to connect to 192.0.2.1:443 (ECONNREFUSED), [2001:db8::1]:443 (ENETUNREACH)',
+  });
+});
+
+it.each([
+  ['ECONNREFUSED', 'ENETUNREACH', 'ECONNREFUSED'],
+  ['ENETUNREACH', 'ECONNREFUSED', 'ECONNREFUSED'],
+  ['ECONNREFUSED', 'EHOSTUNREACH', 'ECONNREFUSED'],
+  ['EHOSTUNREACH', 'EADDRNOTAVAIL', 'EHOSTUNREACH'],
+  ['ENETUNREACH', 'EHOSTUNREACH', 'EHOSTUNREACH'],
+  ['ENETUNREACH', 'EAFNOSUPPORT', 'ENETUNREACH'],
+])('reports %s followed by %s as %s', async (first, second, code) => {
+  const connected = race();
+  attempts[0].fail(first);
+  await until(() => attempts.length === 2);
+  attempts[1].fail(second);
+  await expect(connected).rejects.toMatchObject({ code });
+});
+
+describe('while a lookup is still in progress', () => {
+  let connected: Promise<Socket>;
+  let finishLookup: (addresses: (typeof IPV4)[]) => void;
+  let failLookup: (error: Error) => void;
+
+  beforeEach(() => {
+    const update = new Promise<(typeof IPV4)[]>((resolve, reject) => ([finishLookup, failLookup] = [resolve, reject]));
+    connected = raceAddresses({ addresses: [IPV4], update }, 443, controller.signal, (text) => (progress = text));
+  });
+
+  async function refusePrevious(): Promise<void> {
+    attempts[0].fail('ECONNREFUSED');
+    await until(() => progress === '192.0.2.1:443 (ECONNREFUSED), and waiting for a slow name server');
+  }
+
+  it('tries the new address while the previous one is silent', async () => {
+    finishLookup([IPV6]);
+    await until(() => attempts.length === 2);
+    attempts[1].succeed();
+    expect(await connected).toBe(attempts[1].socket);
+  });
+
+  it('reports a refusal once the lookup confirms the address', async () => {
+    await refusePrevious();
+    finishLookup([IPV4]);
+    await expect(connected).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+    expect(attempts).toHaveLength(1);
+  });
+
+  it('reports a refusal once the lookup fails', async () => {
+    await refusePrevious();
+    failLookup(new Error('getaddrinfo EAI_AGAIN'));
+    await expect(connected).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+  });
+
+  it('connects to the previous address although the lookup fails', async () => {
+    failLookup(new Error('getaddrinfo EAI_AGAIN'));
+    await until(() => !progress.includes('name server'));
+    attempts[0].succeed();
+    expect(await connected).toBe(attempts[0].socket);
+  });
+
+  it.each([
+    ['connected', () => attempts[0].succeed()],
+    ['been cancelled', () => controller.abort()],
+  ])('ignores the new address after the race has %s', async (_, end) => {
+    end();
+    await Promise.allSettled([connected]);
+    finishLookup([IPV6]);
+    await new Promise(setImmediate);
+    expect(attempts).toHaveLength(1);
   });
 });
 

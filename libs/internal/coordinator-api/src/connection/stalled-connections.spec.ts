@@ -166,7 +166,7 @@ it('fails once if the proxy closes the connection after CONNECT', async () => {
 
 describe('when the first name server is down', () => {
   beforeEach(async () => {
-    const server = createHttpServer((_, response) => response.end('here'));
+    const server = createHttpServer((_, response) => response.setHeader('connection', 'close').end('here'));
     servers.push(server);
     await listen(server);
     create({ url: `http://coordinator.invalid:${getPort(server)}` });
@@ -177,6 +177,24 @@ describe('when the first name server is down', () => {
     await until(() => lookups.length > 0);
     await jest.advanceTimersByTimeAsync(9000);
     lookups[0](null, LOOPBACK);
+    expect((await reply).status).toBe(200);
+  });
+
+  it('sends a single attempt to a service that has moved', async () => {
+    const first = transport.send(GET);
+    await until(() => lookups.length > 0);
+    lookups[0](null, LOOPBACK);
+    await first;
+    const { connect } = net;
+    const refusal = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
+    const move = (options: net.TcpNetConnectOpts): Socket =>
+      options.host === '127.0.0.1' ? new Socket().destroy(refusal) : connect({ ...options, host: '127.0.0.1' });
+    const attempts = jest.spyOn(net, 'connect').mockImplementation(move as unknown as typeof net.connect);
+    const reply = transport.send({ ...GET, idempotent: false });
+    await until(() => lookups.length > 1);
+    await jest.advanceTimersByTimeAsync(5000);
+    expect(attempts).toHaveBeenCalledTimes(1);
+    lookups[1](null, [{ address: '127.0.0.2', family: 4 }]);
     expect((await reply).status).toBe(200);
   });
 
