@@ -1,6 +1,7 @@
 /** Tests the diagnosis of a network that responds in the coordinator's place. */
 import dns from 'node:dns';
 import { createServer, type OutgoingHttpHeaders } from 'node:http';
+import { createServer as createTcpServer, type Socket } from 'node:net';
 import { freePort, listen } from '@secagg/test-support/ports';
 import { checkCoordinator } from './coordinator';
 
@@ -25,8 +26,15 @@ async function diagnose(at = url) {
 
 it.each([
   [403, 'coordinator_refuses', /^allow this client.*ask the fleet's operator to correct it there$/],
+  [407, 'coordinator_refuses', /^put the proxy's user name and password in HTTPS_PROXY[^;]*$/],
   [413, 'coordinator_not_secagg', /^raise the proxy's request body limit/],
   [429, 'coordinator_unavailable', /^raise the proxy's rate limit/],
+  [
+    500,
+    'coordinator_unavailable',
+    /^ask the fleet's operator to check whether a proxy has reached its connection limit/,
+  ],
+  [503, 'coordinator_unavailable', /^ask the fleet's operator to check that the service is running.*connection limit/],
   [502, 'coordinator_unavailable', /^ask the fleet's operator to check that the service is running/],
   [404, 'coordinator_not_secagg', /path prefix/],
 ])('names the remedy for a page with the status %i', async (status, check, action) => {
@@ -35,6 +43,32 @@ it.each([
     check,
     detail: expect.stringMatching(new RegExp(`a proxy or another server responded with status ${status}$`)),
     action: expect.stringMatching(action),
+  });
+});
+
+// nginx does each of these when it runs out of connections.
+describe.each<[string, string, (socket: Socket) => void]>([
+  ['closes the connection', 'http', (socket) => socket.end()],
+  ['resets the connection', 'http', (socket) => socket.resetAndDestroy()],
+  ['aborts the TLS handshake', 'https', (socket) => socket.end()],
+])('when the server %s', (_, scheme, drop) => {
+  const dropping = createTcpServer((socket) => socket.on('error', () => undefined).once('data', () => drop(socket)));
+  afterAll(() => void dropping.close());
+
+  it("names a proxy's connection limit before the node's own network", async () => {
+    expect(await diagnose((await listen(dropping)).replace('http', scheme))).toMatchObject({
+      check: 'coordinator_unreachable',
+      action: expect.stringMatching(/^ask the fleet's operator .*connection limit \(worker_connections.*the network/),
+    });
+  });
+});
+
+it("does not blame the coordinator for a proxy's TLS error", async () => {
+  jest.replaceProperty(process, 'env', { HTTPS_PROXY: url.replace('http', 'https') });
+  expect(await diagnose('https://coordinator.invalid')).toMatchObject({
+    check: 'coordinator_unreachable',
+    detail: expect.stringContaining('the TLS handshake with the proxy 127.0.0.1'),
+    action: expect.stringMatching(/^check the port in HTTPS_PROXY/),
   });
 });
 

@@ -1,6 +1,7 @@
 /** Advises on a published round that lacks this node, as precisely as the node knows the cause. */
 import { type Remedy } from '@secagg/conditions';
 import { type SecaggError } from '@secagg/schema';
+import { getProxyOwner } from './network-conditions';
 
 /** The latest published round without this node. */
 export interface MissedRound {
@@ -35,10 +36,13 @@ export function adviseOnMissedRound(missed: MissedRound | undefined): Remedy {
 function adviseOnDelivery(round: string, error: MissedRound['deliveryError']): Remedy {
   if (error?.details.foreign === true) {
     const { advice, status } = error.details;
-    return toOwner(
-      `${String(advice)}; a proxy rejected the contribution to ${round} with HTTP status ${Number(status)}`,
-    );
+    const text = `${String(advice)}; a proxy rejected the contribution to ${round} with HTTP status ${Number(status)}`;
+    return { actor: getProxyOwner(Number(status)), text };
   }
+  if (error?.details.dropped === true)
+    return toOperator(
+      `${String(error.details.advice)}; the upload of the contribution to ${round} lost its connection`,
+    );
   if (error?.code === 'round_full') return toOperator(`raise maxParticipants, because ${round} was full`);
   if (error?.code === 'duplicate')
     return toOwner(`stop any second copy of this node, because ${round} already had a contribution in its name`);

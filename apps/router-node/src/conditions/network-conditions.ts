@@ -1,5 +1,5 @@
 /** Declares the conditions of a node's ports and of its connection to the coordinator. */
-import { defineCondition } from '@secagg/conditions';
+import { type Actor, defineCondition } from '@secagg/conditions';
 import { named } from '../config';
 
 export const noToken = defineCondition<{ address: string }>({
@@ -47,12 +47,21 @@ export const monitorShowsResults = defineCondition({
   ],
 });
 
-export const proxyError = defineCondition<{ kind: string; status: number; advice: string }>({
+/** Returns the party that can fix a proxy's error. A server error usually comes from the coordinator's reverse proxy. */
+export const getProxyOwner = (status: number): Actor => (status >= 500 ? 'operator' : 'node_owner');
+
+/** `status` is undefined if the connections were dropped without a response. */
+export const proxyError = defineCondition<{ kind: string; status: number | undefined; advice: string }>({
   reason: 'proxy_error',
-  summary: 'A [proxy](deploy.md#tls) responded in place of the coordinator.',
+  summary: 'A [proxy](deploy.md#tls) responded in place of the coordinator, or drops connections.',
   severity: 'due',
-  detail: ({ kind, status }) => `a proxy or another server responded to the ${kind} request with HTTP status ${status}`,
-  remedies: ({ advice }) => [{ actor: 'node_owner', text: advice }],
+  detail: ({ kind, status }) =>
+    status === undefined
+      ? `the ${kind} request repeatedly lost its connection, although other requests reached the coordinator`
+      : `a proxy or another server responded to the ${kind} request with HTTP status ${status}`,
+  remedies: ({ status, advice }) => [
+    { actor: status === undefined ? 'operator' : getProxyOwner(status), text: advice },
+  ],
 });
 
 export const contributionUnacknowledged = defineCondition<{ round: number; message: string }>({

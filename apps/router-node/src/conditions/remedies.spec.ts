@@ -49,6 +49,10 @@ it.each<[string, Omit<MissedRound, 'round'>]>([
   ['maxParticipants', { cause: 'left_out', deliveryError: { code: 'round_full', details: {} } }],
   ['error code revoked', { cause: 'left_out', deliveryError: { code: 'revoked', details: {} } }],
   ['status 413', { cause: 'left_out', deliveryError: { code: 'malformed', details: { foreign: true, status: 413 } } }],
+  [
+    'its limit',
+    { cause: 'left_out', deliveryError: { code: 'unavailable', details: { dropped: true, advice: 'its limit' } } },
+  ],
   ['connection, load and clock', { cause: 'left_out', deliveryError: { code: 'stale_round', details: {} } }],
 ])('mentions "%s" for a round that left out the node', (advice, missed) => {
   expect(adviseOnMissedRound({ round: 3, ...missed }).text).toContain(advice);

@@ -6,16 +6,29 @@ import { type Logger } from 'pino';
 import { contributionUnacknowledged, proxyError } from '../conditions/network-conditions';
 import { logCondition } from '../conditions/reader';
 
+/** A restart or a race with an idle timeout can drop a connection or two. */
+const MIN_DROPS = 3;
+
 interface ProxyError {
   readonly warning: Condition;
-  readonly status: number;
+  /** Undefined if the proxy dropped the connections. */
+  readonly status: number | undefined;
   readonly atMs: number;
 }
 
+/** Consecutive requests of one kind that lost their connections. */
+interface DropSeries {
+  readonly count: number;
+  readonly lastAtMs: number;
+  /** Whether the coordinator has responded to another request since the first drop, and was therefore running. */
+  hasOtherResponse: boolean;
+}
+
 export class NetworkWarnings {
-  /** The latest response from a proxy, for each kind of request that has not reached the coordinator since. */
+  /** The latest error of a proxy, for each kind of request that has not reached the coordinator since. */
   private readonly proxyErrors = new Map<string, ProxyError>();
-  private readonly loggedAtMs = new Map<number, number>();
+  private readonly loggedAtMs = new Map<ProxyError['status'], number>();
+  private readonly drops = new Map<string, DropSeries>();
   private latestDelivery: { readonly round: number; readonly error?: SecaggError } = { round: 0 };
   private latestFailure: { readonly round: number; readonly error: SecaggError } | undefined;
 
@@ -26,17 +39,13 @@ export class NetworkWarnings {
 
   /** Records the outcome of a request of the given kind. */
   recordRequest(kind: string, error?: SecaggError): void {
-    if (error?.details.unreachable === true) return;
-    if (error?.details.foreign !== true) {
-      this.proxyErrors.delete(kind);
-      return;
-    }
-    const status = Number(error.details.status);
-    const warning = proxyError({ kind, status, advice: String(error.details.advice) });
-    this.proxyErrors.set(kind, { warning, status, atMs: this.now() });
-    if (this.isRecent(this.loggedAtMs.get(status) ?? -Infinity)) return;
-    this.loggedAtMs.set(status, this.now());
-    logCondition(this.log, warning);
+    const { dropped, foreign, unreachable, status, advice } = error?.details ?? {};
+    if (dropped === true) return this.recordDrop(kind, String(advice));
+    this.drops.delete(kind);
+    if (foreign === true) return this.recordProxyError(kind, Number(status), String(advice));
+    if (unreachable === true) return;
+    this.proxyErrors.delete(kind);
+    for (const series of this.drops.values()) series.hasOtherResponse = true;
   }
 
   /** Records that a contribution was acknowledged, or the error with which it missed its deadline. */
@@ -60,6 +69,22 @@ export class NetworkWarnings {
     const { round, error } = this.latestDelivery;
     if (error) warnings.push(contributionUnacknowledged({ round, message: error.message }));
     return warnings;
+  }
+
+  private recordDrop(kind: string, advice: string): void {
+    const previous = this.drops.get(kind);
+    const { count, hasOtherResponse } =
+      previous && this.isRecent(previous.lastAtMs) ? previous : { count: 0, hasOtherResponse: false };
+    this.drops.set(kind, { count: count + 1, lastAtMs: this.now(), hasOtherResponse });
+    if (count + 1 >= MIN_DROPS && hasOtherResponse) this.recordProxyError(kind, undefined, advice);
+  }
+
+  private recordProxyError(kind: string, status: ProxyError['status'], advice: string): void {
+    const warning = proxyError({ kind, status, advice });
+    this.proxyErrors.set(kind, { warning, status, atMs: this.now() });
+    if (this.isRecent(this.loggedAtMs.get(status) ?? -Infinity)) return;
+    this.loggedAtMs.set(status, this.now());
+    logCondition(this.log, warning);
   }
 
   private isRecent(atMs: number): boolean {

@@ -93,6 +93,7 @@ describe('when the proxy rejects contributions', () => {
     for (const [status, fix] of [
       [413, /client_max_body_size in nginx\) above \d{3,} bytes/],
       [403, /firewall/],
+      [500, /operator to check whether a proxy has reached its connection limit/],
       [502, /the proxy can reach it/],
     ] as const) {
       rejectWith(status);

@@ -19,18 +19,18 @@ export function contactProblem(error: SecaggError): Condition {
   const detail = `${error.code}: ${typeof problem === 'string' ? problem : error.message}`.slice(0, MAX_DETAIL_LENGTH);
   if (reason === 'certificate_revoked') return certificateRevoked({ detail, owner: 'node_owner' });
   const condition = CONTACT_CONDITIONS[reason](detail);
-  // The certificate's own remedies already name this service's settings.
-  if (reason === 'coordinator_certificate') return condition;
   return { ...condition, remedies: listProxyRemedies(error, condition.remedies) };
 }
 
 /** Returns the transport's advice if a proxy caused the error, and otherwise the condition's general remedies. */
 function listProxyRemedies({ details }: SecaggError, general: readonly Remedy[]): readonly Remedy[] {
-  const { advice, status } = details;
+  const { advice, status, dropped, outboundProxy } = details;
   if (typeof advice !== 'string') return general;
   const remedy: Remedy = { actor: 'node_owner', text: advice };
-  // Without a response, the proxy can only be the node's own.
-  if (typeof status !== 'number') return [remedy];
+  if (outboundProxy === true) return [remedy];
+  // The node's own network can also drop a connection.
+  if (dropped === true) return [{ ...remedy, actor: 'operator' }, ...general];
+  if (typeof status !== 'number') return general;
   if (status >= 500) return [{ ...remedy, actor: 'operator' }];
   if (status < 300 || status === 404) return general;
   return [remedy, { actor: 'operator', text: 'if the proxy is in front of the coordinator, correct it there' }];
@@ -38,13 +38,14 @@ function listProxyRemedies({ details }: SecaggError, general: readonly Remedy[])
 
 function classifyContactError({
   code,
-  details: { unreachable, network, foreign, status },
+  details: { unreachable, network, foreign, status, outboundProxy },
 }: SecaggError): ContactReason {
+  // A TLS error of the node's own proxy reveals nothing about the coordinator's certificate.
+  if (outboundProxy === true) return status === 407 ? 'coordinator_refuses' : 'coordinator_unreachable';
   if (unreachable === true) return classifyNetworkError(typeof network === 'string' ? network : '');
   const isBusy = typeof status === 'number' && (status >= 500 || status === 429 || status === 408);
   if (isBusy) return 'coordinator_unavailable';
-  if (foreign === true)
-    return [401, 403, 407].includes(status as number) ? 'coordinator_refuses' : 'coordinator_not_secagg';
+  if (foreign === true) return [401, 403].includes(status as number) ? 'coordinator_refuses' : 'coordinator_not_secagg';
   if (status === undefined) {
     // The response was successful, but its body could not be decoded or verified.
     if (['malformed', 'not_canonical', 'too_large'].includes(code)) return 'coordinator_not_secagg';

@@ -51,7 +51,8 @@ it.each([
   ['coordinator_unreachable', { unreachable: true }],
   ['coordinator_unavailable', { foreign: true, status: 502 }],
   ['coordinator_unavailable', { status: 429 }],
-  ['coordinator_refuses', { foreign: true, status: 407 }],
+  ['coordinator_refuses', { foreign: true, status: 403 }],
+  ['coordinator_refuses', { foreign: true, unreachable: true, outboundProxy: true, status: 407 }],
   ['coordinator_not_secagg', { foreign: true, status: 302 }],
 ])('reports %s for %j', (reason, details) => {
   polls.failed('documents', new SecaggError('unavailable', 'x', details));

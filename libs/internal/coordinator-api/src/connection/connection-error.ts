@@ -2,16 +2,24 @@
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
 
-  /**
-   * @param code an error code of the system, Node.js or undici, such as ECONNREFUSED
-   * @param advice the likely fix, as an imperative
-   */
+  /** @param code an error code of the system, Node.js or undici, such as ECONNREFUSED */
   constructor(
     readonly code: string | undefined,
     message: string,
-    readonly advice?: string,
   ) {
     super(message);
+  }
+}
+
+/** A failure of the proxy that the environment names, and not of the service behind it. */
+export class OutboundProxyError extends ConnectionError {
+  /** @param advice the likely fix, as an imperative */
+  constructor(
+    code: string | undefined,
+    message: string,
+    readonly advice: string,
+  ) {
+    super(code, message);
   }
 }
 

@@ -84,6 +84,7 @@ it.each(['http', 'https'])("explains a proxy's rejection of the password for %s"
   const sending = transport.send({ method: 'GET', path: '/', maxBytes: 1000, idempotent: false });
   await expect(sending).rejects.toThrow("put the proxy's user name and password in HTTPS_PROXY");
   await expect(sending).rejects.not.toThrow('secret');
+  await expect(sending).rejects.toMatchObject({ code: 'unavailable', details: { unreachable: true } });
   await transport.close();
 });
 

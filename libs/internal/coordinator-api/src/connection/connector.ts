@@ -9,6 +9,7 @@ import { type ServiceUrl } from '../http/service-url';
 import { createConnectTimeout } from './connection-error';
 import { type HostLookup } from './host-lookup';
 import { type Proxy } from './proxy';
+import { toProxyHandshakeError } from './proxy-handshake-error';
 import { raceAddresses } from './race-addresses';
 import { openTunnel } from './tunnel';
 import { untilAborted } from './until-aborted';
@@ -79,12 +80,21 @@ export class Connector {
     const service = new URL(origin);
     const via = proxy && new URL(proxy.uri);
     let socket = await this.connectTcp(via ?? service, attempt);
-    if (via) socket = await secure(socket, via, this.proxyTls, attempt);
+    if (via) socket = await this.secureProxy(socket, via, attempt);
     if (via && !isForwarded(this.route)) {
       attempt.enter(`waiting for the proxy ${via.host} to respond to CONNECT`);
       await openTunnel(socket, proxy, `${service.hostname}:${getPort(service)}`);
     }
     return secure(socket, service, this.serviceTls, attempt);
+  }
+
+  private async secureProxy(socket: Socket, proxy: URL, attempt: Attempt): Promise<Socket> {
+    try {
+      return await secure(socket, proxy, this.proxyTls, attempt);
+    } catch (error) {
+      attempt.signal.throwIfAborted();
+      throw toProxyHandshakeError(error as NodeJS.ErrnoException, proxy.host);
+    }
   }
 
   private async connectLocally(path: string, attempt: Attempt): Promise<Socket> {

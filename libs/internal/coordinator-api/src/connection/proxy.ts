@@ -12,6 +12,8 @@ export interface Proxy {
 
 export const PROXY_CREDENTIALS_ADVICE =
   "put the proxy's user name and password in HTTPS_PROXY or HTTP_PROXY, with % written as %25";
+export const PROXY_ADDRESS_ADVICE =
+  "check the scheme, host and port in HTTPS_PROXY or HTTP_PROXY, and the proxy's connection limit";
 
 /**
  * Matches `localhost` and the loopback and unspecified addresses, in the form to which `URL` normalises them. Proxying

@@ -62,8 +62,8 @@ needsPosix(describe, 'openssl')('TLS', () => {
     proxy.close();
   });
 
-  async function fetchText(host: string, ca: string | undefined, hasProxy: boolean): Promise<string> {
-    const environment = hasProxy ? { HTTPS_PROXY: proxyUrl } : {};
+  async function fetchText(host: string, ca: string | undefined, hasProxy: boolean, via = proxyUrl): Promise<string> {
+    const environment = hasProxy ? { HTTPS_PROXY: via } : {};
     const transport = new Transport({ url: `https://${host}:${getPort(service)}`, name: 'service', ca, environment });
     try {
       const { body } = await transport.send({ method: 'GET', path: '/', maxBytes: 1000, idempotent: false });
@@ -98,10 +98,32 @@ needsPosix(describe, 'openssl')('TLS', () => {
     });
   });
 
+  describe('with an https:// proxy', () => {
+    it("names the setting that applies to the proxy's certificate", async () => {
+      // The service stands in for the proxy, so the client's own CA would accept this certificate.
+      const address = `${HOST}:${getPort(service)}`;
+      await expect(fetchText('other.invalid', trusted, true, `https://user:secret@${address}`)).rejects.toMatchObject({
+        message: expect.not.stringMatching(/secret|coordinatorCaFile/),
+        details: {
+          network: 'DEPTH_ZERO_SELF_SIGNED_CERT',
+          outboundProxy: true,
+          problem: expect.stringContaining(`the TLS handshake with the proxy ${address} failed`),
+          advice: expect.stringMatching(/^set NODE_EXTRA_CA_CERTS/),
+        },
+      });
+    });
+
+    it('suggests http:// if the proxy does not accept TLS', async () => {
+      const failure = fetchText(HOST, trusted, true, proxyUrl.replace('http:', 'https:'));
+      await expect(failure).rejects.toThrow('use the scheme http://');
+    });
+  });
+
   it.each([
+    [401, /user name and password in HTTPS_PROXY/],
     [403, /allow coordinator\.invalid:\d+ in the proxy/],
     [429, /rate limit/],
-    [503, /the proxy can reach coordinator\.invalid/],
+    [503, /the proxy can reach coordinator\.invalid.*connection limit/],
   ])('explains a tunnel that the proxy rejects with %i', async (status, advice) => {
     rejectWith = status;
     await expect(fetchText(HOST, trusted, true)).rejects.toMatchObject({

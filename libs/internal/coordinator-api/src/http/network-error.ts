@@ -1,9 +1,8 @@
 /** Converts a failure without a response, such as a timeout or an untrusted certificate, to a coded error. */
 import { SecaggError } from '@secagg/schema';
-import { ConnectionError } from '../connection/connection-error';
-
-/** OpenSSL error codes for a certificate that does not chain to a trusted CA. */
-const UNKNOWN_AUTHORITY = /^(SELF_SIGNED_CERT_IN_CHAIN|DEPTH_ZERO_SELF_SIGNED_CERT|UNABLE_TO_(GET|VERIFY)_.*)$/;
+import { OutboundProxyError } from '../connection/connection-error';
+import { isDropped, isUnknownAuthority } from '../connection/error-codes';
+import { CONNECTION_LIMIT_ADVICE } from './connection-limit';
 
 const TRUST_ADVICE =
   'to trust a private CA, or that of a proxy that inspects TLS, set NODE_EXTRA_CA_CERTS to its certificate file; ' +
@@ -15,7 +14,8 @@ const OWN_CA_ADVICE =
 /**
  * Returns an `unavailable` error with `details.unreachable`. If they are known, `details.network` is the code of the
  * system, TLS or the HTTP parser, such as ECONNREFUSED, and `details.advice` is the likely fix for
- * `details.problem`.
+ * `details.problem`. `details.outboundProxy` is set if the client's own proxy failed, and `details.dropped` if the
+ * service or its reverse proxy closed the connection.
  * @param service the service's name, and whether the client trusts only its own CA certificates
  */
 export function toUnreachableError(cause: unknown, service: { name: string; hasOwnCa: boolean }): SecaggError {
@@ -23,11 +23,23 @@ export function toUnreachableError(cause: unknown, service: { name: string; hasO
   const { code, message } = (cause ?? {}) as { code?: unknown; message?: unknown };
   const network = typeof code === 'string' ? code : undefined;
   const description = (typeof message === 'string' && message.trim()) || (network ?? 'unknown error');
-  const trustAdvice = service.hasOwnCa ? OWN_CA_ADVICE : TRUST_ADVICE;
-  const connectionAdvice = cause instanceof ConnectionError ? cause.advice : undefined;
-  const advice = UNKNOWN_AUTHORITY.test(network ?? '') ? trustAdvice : connectionAdvice;
+  const diagnosis = diagnose(cause, network, service.hasOwnCa);
   const problem = `cannot reach the ${service.name}: ${description}`;
   const details = { unreachable: true, ...(network !== undefined && { network }) };
-  if (advice === undefined) return new SecaggError('unavailable', problem, details);
-  return new SecaggError('unavailable', `${problem}; ${advice}`, { ...details, problem, advice });
+  if (diagnosis === undefined) return new SecaggError('unavailable', problem, details);
+  return new SecaggError('unavailable', `${problem}; ${diagnosis.advice}`, { ...details, problem, ...diagnosis });
+}
+
+interface Diagnosis {
+  readonly advice: string;
+  readonly outboundProxy?: true;
+  readonly dropped?: true;
+}
+
+function diagnose(cause: unknown, code: string | undefined, hasOwnCa: boolean): Diagnosis | undefined {
+  if (cause instanceof OutboundProxyError) return { advice: cause.advice, outboundProxy: true };
+  if (isUnknownAuthority(code)) return { advice: hasOwnCa ? OWN_CA_ADVICE : TRUST_ADVICE };
+  if (isDropped(code))
+    return { advice: `${CONNECTION_LIMIT_ADVICE}, and whether the service is running`, dropped: true };
+  return undefined;
 }
