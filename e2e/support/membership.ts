@@ -1,5 +1,5 @@
 /** The steps of tests that invite, admit and revoke nodes without running rounds. */
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { type FleetView, verifyFleet } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
 import { withCoordinator } from '../../apps/cli/src/services';
@@ -50,4 +50,16 @@ export function fetchPublished(fleet: Fleet): Promise<FleetView> {
   return withCoordinator(fleet.url, { directory: fleet.directory }, async (client) =>
     verifyFleet(fleet.directory.publicKey(), await client.fleet()),
   );
+}
+
+/** Returns the names that the coordinator's roster admits. */
+export async function listMembers(fleet: Fleet): Promise<string[]> {
+  const { certificates, revoked } = await fetchPublished(fleet);
+  return [...certificates.values()].flatMap(({ id, serial }) => (revoked.has(serial) ? [] : id));
+}
+
+/** Replaces one directory under the fleet's root with a copy of another. */
+export function replaceDirectory(fleet: Fleet, target: string, source: string): void {
+  rmSync(fleet.at(target), { recursive: true, force: true });
+  cpSync(fleet.at(source), fleet.at(target), { recursive: true });
 }

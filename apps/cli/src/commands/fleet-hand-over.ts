@@ -17,7 +17,7 @@ export const fleetHandOverCommand = () =>
     .option(...coordinatorOption)
     .option(
       '--out <file>',
-      'for an offline machine: write the signed documents to this file instead of publishing them',
+      "write the signed documents to this file instead of publishing them, and do not read the coordinator's roster",
       parseOutputFile,
     )
     .addOption(fleetDir())

@@ -63,7 +63,7 @@ function describeCertificates(
   nowMs: number,
 ) {
   const listed = new Set(roster?.certificates.map(({ body }) => certificateMessage.decode(body).serial));
-  return directory.certificates().map(({ certificate }) => {
+  return directory.listKnownCertificates().map((certificate) => {
     const { id, serial, roles, organisation } = certificate;
     const validity = describeValidity(certificate.not_before_ms, certificate.not_after_ms, nowMs);
     let { state } = validity;

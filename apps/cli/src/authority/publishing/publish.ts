@@ -5,6 +5,7 @@ import { type FreshnessProof, rosterMessage, SecaggError } from '@secagg/schema'
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
 import { addWarnings, CommandResult, CommandError, UsageError } from '../../output';
+import { checkFormerRosters } from './former-roster';
 import { isBehind, fetchPublishedFleet, mergePublished } from './published-fleet';
 import { type Warn } from './merge-parties';
 import { withClient, readToken } from '../../services';
@@ -15,6 +16,8 @@ type Outcomes = Readonly<Record<string, string>>;
 export interface Publication {
   readonly published: Outcomes;
 }
+
+const formatOutcome = ({ code, message }: SecaggError): string => `${code}: ${message}`;
 
 /**
  * Sends the documents to every URL. An unreachable service does not affect the others.
@@ -37,7 +40,7 @@ export async function publishTo(
       if (freshness) await client.putFreshness(freshness);
       return 'taken';
     } catch (error) {
-      if (error instanceof SecaggError) return `${error.code}: ${error.message}`;
+      if (error instanceof SecaggError) return formatOutcome(error);
       throw error;
     }
   };
@@ -57,13 +60,26 @@ export function published<Done extends Partial<Publication>>(done: Done): Comman
   return new CommandResult(done, undefined, failed.length > 0 ? new CommandError(failed.join('\n')) : undefined);
 }
 
-export async function publishDirectory(directory: FleetDirectory, urls: readonly string[], tokenFile?: string) {
+/** Sends the directory's documents without any check. */
+export async function sendDirectory(directory: FleetDirectory, urls: readonly string[], tokenFile?: string) {
   const documents = directory.documents();
   return {
     published: await publishTo(urls, { documents, freshness: directory.freshness() }, tokenFile),
     policy: directory.policy().version,
     roster: rosterMessage.decode(documents.roster.body).version,
   };
+}
+
+/**
+ * Sends the directory's documents to services that need no token.
+ * @throws CommandError if they would undo a part of a roster from before a hand-over
+ */
+export async function publishDirectory(directory: FleetDirectory, urls: readonly string[], warn: Warn) {
+  const unavailable = await checkFormerRosters(directory, directory.documents(), urls, warn);
+  const available = urls.filter((url) => !unavailable.has(url));
+  const done = await sendDirectory(directory, available);
+  const skipped = [...unavailable].map(([url, error]) => [parseServiceUrl(url).shown, formatOutcome(error)] as const);
+  return { ...done, published: { ...done.published, ...Object.fromEntries(skipped) } };
 }
 
 /**
@@ -103,7 +119,7 @@ export function signAndPublish<Summary extends object>(
   const attempt = async (warn: Warn): Promise<Summary & Publication> => {
     for (let tries = 1; ; tries++) {
       const signed = sign(await catchUp(directory, url, warn));
-      const done = await publishDirectory(directory, [url]);
+      const done = await publishDirectory(directory, [url], warn);
       const rival =
         listFailures(done.published).length > 0 && tries < MAX_ATTEMPTS && (await fetchPublishedFleet(directory, url));
       if (!rival || !isBehind(directory, rival)) return { ...signed, ...done };

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AuthorityCopy } from '../../../test/support/authority-copy';
-import { importSigned, writeSigned } from '../directory/offline-transfer';
+import { importSigned, readSigned, writeSigned } from '../directory/offline-transfer';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
 let original: AuthorityCopy;
@@ -72,11 +72,10 @@ describe('when fleet publish would undo a revocation', () => {
   it('stops without the key, and names a remedy that works', () => {
     const online = stale.copy();
     rmSync(online.directory.at('authority.key'));
-    expect(() => online.publishOver(current.documents)).toThrow('copy fleet.json and revocation-history.json');
-    stale.receive(current);
-    stale.revoke();
+    expect(() => online.publishOver(current.documents)).toThrow(/would readmit lima.*secagg fleet sign/);
+    stale.merge(current.documents);
     writeSigned(join(root, 'signed.json'), stale.directory);
-    importSigned(join(root, 'signed.json'), online.directory);
+    importSigned(readSigned(join(root, 'signed.json'), online.directory), online.directory);
     online.publishOver(current.documents);
     expect(online.findKey('lima')).toBeUndefined();
   });

@@ -163,7 +163,11 @@ export const FLEET_FORMS = {
   ]),
   'fleet roster': changed('Signed the next roster.'),
   'fleet publish': changed("Published the fleet's documents."),
-  'fleet sign': changed('Issued the certificates and signed the roster.', publishFile),
+  'fleet sign': (result: OfflineApproval, invocation) => {
+    const title =
+      result.approved.length > 0 ? 'Issued the certificates and signed the roster.' : 'Wrote the documents.';
+    return changed(title, publishFile)(result, invocation);
+  },
   'fleet coordinator': changed("Recorded the coordinator's URL.", checkFleet),
   'fleet renew': changed('Renewed the certificates.'),
   'fleet upgrade': changed("Upgraded the fleet's policy."),
