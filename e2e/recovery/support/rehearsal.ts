@@ -34,6 +34,8 @@ interface StartOptions {
   readonly hasPeriods?: false;
   /** Replaces the options of `fleet init` that choose the policy. */
   readonly policy?: string;
+  /** Runs after the coordinator has started, and before the remaining nodes join. */
+  readonly beforeJoining?: () => Promise<void>;
 }
 
 interface FollowOptions {
@@ -53,7 +55,7 @@ export class Rehearsal {
   private printedKey = '';
 
   /** Starts the fleet, without running a round. */
-  async start({ databaseUrl, hasPeriods, policy }: StartOptions = {}): Promise<void> {
+  async start({ databaseUrl, hasPeriods, policy, beforeJoining }: StartOptions = {}): Promise<void> {
     const { fleet } = this;
     this.databaseUrl = databaseUrl;
     await fleet.initialise({
@@ -64,6 +66,7 @@ export class Rehearsal {
     cpSync(fleet.directory.at('parties', 'coordinator'), this.onServer(), { recursive: true });
     fleet.coordinatorFile = this.onServer('coordinator.json');
     await this.startCoordinator();
+    await beforeJoining?.();
     await fleet.enrol();
     await fleet.startNodes();
   }
@@ -104,7 +107,7 @@ export class Rehearsal {
   /** Runs a command line on a machine, and returns its output. A service starts with the settings of a held round. */
   async run(machine: Machine, printed: string): Promise<string> {
     const directory = machine === 'server' ? this.onServer() : this.fleet.root;
-    const [, action, unit] = /^systemctl (.+) secagg-(coordinator|join)$/.exec(printed) ?? [];
+    const [, action, unit] = /^systemctl (.+) secagg-(coordinator|join|maintainer)$/.exec(printed) ?? [];
     if (action) return this.controlService(action, unit);
     if (/^SECAGG_REPAIR_JOURNAL=true .* secagg coordinator$/.test(printed))
       return this.startCoordinator({ SECAGG_REPAIR_JOURNAL: 'true' });
@@ -156,6 +159,8 @@ export class Rehearsal {
 
   private async controlService(action: string, unit: string): Promise<string> {
     const { fleet } = this;
+    // One pass stands in for the maintainer's service.
+    if (unit === 'maintainer') return action === 'stop' ? '' : this.run('maintainer', 'secagg fleet maintain --once');
     if (action === 'stop' || action === 'restart') {
       if (unit === 'coordinator') await fleet.coordinator?.stop();
       else if (fleet.nodes.has(NODE)) await fleet.stopNode(NODE);

@@ -1,5 +1,6 @@
 /** The conditions of the fleet's membership, committee and documents. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
+import { RAISE_VERSIONS } from '@secagg/host';
 import { formatDate, formatList, formatMissing, formatNames } from './format';
 import { DIAGNOSE_NODE } from './router-conditions';
 
@@ -128,6 +129,7 @@ export const seatsRejected = defineCondition({
         text: 'publish the current policy and roster, because the recovered coordinator may have earlier ones',
         command: ['fleet', 'publish'],
       },
+      RAISE_VERSIONS,
       { actor: 'node_owner', text: `if that does not help, ${text}` },
     ];
   },

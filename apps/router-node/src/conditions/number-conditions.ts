@@ -1,5 +1,6 @@
 /** Declares the conditions of a node that rejects the coordinator's numbers, or its request for a seat. */
 import { type Condition, defineCondition } from '@secagg/conditions';
+import { RAISE_VERSIONS } from '@secagg/host';
 import { named } from '../config';
 
 /** A number from the coordinator that is not above the node's highest, or too far above it. */
@@ -71,6 +72,7 @@ export const seatRejected = defineCondition<RejectedSeat>({
             text: 'publish the current policy and roster, because the coordinator has earlier ones than this node',
             command: ['fleet', 'publish'],
           },
+          RAISE_VERSIONS,
         ]
       : [
           {

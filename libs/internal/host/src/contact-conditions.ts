@@ -7,6 +7,17 @@ const url = (): string => named('coordinatorUrl');
 const defineContactCondition = (reason: string, summary: string, remedies: () => Remedy[]): ConditionType<string> =>
   defineCondition({ reason, summary, severity: 'broken', detail: (error) => error, remedies });
 
+/**
+ * The remedy if nodes have later documents than the fleet directory. It has no command, because `fleet renew` would
+ * readmit the revoked parties unless the revocations are repeated first.
+ */
+export const RAISE_VERSIONS: Remedy = {
+  actor: 'authority',
+  text:
+    'if the fleet directory was also restored, repeat the later revocations and then raise the versions of the ' +
+    'documents (docs/guide/recover.md, "The coordinator and the fleet directory")',
+};
+
 export const CONTACT_CONDITIONS = {
   coordinator_unreachable: defineContactCondition(
     'coordinator_unreachable',
@@ -75,6 +86,7 @@ export const CONTACT_CONDITIONS = {
         'publish the latest documents and a new freshness statement to the coordinator: ' +
         'its documents are outdated or expired',
     },
+    RAISE_VERSIONS,
   ]),
   coordinator_refuses: defineContactCondition(
     'coordinator_refuses',

@@ -97,5 +97,5 @@ export { serveStore, startStoreThread, type ThreadHost } from './threads/store-t
 export { startTraces, type Traces } from './traces';
 export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';
 export { decodeText, parseJson, parseJsonBody } from './json-text';
-export { CONTACT_CONDITIONS } from './contact-conditions';
+export { CONTACT_CONDITIONS, RAISE_VERSIONS } from './contact-conditions';
 export { contactProblem, isTlsCode } from './contact-problem';
