@@ -251,6 +251,7 @@ export const AGENT_CALLS: Readonly<Record<string, readonly AgentCall[]>> = {
     ...answer('chat', CHAT_JSON, [{ content: COMMENT }]),
     ...answer('responses', RESPONSES_JSON, [message(COMMENT, 'commentary'), message(MALFORMED, 'final_answer')]),
     ...answer('messages', MESSAGES_JSON, [textBlock(COMMENT)]),
+    ...answer('messages', MESSAGES_JSON, [textBlock(COMMENT + MALFORMED)]),
   ],
   'Status `failed`, without a stream': [FAILED_RESPONSE],
   'Server error': ROUTES.flatMap((route) =>

@@ -33,6 +33,7 @@ describe('a row of the log', () => {
     ['commentary before JSON', JSON_TEXT, saying(['commentary', 'Wait.'], ['final_answer', ORDER])],
     ['only commentary', {}, saying(['commentary', 'Wait.'])],
     ['joined commentary and JSON', JSON_TEXT, chat({ content: `Wait.${ORDER}` })],
+    ['many braces before JSON', JSON_TEXT, chat({ content: `Fill in ${'{id}, '.repeat(1000)}${ORDER}` })],
     ['a refusal instead of JSON', { response_format: { type: 'json_object' } }, chat({ refusal: 'No.' })],
     ["a provider's tool", {}, chat({ content: '', provider_specific_fields: { server_tool_calls: [{}] } })],
     ['a paused turn', {}, chat({ content: '', provider_specific_fields: { stop_reason: 'pause_turn' } }, 'length')],
@@ -53,6 +54,9 @@ describe('a row of the log', () => {
     ['commentary instead of JSON', JSON_TEXT, saying(['commentary', ORDER])],
     ['text without a phase before JSON', JSON_TEXT, saying([undefined, 'Wait.'], [undefined, ORDER])],
     ['broken JSON on /v1/messages', { output_config: JSON_TEXT.text }, chat({ content: '{"a" 1}' })],
+    ['joined commentary and broken JSON', JSON_TEXT, chat({ content: 'Wait.{order: 7}' })],
+    ['a text that ends with a brace', JSON_TEXT, chat({ content: 'I cannot fill in {id}' })],
+    ['JSON that lacks its last brace', JSON_TEXT, chat({ content: `{"a":${ORDER}` })],
     ['a blank refusal', {}, chat({ content: null, refusal: ' ' })],
   ])('is a failure with %s', (_, ...call) => expect(judge(...call)).toBe('failure'));
 });

@@ -2,6 +2,7 @@
 import { checkJsonStructure, SecaggError } from '@secagg/schema';
 import { asList, asNumber, asObject, asText, type JsonObject } from './fields';
 import { checkSyntax } from './json/json-syntax';
+import { findTrailingObject } from './json/trailing-object';
 import { type OfferedTools, readOfferedTools } from './offered-tools';
 import { type FinishVerdict, judgeFinishReasons } from './provider-codes';
 
@@ -120,8 +121,9 @@ function fails(parts: readonly Part[], expected: RequestExpectations, isBadCall:
 function hasJson(parts: readonly Part[], last: string, expected: RequestExpectations): boolean {
   const text = parts.map((part) => part.text).join('');
   if (isJson(text, expected) || (expected.isConverted && last !== text && isJson(last, expected))) return true;
-  // Finding the start of the JSON would take quadratic time.
-  return expected.isJoined === true && !startsLikeJson(text) && text.trimEnd().endsWith('}');
+  // Broken JSON can end with a valid inner object, so a text that starts like JSON must be valid as a whole.
+  const object = expected.isJoined && !startsLikeJson(text) ? findTrailingObject(text) : undefined;
+  return object !== undefined && isJson(object, expected);
 }
 
 const startsLikeJson = (value: unknown): boolean => typeof value === 'string' && value.trimStart().startsWith('{');
