@@ -155,3 +155,24 @@ describe("LiteLLM's request span", () => {
     expect(describeRow(mapBareSpan(span('finish_reason_unspecified', [text('A')], values)))).toBe(expected);
   });
 });
+
+describe("LiteLLM's V2 span of /v1/responses", () => {
+  const CHAT_MESSAGE = { role: 'assistant', content: null, tool_calls: null, function_call: null };
+  const SEARCH = { provider_specific_fields: { server_tool_calls: [{}] } };
+
+  it.each<[string, string, string, object]>([
+    ["a chat provider's text", 'success', 'stop', { ...CHAT_MESSAGE, content: 'A' }],
+    ["a chat provider's own tool", 'success', 'stop', { ...CHAT_MESSAGE, ...SEARCH }],
+    ["only a chat provider's reasoning", 'failure', 'stop', { ...CHAT_MESSAGE, reasoning_content: 'A' }],
+    ["a chat provider's missing tool call", 'failure', 'tool_calls', CHAT_MESSAGE],
+    ['an empty native message', 'success', 'stop', { role: 'assistant', content: '', refusal: null, tool_calls: null }],
+  ])('with %s counts as %s', (_, expected, reason, message) => {
+    const values = {
+      'litellm.call_id': 'call',
+      'litellm.call_type': 'aresponses',
+      'gen_ai.usage.output_tokens': 60,
+      'gen_ai.output.messages': JSON.stringify([message]),
+    };
+    expect(describeRow(mapBareSpan(span(reason, [], values)))).toBe(expected);
+  });
+});

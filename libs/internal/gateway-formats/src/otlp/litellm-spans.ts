@@ -2,7 +2,7 @@
 import { asList, asNumber, asObject, asText, isTrue } from '../fields';
 import { readReasoningTokens } from './conventions';
 import { readFlattenedList } from './flattened-lists';
-import { type Attributes, findScalar } from './format';
+import { type Attributes, findScalar, readStructure } from './format';
 import { readFinishReasons } from './span-ending';
 import { type CallSpan, hasFirstChunk, type Instrumentation, MAX_TOKENS_OF_EMPTY_ANSWER } from './span-rules';
 
@@ -25,11 +25,20 @@ function addFunctionCalls(answer: unknown, attributes: Attributes): unknown {
   return calls.length === 0 ? answer : [{ ...asObject(message), tool_calls: calls }];
 }
 
-/** The request span omits refusals, audio and images. The other format omits the built-in tools of /v1/responses. */
+/**
+ * If LiteLLM translates /v1/responses for a chat provider, `LITELLM_OTEL_V2` copies that provider's whole message. The
+ * message that it builds from the items of a native response never has the field `function_call`.
+ */
+function hasChatMessages(attributes: Attributes): boolean {
+  const messages = asList(readStructure(attributes, 'gen_ai.output.messages'));
+  return messages.length > 0 && messages.every((message) => asObject(message)?.function_call !== undefined);
+}
+
+/** The request span omits refusals, audio and images. The other format omits the built-in tools of a native response. */
 function omitsOutput({ attributes, usage: { output = 0 } }: CallSpan): boolean | undefined {
   const usage = asText(attributes.get('metadata.usage_object'));
   const type = attributes.get(CALL_TYPE);
-  if (type !== undefined && type !== 'aresponses') return false;
+  if (type !== undefined && (type !== 'aresponses' || hasChatMessages(attributes))) return false;
   if (type === undefined && usage === undefined) return undefined;
   const reasoning = readReasoningTokens(attributes) || Number(REASONING_ENTRY.exec(usage ?? '')?.[1] ?? 0);
   return output - reasoning > MAX_TOKENS_OF_EMPTY_ANSWER;
