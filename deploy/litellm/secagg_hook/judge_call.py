@@ -30,7 +30,7 @@ JUDGE_OVERHEAD_TOKENS = 1600
 # These headers describe the caller's own call. All other headers may identify the caller, and are copied.
 CALL_HEADERS = re.compile(
     rb"content-|transfer-encoding|accept|anthropic-|x-secagg-|idempotency-key"
-    rb"|x-litellm-(?:call-id|timeout|stream-timeout|num-retries|spend-logs-metadata)"
+    rb"|x-litellm-(?:call-id|[a-z-]*timeout|num-retries|spend-logs-metadata)"
 )
 
 

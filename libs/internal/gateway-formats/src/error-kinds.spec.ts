@@ -110,3 +110,9 @@ describe('an unknown error', () => {
     fc.assert(property);
   });
 });
+
+it.each([
+  ['the request did not finish within its total_timeout of 3.0s', 'client_gone'],
+  ['litellm.Timeout: No model output within stream_ttft_timeout=2.0s', 'failure'],
+  ['Timed out on "the request did not finish within its total_timeout"', 'failure'],
+])(`counts LiteLLM's timeout "%s" as %s`, (message, expected) => expect(classify('408', message)).toBe(expected));

@@ -4,6 +4,7 @@
  */
 import {
   CLIENT_GONE,
+  describesCallerDeadline,
   describesProviderFailure,
   describesTimeout,
   findAzureStatus,
@@ -141,6 +142,7 @@ function readTexts({ codes, message }: ReportedError): { names: string[]; start:
 }
 
 function findStatus(error: ReportedError, names: readonly string[], message: string): number | undefined {
+  if (describesCallerDeadline(message)) return CLIENT_GONE;
   const code = error.codes.find((candidate) => parseStatus(candidate) !== undefined);
   const status = parseStatus(code);
   // In .NET and JavaScript, a timeout can have the type of a cancellation.

@@ -131,6 +131,10 @@ export function findWordedStatus(message: string): number | undefined {
   return WORDINGS.find(([pattern]) => pattern.test(start))?.[1];
 }
 
+/** LiteLLM accepts `total_timeout` only from a request. Its other timeouts can also be the operator's. */
+export const describesCallerDeadline = (message: string): boolean =>
+  message.startsWith('the request did not finish within its total_timeout');
+
 export const describesTimeout = (message: string): boolean => TIMEOUTS.some((pattern) => pattern.test(message));
 
 /** Returns true for the wordings of broken connections and server errors. */

@@ -281,6 +281,13 @@ describeWithLitellm('the LiteLLM hook', () => {
       expect((await call(CHAT, { model: 'large', timeout: 0.2 })).status).toBe(408);
       expect(await rig.waitForRows(tag)).toMatchObject([abandoned]);
     });
+
+    it.each([CHAT, RESPONSES, MESSAGES])("reports the caller's first-token timeout on %s likewise", async (route) => {
+      rig.behaviours = { large: { fault: 'stall', beforeContent: true } };
+      await call(route, { model: 'large', stream: true, stream_ttft_timeout: 0.2 });
+      await call(CHAT, { model: 'small' });
+      expect(await rig.waitForRows(tag, 2)).toMatchObject([abandoned, { model_group: 'small' }]);
+    });
   });
 
   describe('in a conversation', () => {
