@@ -79,6 +79,21 @@ def _watch_for_cut_streams() -> None:
     replace_internal("finish_stream", finish_and_record)
 
 
+def _record_native_finish_reasons() -> None:
+    """LiteLLM replaces a reason such as `error` with `stop` when it parses a chunk, and discards the original."""
+    build = find_internal("build_choice")
+
+    def build_and_record(choice: Any, finish_reason: Any = None, *args: Any, **options: Any) -> None:
+        build(choice, finish_reason, *args, **options)
+        if finish_reason:
+            with never_fail("inspect a stream"):
+                attempt = current_attempt.get()
+                if attempt and choice.finish_reason != finish_reason:
+                    attempt.native_finish_reasons.setdefault(attempt.deployment_id, str(finish_reason))
+
+    replace_internal("build_choice", build_and_record)
+
+
 def _mark_routed_calls() -> None:
     """Labels the payload that all loggers receive, so that the node keeps their reports out of rounds too.
 
@@ -120,7 +135,7 @@ def attach_to_proxy(has_judge: bool) -> None:
         return
     litellm.has_secagg_router = True
     check_internals(has_judge)
-    steps = [_add_middleware, _flush_at_shutdown, _watch_for_cut_streams, _mark_routed_calls]
+    steps = [_add_middleware, _flush_at_shutdown, _watch_for_cut_streams, _record_native_finish_reasons, _mark_routed_calls]
     for step in [*steps, _record_sent_requests] if has_judge else steps:
         with never_fail("attach to the proxy"):
             step()

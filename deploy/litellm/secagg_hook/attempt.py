@@ -98,6 +98,8 @@ class Attempt(ResponseObserver):
         # The request fields that carry the policies of `best`.
         self.inherited: Json = {}
         self.lacks_finish_reason = False
+        # The finish reasons that LiteLLM has replaced in a stream. They are stored by deployment because of fallbacks.
+        self.native_finish_reasons: dict[Any, str] = {}
         # The state of the report, guarded by the lock in Reporter.
         self.is_finished = False
         self.is_reported = False
@@ -134,6 +136,10 @@ class Attempt(ResponseObserver):
         if self.route == "completions" or "litellm_metadata" not in self.data:
             return as_object(self.data.get("metadata"))
         return as_object(self.data["litellm_metadata"])
+
+    @property
+    def deployment_id(self) -> Any:
+        return as_object(self.metadata.get("model_info")).get("id")
 
     @property
     def has_reached_router(self) -> bool:

@@ -48,6 +48,7 @@ INTERNALS = {
         "apply policies, so it rejects routed calls if the proxy has any",
     ),
     "finish_stream": Internal("litellm", "CustomStreamWrapper.finish_reason_handler", "detect cut chat streams"),
+    "build_choice": Internal("litellm.types.utils", "StreamingChoices.__init__", "read the finish reasons of streams"),
     "build_payload": Internal(
         "litellm.litellm_core_utils.litellm_logging",
         "get_standard_logging_object_payload",

@@ -132,6 +132,17 @@ def add_stream_times(row: Json, attempt: Attempt) -> None:
         )
 
 
+def restore_finish_reasons(row: Json, attempt: Attempt) -> None:
+    """Adds the finish reasons of a stream that LiteLLM's log event has lost."""
+    # The log of a stream merges its choices, and one failed choice does not fail the call.
+    has_one_choice = row["model_parameters"].get("n", 1) == 1
+    native = attempt.native_finish_reasons.get(row["model_id"]) if row["stream"] and has_one_choice else None
+    for choice in as_object(row["response"]).get("choices", []):
+        # LiteLLM logs the finish reason `stop` for an Anthropic stream that reached its limit without any text.
+        choice["finish_reason"] = attempt.find_stop_reason() or choice["finish_reason"]
+        choice["native_finish_reason"] = choice["native_finish_reason"] or native
+
+
 def _describe_formats(parameters: Json) -> Json:
     """Returns the type of the requested format, in the parameter of each API."""
     native = {name: as_object(as_object(parameters.get(name)).get("format")) for name in ("text", "output_config")}
@@ -167,7 +178,7 @@ def build_failure_row(attempt: Attempt) -> Json:
         "endTime": time.time(),
         "model": data.get("model"),
         "model_group": metadata.get("model_group") or data.get("model"),
-        "model_id": as_object(metadata.get("model_info")).get("id"),
+        "model_id": attempt.deployment_id,
         "request_tags": metadata.get("tags"),
         "end_user": metadata.get("user_api_key_end_user_id"),
         "metadata": metadata,

@@ -67,7 +67,8 @@ class Mock(BaseHTTPRequestHandler):
             event = f"data: {json.dumps({'type': 'response.completed', 'response': response})}\n\n"
             self.reply(*((event, "text/event-stream") if body.get("stream") else [response]))
         elif body.get("stream"):
-            choices = [{"index": 0, "delta": message}, {"index": 0, "delta": {}, "finish_reason": "stop"}]
+            reason = rig.finish_reasons.get(body["model"], "stop")
+            choices = [{"index": 0, "delta": message}, {"index": 0, "delta": {}, "finish_reason": reason}]
             events = [json.dumps({**head, "object": "chat.completion.chunk", "choices": [c]}) for c in choices]
             self.reply("".join(f"data: {event}\n\n" for event in [*events, "[DONE]"]), "text/event-stream")
         else:
@@ -88,7 +89,7 @@ class ProxyRig:
 
     def reset(self):
         self.best, self.answer, self.silent, self.catalogue = "large", {}, set(), []
-        self.is_old, self.usage, self.failing = False, {}, set()
+        self.is_old, self.usage, self.failing, self.finish_reasons = False, {}, set(), {}
         self.rankings, self.rows, self.warnings, self.calls = [], [], [], []
 
     def deploy(self, name, model, **parameters):

@@ -110,7 +110,7 @@ def test_missing_name_is_logged_and_keeps_guardrails_and_reports(rig, key, monke
     from secagg_hook.attachment import attach_to_proxy
 
     # Attaching the hook again wraps these functions, so they have to be restored.
-    for name in ("shut_down", "finish_stream", "build_payload", "prepare_call"):
+    for name in ("shut_down", "finish_stream", "build_choice", "build_payload", "prepare_call"):
         monkeypatch.setattr(*internals._locate(name), internals.find_internal(name))
     monkeypatch.setitem(internals.INTERNALS, key, internals.INTERNALS[key]._replace(attribute="renamed"))
     monkeypatch.setattr(rig.proxy.app, "middleware_stack", rig.proxy.app.build_middleware_stack())
@@ -579,3 +579,12 @@ def test_sends_the_billing_class(rig):
 def test_reports_whether_the_caller_limited_the_output(rig, limit):
     rig.call(max_tokens=limit, metadata={"tags": [f"limit-{limit}"]})
     assert rig.wait_for_rows(f"limit-{limit}")[0]["secagg"]["has_output_limit"] is bool(limit)
+
+
+@pytest.mark.parametrize("model", ["large", "best"])
+def test_reports_the_finish_reason_that_litellm_replaces_in_a_stream(rig, model):
+    rig.finish_reasons = {"large": "error"}
+    rig.call(model, stream=True, metadata={"tags": ["default", f"ending-{model}"]})
+    [row] = rig.wait_for_rows(f"ending-{model}")
+    # Earlier versions of LiteLLM raise an error instead.
+    assert row["status"] == "failure" or row["response"]["choices"][0]["native_finish_reason"] == "error"

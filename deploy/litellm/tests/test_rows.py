@@ -1,4 +1,7 @@
-from secagg_hook.rows import build_row, describe_error
+import pytest
+
+from secagg_hook.attempt import Attempt
+from secagg_hook.rows import build_row, describe_error, restore_finish_reasons
 
 
 def test_omits_the_message_of_an_authentication_error():
@@ -22,3 +25,15 @@ def test_reports_whether_litellm_logs_successful_interactions():
     earlier = {"call_type": "acreate_interaction"}
     rows = [build_row(payload, "call", None) for payload in (earlier, {**earlier, "request_model_access_groups": ()})]
     assert [row["secagg"]["logs_interactions"] for row in rows] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [({}, "error"), ({"model_id": "fallback"}, None), ({"model_parameters": {"n": 2}}, None), ({"stream": None}, None)],
+)
+def test_restores_a_finish_reason_only_for_its_own_stream(fields, expected):
+    attempt = Attempt("/v1/chat/completions")
+    attempt.native_finish_reasons["first"] = "error"
+    row = build_row({"model_id": "first", "stream": True, "response": {"choices": [{}]}, **fields}, "call", None)
+    restore_finish_reasons(row, attempt)
+    assert row["response"]["choices"][0]["native_finish_reason"] == expected
