@@ -23,6 +23,18 @@ def list_texts(message: Json) -> list[str]:
     return list(filter(None, [text.strip() for text in parts or [content] if isinstance(text, str)]))
 
 
+def follows_tool_result(body: Json) -> bool:
+    """Checks for a tool's result after the model's last message, as the node does for LiteLLM's own log."""
+    for message in reversed(list_messages(body)):
+        if message.get("role") == "assistant":
+            return False
+        if message.get("role") in ("tool", "function") or str(message.get("type")).endswith("_call_output"):
+            return True
+        if any(as_object(part).get("type") == "tool_result" for part in as_list(message.get("content"))):
+            return True
+    return False
+
+
 def _keep_ends(items: list[Any], first: int, last: int) -> list[Any]:
     return items if len(items) <= first + last else items[:first] + items[-last:]
 

@@ -10,7 +10,7 @@ from .attempt import Attempt, Choice
 from .caller import identify_caller
 from .conversation import has_signed_reasoning, list_reply_ids
 from .deployments import describe_served_model, find_deployment, find_model_group
-from .messages import excerpt_user_messages, list_messages
+from .messages import excerpt_user_messages, follows_tool_result, list_messages
 from .overrides import has_output_limit
 from .prices import PRICE_FIELDS, check_price
 from .summary import describe_tools, summarise_response
@@ -75,6 +75,8 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     if attempt:
         row["secagg"]["request_id"] = attempt.request_id
         row["secagg"]["has_output_limit"] = has_output_limit(attempt.data)
+    if follows_tool_result(payload):
+        row["secagg"]["follows_tool_result"] = True
     if str(row["call_type"]).endswith("create_interaction"):
         # Versions of LiteLLM without this field log an interaction only if it fails.
         row["secagg"]["logs_interactions"] = "request_model_access_groups" in payload

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { createOpenAI } from '@ai-sdk/openai';
 import { type RouterNodeStatus } from '@secagg/client';
 import { createRoutedModel, type RoutedModelOptions, type RoutingMetadata } from '@secagg/ai-sdk';
-import { type Behaviour, type Provider, startProvider } from '@secagg/mock-services/provider';
+import { type Answer, type Behaviour, type Provider, startProvider } from '@secagg/mock-services/provider';
 import { eventually } from '@secagg/test-support/wait';
 import { generateText, jsonSchema, type LanguageModel, Output, streamText, tool } from 'ai';
 import { startRouterNode } from '../../src/service';
@@ -12,7 +12,7 @@ import { useTestNode } from '../support/use-test-node';
 
 const node = useTestNode();
 let provider: Provider;
-let behaviours: Record<string, Behaviour>;
+let behaviours: Record<string, Behaviour | Answer>;
 let warnings: string[];
 
 beforeAll(async () => void (provider = await startProvider(({ model }) => behaviours[model] ?? `I am ${model}`)));
@@ -71,6 +71,27 @@ describe.each(['generateText', 'streamText'])('with %s', (method) => {
     await call(model, { prompt: 'word '.repeat(2000) });
     await model.flush(30_000);
     expect(listCalled()).toEqual(['large', 'large']);
+  });
+
+  const TOOL_CALL = { toolCallId: 'call_1', toolName: 'search' };
+  const AFTER_TOOL = [
+    { role: 'user', content: 'Hello' },
+    { role: 'assistant', content: [{ type: 'tool-call', ...TOOL_CALL, input: {} }] },
+    { role: 'tool', content: [{ type: 'tool-result', ...TOOL_CALL, output: { type: 'text', value: 'ok' } }] },
+  ];
+
+  it.each([
+    ["Claude's empty answer after a tool result", 0, { text: '', finishReason: 'end_turn' }, AFTER_TOOL],
+    ["Claude's empty answer to a user", 1, { text: '', finishReason: 'end_turn' }, AFTER_TOOL.slice(0, 1)],
+    ["another model's empty answer after a tool result", 1, { text: '' }, AFTER_TOOL],
+    ['the finish reason error', 1, { text: 'The beginning', finishReason: 'error' }, AFTER_TOOL.slice(0, 1)],
+  ])('counts %s as %i failures', async (_, failures, answer, messages) => {
+    behaviours.small = answer;
+    const models = { small: createOpenAI({ baseURL: `${provider.url}/v1`, apiKey: 'none' }).chat('small') };
+    const model = createRoutedModel({ node: node.url, models, timeoutMs: 30_000 });
+    await call(model, { prompt: undefined, messages });
+    await model.flush(30_000);
+    expect((await readStatus()).routing?.models).toMatchObject([{ recent_calls: 1, recent_failures: failures }]);
   });
 
   it('validates only the final answer after commentary', async () => {

@@ -52,6 +52,10 @@ export function findPreviousResponseId({ providerOptions = {} }: CallOptions): s
     .find((id) => typeof id === 'string');
 }
 
+/** Returns true if the prompt has a tool's result after the model's last message. */
+export const followsToolResult = ({ prompt }: CallOptions): boolean =>
+  prompt.filter(({ role }) => role === 'tool' || role === 'assistant').at(-1)?.role === 'tool';
+
 export async function identifyConversation(call: CallOptions, session: string | undefined): Promise<Conversation> {
   // System messages are omitted, because many applications put the current time in them.
   const turns = call.prompt.filter(({ role }) => role !== 'system');

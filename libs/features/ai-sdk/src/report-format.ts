@@ -88,6 +88,7 @@ interface SecaggFields {
   readonly outcome?: string;
   readonly conversation?: Pick<Conversation, 'opening' | 'session'>;
   readonly has_output_limit?: boolean;
+  readonly follows_tool_result?: true;
   readonly response_ids?: readonly string[];
   readonly portable_ids?: readonly string[];
 }

@@ -4,7 +4,13 @@
  */
 import { type Attempt, type Outcome } from './attempt';
 import { readStatedCost } from './billing';
-import { excerptUserMessages, findPreviousResponseId, isPortable, listReplyIds } from './conversation';
+import {
+  excerptUserMessages,
+  findPreviousResponseId,
+  followsToolResult,
+  isPortable,
+  listReplyIds,
+} from './conversation';
 import { describeFailure } from './failures';
 import { type Candidate } from './options';
 import { computeCost } from './prices';
@@ -74,6 +80,7 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
       ...facts,
       conversation: isExplored ? undefined : { opening, session },
       has_output_limit: setsOutputLimit(call),
+      follows_tool_result: followsToolResult(call) || undefined,
       response_ids: replyIds,
       portable_ids: result.content.every(isPortable) ? replyIds.filter((replyId) => replyId !== responseId) : [],
     },

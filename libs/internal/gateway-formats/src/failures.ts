@@ -23,6 +23,8 @@ export interface RequestExpectations {
   readonly isConverted?: boolean;
   /** True if a gateway has joined the answer's messages, so that commentary can precede the JSON in one text. */
   readonly isJoined?: boolean;
+  /** Returns true if the model may end its turn without text. It is called only if an answer is empty. */
+  readonly mayBeSilent?: () => boolean;
 }
 
 interface Part {
@@ -98,9 +100,12 @@ export function isUseless(response: unknown, expected: RequestExpectations): boo
     mayAddTools ??= expected.mayAddTools?.() ?? false;
     return !mayAddTools;
   };
+  // Search the prompt only once, however many answers are empty.
+  let mayBeSilent: boolean | undefined;
+  const memoised = { ...expected, mayBeSilent: () => (mayBeSilent ??= expected.mayBeSilent?.() ?? false) };
   const isUselessAnswer = ({ finishReasons, readParts }: Answer): boolean => {
     const verdict = judgeFinishReasons(finishReasons);
-    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(readParts(), expected, isBadCall));
+    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(readParts(), memoised, isBadCall));
   };
   return answers.every(isUselessAnswer);
 }
@@ -114,7 +119,8 @@ function fails(parts: readonly Part[], expected: RequestExpectations, isBadCall:
   if (expected.mayOmitPart || parts.some(({ text }) => text === undefined)) return false;
   const answer = expected.json ? parts.filter(({ isCommentary }) => !isCommentary) : parts;
   const texts = answer.flatMap(({ text }) => (text?.trim() ? text : []));
-  return texts.length === 0 || (expected.json === true && !hasJson(answer, texts[texts.length - 1], expected));
+  if (expected.json) return texts.length === 0 || !hasJson(answer, texts[texts.length - 1], expected);
+  return texts.length === 0 && !expected.mayBeSilent?.();
 }
 
 /** @param last the last text that is not blank */

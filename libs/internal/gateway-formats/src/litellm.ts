@@ -28,6 +28,7 @@ import { isCallType, isInteraction, isPassThrough, nameUnknownOperation } from '
 import { findFinishStatus } from './provider-codes';
 import { type CallTimes, idsOfLitellm, isCallId, type Row } from './rows';
 import { type FormatSettings } from './settings';
+import { followsToolResult, isEndOfClaudeTurn } from './silent-turns';
 import { epochSeconds } from './timestamps';
 import { readPayloadCost } from './token-usage';
 import { listUnknownReasons } from './unknown-names';
@@ -193,7 +194,16 @@ function readExpectations(payload: JsonObject): RequestExpectations {
     ),
     isJoined: nativeFormat !== undefined && Array.isArray(response?.choices),
     isUnlimited: isUnlimited(payload),
+    mayBeSilent: () => mayBeSilent(payload),
   };
+}
+
+/** The rows of the hook and of `@secagg/ai-sdk` omit the conversation, and state the fact instead. */
+function mayBeSilent({ model, response, completion_tokens: tokens, secagg, messages }: JsonObject): boolean {
+  return (
+    isEndOfClaudeTurn({ model, finishReasons: listFinishReasons(response), outputTokens: asNumber(tokens) }) &&
+    (asObject(secagg)?.follows_tool_result === true || followsToolResult(messages))
+  );
 }
 
 /** Clients of earlier releases do not report the caller's limit, and LiteLLM logs it reliably only for chat calls. */

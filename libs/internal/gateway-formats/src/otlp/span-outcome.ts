@@ -6,13 +6,15 @@ import { classifyLogin, CALL_TAG_ATTRIBUTES } from '../internal-calls';
 import { announcesToolCalls, findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
 import { type ReportedRow, type SkipReason, type SpanEvidence } from '../rows';
 import { type FormatSettings } from '../settings';
+import { followsToolResult, isEndOfClaudeTurn } from '../silent-turns';
 import { listUnknownReasons } from '../unknown-names';
-import { readReasoningTokens, type Usage } from './conventions';
-import { type Attributes, readStructure } from './format';
+import { NAMES, readReasoningTokens, type Usage } from './conventions';
+import { type Attributes, findScalar, readStructure } from './format';
 import { findSpanRules, type SpanRules } from './instrumentations';
 import {
   listWholeTexts,
   readAnswer,
+  readPrompt,
   readRawResponse,
   readRequestExpectations,
   requestsBackground,
@@ -147,10 +149,18 @@ function readExpectations(
     ...requested,
     mayAddTools: () => rules.omitsTools?.(attributes) === true || requested.mayAddTools?.() === true,
     mayOmitPart: mayOmitPart(reasons, answer, call, rules),
+    mayBeSilent: () => mayBeSilent([...reasons, ...listFinishReasons(answer)], call),
     mayBeShortened: true,
     isWhole,
     isConverted: true,
   };
+}
+
+function mayBeSilent(finishReasons: readonly unknown[], { attributes, usage }: CallSpan): boolean {
+  // The requested model in LiteLLM's spans can be the operator's own name.
+  const model = findScalar(attributes, ['litellm.provider.model', ...NAMES.model]);
+  const isNormalEnd = isEndOfClaudeTurn({ model, finishReasons, outputTokens: usage.output });
+  return isNormalEnd && followsToolResult(readPrompt(attributes));
 }
 
 /** Returns true if the finish reason or the number of tokens shows that the recorded answer may be incomplete. */
