@@ -9,8 +9,8 @@ from .values import Json, as_list, as_object
 CALLER_OVERRIDES = ("api_base", "base_url", "user_config", "mock_response", "mock_tool_calls", "mock_timeout")
 CALLER_HEADERS = ("extra_headers", "headers")
 CALLER_TIMEOUTS = ("timeout", "request_timeout", "stream_timeout")
-# These apply in addition to the operator's timeouts instead of replacing them. Their errors name them.
-CALLER_DEADLINES = ("total_timeout", "stream_ttft_timeout")
+# This applies in addition to the operator's timeouts instead of replacing them. Its error names it.
+FIRST_OUTPUT_TIMEOUT = "stream_ttft_timeout"
 
 
 def _list_request_bodies(data: Json) -> list[Json]:
@@ -37,11 +37,14 @@ def is_caller_controlled(data: Json, row: Json) -> bool:
 
 
 def is_caller_timeout(data: Json, error: Json) -> bool:
-    """Checks whether the error is a timeout that the caller has set in its request."""
+    """Checks whether the error is a timeout that the caller has set in its request.
+
+    LiteLLM removes `total_timeout` from the request, so the node recognises that timeout by its message instead.
+    """
     # The hook's own timeouts are the operator's.
     if str(error["error_code"]) != "408" or error["error_class"] in ("AttemptTimeout", "FirstTokenTimeout"):
         return False
-    names = [*CALLER_TIMEOUTS, *(name for name in CALLER_DEADLINES if name in str(error.get("error_message")))]
+    names = [FIRST_OUTPUT_TIMEOUT] if FIRST_OUTPUT_TIMEOUT in str(error.get("error_message")) else CALLER_TIMEOUTS
     fields, headers = _list_request_fields(data), as_object(as_object(data.get("proxy_server_request")).get("headers"))
     return any(name in fields or f"x-litellm-{name.replace('_', '-')}" in headers for name in names)
 

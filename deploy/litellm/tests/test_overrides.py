@@ -4,7 +4,6 @@ from secagg_hook.judge_call import CALL_HEADERS
 from secagg_hook.overrides import is_caller_timeout
 from secagg_hook.rows import describe_error
 
-TOTAL = describe_error("408", "ProxyException", "the request did not finish within its total_timeout of 3.0s")
 FIRST_OUTPUT = describe_error("408", "Timeout", "litellm.Timeout: No model output within stream_ttft_timeout=2.0s")
 TIMEOUT = describe_error("408", "Timeout", "litellm.Timeout: APITimeoutError - Request timed out.")
 
@@ -13,8 +12,7 @@ TIMEOUT = describe_error("408", "Timeout", "litellm.Timeout: APITimeoutError - R
     ("sent", "error"),
     [
         ({"body": {"timeout": 3}}, TIMEOUT),
-        ({"body": {"total_timeout": 3}}, TOTAL),
-        ({"headers": {"x-litellm-total-timeout": "3"}}, TOTAL),
+        ({"headers": {"x-litellm-timeout": "3"}}, TIMEOUT),
         ({"body": {"stream_ttft_timeout": 2}}, FIRST_OUTPUT),
     ],
 )
@@ -26,7 +24,7 @@ def test_recognises_a_timeout_that_the_caller_set(sent, error):
     ("body", "error"),
     [
         ({}, FIRST_OUTPUT),
-        ({"total_timeout": 600}, TIMEOUT),
+        ({"timeout": 600}, FIRST_OUTPUT),
         ({"stream_ttft_timeout": 600}, TIMEOUT),
         ({"timeout": 600}, describe_error(408, "AttemptTimeout", "large sent no answer within 5 s")),
     ],
