@@ -9,7 +9,7 @@ import { type Route, type ScriptedCall } from '@secagg/testbed/sources/calls';
 export interface AgentCall extends Omit<ScriptedCall, 'model' | 'deployment'> {
   readonly route: Route;
   /** LiteLLM's name for the provider. If its API differs from the route's, LiteLLM translates the call. */
-  readonly provider: 'openai' | 'openai/responses' | 'anthropic' | 'hosted_vllm';
+  readonly provider: 'openai' | 'openai/responses' | 'anthropic' | 'hosted_vllm' | 'deepseek';
 }
 
 const SCHEMA = { type: 'object', properties: {} };
@@ -84,7 +84,45 @@ const FAILED = { responseFields: { status: 'failed', error: { code: 'server_erro
 const [FAILED_RESPONSE, FAILED_STREAM] = answer('responses', {}, [], FAILED);
 const ROUTES = ['chat', 'responses', 'messages'] as const;
 const endStream = (route: Route): AgentCall[] => [...breakStream(route, 'error_event'), ...breakStream(route, 'cut')];
+const reachDeadline = (route: Route, deadline: AgentCall['deadline'], stream: boolean): AgentCall => ({
+  route,
+  provider: PROVIDERS[route],
+  responses: [{ fault: 'stall', beforeContent: true }],
+  stream,
+  deadline,
+});
 
+/** The requests with which an agent returns the result of a tool. */
+const AFTER_TOOL = {
+  chat: {
+    tools: [CHAT_TOOL],
+    messages: [
+      { role: 'assistant', ...chatCall('find_order') },
+      { role: 'tool', tool_call_id: 'call_1', content: ORDER },
+    ],
+  },
+  responses: {
+    tools: [RESPONSES_TOOL],
+    input: [functionCall('find_order'), { type: 'function_call_output', call_id: 'call_1', output: ORDER }],
+  },
+  messages: {
+    tools: [MESSAGES_TOOL],
+    messages: [
+      { role: 'assistant', content: [toolUse('find_order')] },
+      { role: 'user', content: [{ type: 'tool_result', tool_use_id: 'toolu_1', content: ORDER }] },
+    ],
+  },
+};
+
+/** LiteLLM uses the chat API only for a provider that lacks the route's own. */
+const answerInChat = (route: Route, request: object, item: Item, fields: Partial<Answer>): AgentCall[] =>
+  via(route === 'messages' ? 'hosted_vllm' : 'deepseek', answer(route, request, [item], fields));
+const REASONING = { tokens: { input: 20, output: 60, reasoning: 60 } };
+const ENDING_IN_ERROR = ROUTES.flatMap((route) =>
+  answerInChat(route, {}, { content: COMMENT }, { finishReason: 'error' }),
+);
+
+/** A call's model is named after its row, so only the rows that mention Claude call a model with that name. */
 export const AGENT_CALLS: Readonly<Record<string, readonly AgentCall[]>> = {
   'Text or JSON': [
     ...answer('chat', CHAT_JSON, [{ content: ORDER }]),
@@ -202,6 +240,7 @@ export const AGENT_CALLS: Readonly<Record<string, readonly AgentCall[]>> = {
     ...via('anthropic', answer('chat', { web_search_options: {} }, SEARCH_BLOCKS, { finishReason: 'pause_turn' })),
     ...via('anthropic', answer('chat', { tools: [CHAT_TOOL, BASH] }, [toolUse('bash')])),
     ...answer('messages', { tools: [WEB_SEARCH] }, SEARCH_BLOCKS),
+    ...via('anthropic', answer('responses', { tools: [{ type: 'web_search' }] }, SEARCH_BLOCKS)),
   ],
   'Commentary, then JSON': [
     ...answer('responses', RESPONSES_JSON, [message(COMMENT, 'commentary'), message(ORDER, 'final_answer')]),
@@ -228,15 +267,26 @@ export const AGENT_CALLS: Readonly<Record<string, readonly AgentCall[]>> = {
     ]),
     ...answer('messages', MESSAGES_JSON, [], { finishReason: 'refusal' }),
   ],
+  'Claude is silent after a tool (chat, Messages)': [
+    ...via('anthropic', answer('chat', AFTER_TOOL.chat, [], EMPTY)),
+    ...answer('messages', AFTER_TOOL.messages, [], EMPTY),
+  ],
+  'Claude is silent after a tool (Responses)': via('anthropic', answer('responses', AFTER_TOOL.responses, [], EMPTY)),
   'Empty answer (chat, Messages)': [
+    ...answer('chat', AFTER_TOOL.chat, [{ content: '' }], EMPTY),
     ...answer('chat', { tools: [CHAT_TOOL] }, [{ content: '' }], EMPTY),
     ...answer('chat', { tools: [CHAT_TOOL] }, [{ content: null }], EMPTY),
     ...answer('messages', { tools: [MESSAGES_TOOL] }, [], EMPTY),
   ],
   'Empty answer (Responses)': answer('responses', { tools: [RESPONSES_TOOL] }, [message('')], EMPTY),
-  'Announced tool call is missing': answer('chat', { tools: [CHAT_TOOL] }, [{ content: null }], {
-    finishReason: 'tool_calls',
-  }),
+  'Only reasoning (chat provider)': ROUTES.flatMap((route) =>
+    answerInChat(route, {}, { content: null, reasoning_content: COMMENT }, REASONING),
+  ),
+  'Only reasoning (Responses provider)': answer('responses', {}, [{ type: 'reasoning', summary: [] }]),
+  'Announced tool call is missing': [
+    ...answer('chat', { tools: [CHAT_TOOL] }, [{ content: null }], { finishReason: 'tool_calls' }),
+    ...answerInChat('responses', { tools: [RESPONSES_TOOL] }, { content: null }, { finishReason: 'tool_calls' }),
+  ],
   'Unknown tool (chat)': answer('chat', { tools: [CHAT_TOOL] }, [chatCall('find_odrer')]),
   'Unknown tool (Responses, Messages)': [
     ...answer('responses', { tools: [RESPONSES_TOOL] }, [functionCall('find_odrer')]),
@@ -254,15 +304,22 @@ export const AGENT_CALLS: Readonly<Record<string, readonly AgentCall[]>> = {
     ...answer('messages', MESSAGES_JSON, [textBlock(COMMENT + MALFORMED)]),
   ],
   'Status `failed`, without a stream': [FAILED_RESPONSE],
+  'Finish reason `error`, without a stream': ENDING_IN_ERROR.filter(({ stream }) => !stream),
+  'Finish reason `error` in a stream': ENDING_IN_ERROR.filter(({ stream }) => stream),
+  "Caller's `total_timeout`": ROUTES.map((route) => reachDeadline(route, 'total_timeout', false)),
+  "Caller's other timeouts": [
+    reachDeadline('chat', 'timeout', false),
+    ...ROUTES.map((route) => reachDeadline(route, 'stream_ttft_timeout', true)),
+  ],
   'Server error': ROUTES.flatMap((route) =>
     [false, true].map((stream) => ({ route, provider: PROVIDERS[route], responses: [503], stream })),
   ),
   'Stream disconnects': ROUTES.flatMap((route) => breakStream(route, 'disconnect')),
   'Error or early end (chat, Responses)': [...endStream('chat'), ...endStream('responses'), FAILED_STREAM],
   'Error or early end (Messages)': endStream('messages'),
-  'Caller stops (chat, Responses)': [
-    ...breakStream('chat', 'stall', 'leave'),
+  'Caller stops (chat)': breakStream('chat', 'stall', 'leave'),
+  'Caller stops (Responses, Messages)': [
     ...breakStream('responses', 'stall', 'leave'),
+    ...breakStream('messages', 'stall', 'leave'),
   ],
-  'Caller stops (Messages)': breakStream('messages', 'stall', 'leave'),
 };

@@ -38,6 +38,8 @@ interface TokenCounts {
   /** Includes the tokens that were read from the cache or written to it. */
   readonly input: number;
   readonly output: number;
+  /** The part of the output that a chat completion reports as reasoning. */
+  readonly reasoning?: number;
   readonly cache?: { readonly read: number; readonly written: number };
 }
 
@@ -107,6 +109,7 @@ function buildChat({ model }: ProviderCall, answer: Answer): Reply {
     completion_tokens: tokens.output,
     total_tokens: tokens.input + tokens.output,
     ...(tokens.cache && { prompt_tokens_details: { cached_tokens: tokens.cache.read } }),
+    ...(tokens.reasoning && { completion_tokens_details: { reasoning_tokens: tokens.reasoning } }),
   };
   const chunk = (delta: object, reason: string | null, text: string) => ({
     ...head,

@@ -30,6 +30,8 @@ export interface ScriptedCall {
   /** The library's own retries. The default is 0. */
   readonly retries?: number;
   readonly timeoutMs?: number;
+  /** The field of its request to LiteLLM in which the caller sets a short timeout of its own. */
+  readonly deadline?: 'timeout' | 'total_timeout' | 'stream_ttft_timeout';
   /** The number of consecutive requests. The AI SDK makes them as the steps of one tool loop. */
   readonly steps?: number;
 }

@@ -12,6 +12,7 @@ import { type Script } from './calls';
 
 const HOOK = join(__dirname, '../../../../../deploy/litellm/secagg_router.py');
 const INGEST_PATH = '/v1/ingest/litellm';
+const DEADLINE_S = 2;
 const JSON_HEADERS = { 'content-type': 'application/json' };
 
 const PATHS = { chat: '/v1/chat/completions', responses: '/v1/responses', messages: '/v1/messages' };
@@ -48,6 +49,8 @@ export async function runLitellm(reporter: Reporter, script: Script): Promise<nu
       environment: {
         ROUTER_NODE_URL: relayUrl,
         ROUTER_NODE_TIMEOUT_MS: '60000',
+        // LiteLLM reads a stopped Responses stream to its end before it reports the call, by default for ten minutes.
+        RESPONSES_API_DISCONNECT_DRAIN_TIMEOUT_SECONDS: '1',
         ...variables,
         ...(callback === 'otel' && configureExporter(recorder)),
       },
@@ -90,11 +93,13 @@ export async function runLitellm(reporter: Reporter, script: Script): Promise<nu
 }
 
 /**
- * The hook reports a stopped stream only after the node has ranked a request. LiteLLM reports none from Bedrock or on
- * /v1/responses.
+ * The hook reports an abandoned call only after the node has ranked a request. LiteLLM reports no stopped stream from
+ * Bedrock, and on a busy machine, `total_timeout` can expire before the call has a deployment.
  */
-const isReported = (reporter: Reporter, { stop, deployment, route }: Script['calls'][number]): boolean =>
-  !stop || (reporter !== 'hook' && route !== 'responses' && !deployment?.startsWith('bedrock/'));
+function isReported(reporter: Reporter, { stop, deadline, deployment }: Script['calls'][number]): boolean {
+  if (!stop && !deadline) return true;
+  return reporter !== 'hook' && deadline !== 'total_timeout' && !deployment?.startsWith('bedrock/');
+}
 
 const configureExporter = ({ url }: SpanRecorder): Record<string, string> => ({
   OTEL_EXPORTER: 'otlp_http',
@@ -141,6 +146,7 @@ function listDeployments({ calls, providerUrl, cloudUrl }: Script): Deployment[]
   const endpoints: Readonly<Record<string, Endpoint>> = {
     openai: { api_base: `${providerUrl}/v1` },
     hosted_vllm: { api_base: `${providerUrl}/v1` },
+    deepseek: { api_base: `${providerUrl}/v1` },
     anthropic: { api_base: providerUrl },
     gemini: { api_base: cloudUrl },
     bedrock: { api_base: cloudUrl, aws_region_name: 'us-east-1' },
@@ -174,9 +180,12 @@ function createRelay(nodeUrl: string, onReport: (callId: string) => void): Serve
 }
 
 async function makeCall(url: string, call: Script['calls'][number], callId: string): Promise<void> {
-  const { model, stream, prompt, stop, route = 'chat' } = call;
+  const { model, stream, prompt, stop, deadline, route = 'chat' } = call;
   const field = route === 'responses' ? 'input' : 'messages';
-  const request: Partial<Record<typeof field, object[]>> = call.request ?? {};
+  const request: Partial<Record<typeof field, object[]>> = {
+    ...call.request,
+    ...(deadline && { [deadline]: DEADLINE_S }),
+  };
   const conversation = [{ role: 'user', content: prompt }, ...(request[field] ?? [])];
   const limit = route === 'messages' ? 1000 : undefined;
   const response = await fetch(url + PATHS[route], {

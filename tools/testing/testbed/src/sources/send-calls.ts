@@ -93,7 +93,7 @@ export async function sendCallsTogether(
       concurrency: CONCURRENT_CALLS,
     });
     // Drivers ignore the errors of calls. On a busy machine, a call may time out before it reaches the provider.
-    const missing = calls.find((call, index) => !call.timeoutMs && providers.attempts[index] === 0);
+    const missing = calls.find((call, index) => !call.timeoutMs && !call.deadline && providers.attempts[index] === 0);
     if (missing) throw new Error(`${missing.source} did not send its call to ${missing.model}`);
     return durationsMs;
   } finally {
