@@ -135,7 +135,13 @@ def attach_to_proxy(has_judge: bool) -> None:
         return
     litellm.has_secagg_router = True
     check_internals(has_judge)
-    steps = [_add_middleware, _flush_at_shutdown, _watch_for_cut_streams, _record_native_finish_reasons, _mark_routed_calls]
+    steps = [
+        _add_middleware,
+        _flush_at_shutdown,
+        _watch_for_cut_streams,
+        _record_native_finish_reasons,
+        _mark_routed_calls,
+    ]
     for step in [*steps, _record_sent_requests] if has_judge else steps:
         with never_fail("attach to the proxy"):
             step()
