@@ -5,7 +5,7 @@ import { type RouterNodeStatus } from '@secagg/client';
 import { createRoutedModel, type RoutedModelOptions, type RoutingMetadata } from '@secagg/ai-sdk';
 import { type Answer, type Behaviour, type Provider, startProvider } from '@secagg/mock-services/provider';
 import { eventually } from '@secagg/test-support/wait';
-import { generateText, jsonSchema, type LanguageModel, Output, streamText, tool } from 'ai';
+import { generateText, jsonSchema, type LanguageModel, Output, streamText, tool, wrapLanguageModel } from 'ai';
 import { startRouterNode } from '../../src/service';
 import { findWorkerScript } from '../support/test-node';
 import { useTestNode } from '../support/use-test-node';
@@ -37,6 +37,28 @@ function createModel(options: Partial<Pick<RoutedModelOptions, 'defaultModel' | 
   const ownWarnings = warnings;
   const onWarning = (message: string) => void ownWarnings.push(message);
   return createRoutedModel({ node: node.url, models, timeoutMs: 30_000, onWarning, ...options });
+}
+
+/** Reports the finish reason as Anthropic's provider does. OpenAI's provider would treat `end_turn` as unknown. */
+function imitateClaude(model: Parameters<typeof wrapLanguageModel>[0]['model']) {
+  const finishReason = { unified: 'stop', raw: 'end_turn' } as const;
+  return wrapLanguageModel({
+    model,
+    middleware: {
+      specificationVersion: 'v3',
+      wrapGenerate: async ({ doGenerate }) => ({ ...(await doGenerate()), finishReason }),
+      async wrapStream({ doStream }) {
+        const result = await doStream();
+        const stream: typeof result.stream = result.stream.pipeThrough(
+          new TransformStream({
+            transform: (part, controller) =>
+              controller.enqueue(part.type === 'finish' ? { ...part, finishReason } : part),
+          }),
+        );
+        return { ...result, stream };
+      },
+    },
+  });
 }
 
 const listCalled = () => provider.calls.map(({ model }) => model);
@@ -81,13 +103,14 @@ describe.each(['generateText', 'streamText'])('with %s', (method) => {
   ];
 
   it.each([
-    ["Claude's empty answer after a tool result", 0, { text: '', finishReason: 'end_turn' }, AFTER_TOOL],
-    ["Claude's empty answer to a user", 1, { text: '', finishReason: 'end_turn' }, AFTER_TOOL.slice(0, 1)],
+    ["Claude's empty answer after a tool result", 0, { text: '' }, AFTER_TOOL],
+    ["Claude's empty answer to a user", 1, { text: '' }, AFTER_TOOL.slice(0, 1)],
     ["another model's empty answer after a tool result", 1, { text: '' }, AFTER_TOOL],
     ['the finish reason error', 1, { text: 'The beginning', finishReason: 'error' }, AFTER_TOOL.slice(0, 1)],
-  ])('counts %s as %i failures', async (_, failures, answer, messages) => {
+  ])('counts %s as %i failures', async (name, failures, answer, messages) => {
     behaviours.small = answer;
-    const models = { small: createOpenAI({ baseURL: `${provider.url}/v1`, apiKey: 'none' }).chat('small') };
+    const chat = createOpenAI({ baseURL: `${provider.url}/v1`, apiKey: 'none' }).chat('small');
+    const models = { small: name.startsWith('Claude') ? imitateClaude(chat) : chat };
     const model = createRoutedModel({ node: node.url, models, timeoutMs: 30_000 });
     await call(model, { prompt: undefined, messages });
     await model.flush(30_000);
