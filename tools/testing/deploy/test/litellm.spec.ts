@@ -276,15 +276,12 @@ describeWithLitellm('the LiteLLM hook', () => {
       },
     );
 
-    it("reports the caller's own timeout in the same way", async () => {
-      rig.behaviours = { large: { fault: 'stall' } };
-      expect((await call(CHAT, { model: 'large', timeout: 0.2 })).status).toBe(408);
-      expect(await rig.waitForRows(tag)).toMatchObject([abandoned]);
-    });
-
-    it.each([CHAT, RESPONSES, MESSAGES])("reports the caller's first-token timeout on %s likewise", async (route) => {
+    it.each([
+      [CHAT, { timeout: 0.2 }] as const,
+      ...[CHAT, RESPONSES, MESSAGES].map((route) => [route, { stream: true, stream_ttft_timeout: 0.2 }] as const),
+    ])("reports the caller's own timeout on %s with %j likewise", async (route, fields) => {
       rig.behaviours = { large: { fault: 'stall', beforeContent: true } };
-      await call(route, { model: 'large', stream: true, stream_ttft_timeout: 0.2 });
+      await call(route, { model: 'large', ...fields });
       await call(CHAT, { model: 'small' });
       expect(await rig.waitForRows(tag, 2)).toMatchObject([abandoned, { model_group: 'small' }]);
     });
