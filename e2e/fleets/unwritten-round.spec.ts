@@ -1,4 +1,4 @@
-/** Tests that a round whose record PostgreSQL rejects does not block the later rounds of a real fleet. */
+/** Tests that a round whose record PostgreSQL rejects pauses a real fleet, which then continues by itself. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import pg from 'pg';
 import { Fleet } from '../support/fleet';
@@ -30,9 +30,8 @@ if (!server) console.error('PostgreSQL is not installed: skipping the tests of a
     server?.stop();
   });
 
-  it('publishes the next round, which every node verifies', async () => {
-    expect(await fleet.runRound()).toBe(2);
-    expect((await fleet.readResult(2)).signal.participant_count).toBe(fleet.ids.length);
+  it("rejects the operator's next round, and names the cause", async () => {
+    await expect(fleet.startRound()).rejects.toThrow('has stored the outcome of round 1');
   });
 
   it('no longer asks any member to attest the unwritten round', async () => {
@@ -54,5 +53,10 @@ if (!server) console.error('PostgreSQL is not installed: skipping the tests of a
     await database.query('ALTER TABLE finished_rounds DROP CONSTRAINT planted');
     for (const id of fleet.ids) await fleet.waitUntilSettled(id, 1);
     expect((await fleet.readResult(1)).signal.participant_count).toBe(fleet.ids.length);
+  });
+
+  it('then publishes the next round, which every node verifies', async () => {
+    expect(await fleet.runRound()).toBe(2);
+    expect((await fleet.readResult(2)).signal.participant_count).toBe(fleet.ids.length);
   });
 });

@@ -6,10 +6,8 @@ export const TASKS = {
   roundProgress: { name: 'round_progress', impact: 'a round cannot finish', maxRetryMs: 1000 },
   roundRecord: {
     name: 'round_record',
-    impact: 'the result of a finished round is not served',
-    remedy:
-      "check the database's free space and permissions, that its encoding is UTF8, and that its tables were not " +
-      'changed by hand',
+    impact: 'the result of a finished round is not served, and its cluster starts no rounds',
+    remedy: "check the database's permissions, that its encoding is UTF8, and that its tables were not changed by hand",
   },
   epochRenewal: { name: 'epoch_renewal', impact: 'no new committee forms' },
   retention: { name: 'retention', impact: 'expired rounds are not deleted' },

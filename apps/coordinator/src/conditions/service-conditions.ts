@@ -18,6 +18,24 @@ export const storeUnwritable = defineCondition({
   remedies: () => [{ actor: 'operator', text: 'check the disk, or the database and its connection' }],
 });
 
+export const outcomeNotStored = defineCondition({
+  reason: 'outcome_not_stored',
+  summary:
+    "A cluster's rounds are [paused](storage.md#if-a-result-cannot-be-stored) until an earlier outcome is stored.",
+  severity: 'broken',
+  detail: ({ round }: { round: number }) =>
+    `the coordinator has not stored the outcome of round ${round} for over a minute, so it has paused the cluster's ` +
+    'rounds, which would spend privacy budget without a result',
+  remedies: () => [
+    {
+      actor: 'operator',
+      text:
+        'fix the cause, which `task_failing` or the log of the coordinator or another replica reports; ' +
+        'the result is then stored, and rounds resume without a restart',
+    },
+  ],
+});
+
 export const sessionSettingsLost = defineCondition({
   reason: 'session_settings_lost',
   summary:

@@ -11,6 +11,7 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster } from '../conditions/render';
+import { outcomeNotStored } from '../conditions/service-conditions';
 import { checkAdvancingMarks } from '../schedule/advancing-marks';
 import { buildBudgetReport } from '../planning/budget';
 import { type NextRound } from '../schedule/next-round';
@@ -28,7 +29,7 @@ import { eligibleRouters } from './routers';
 
 type Sources = Pick<
   RouteParts,
-  'clusters' | 'contacts' | 'memberLiveness' | 'readiness' | 'routerActivity' | 'triggers' | 'waiting'
+  'clusters' | 'contacts' | 'memberLiveness' | 'readiness' | 'routerActivity' | 'triggers' | 'unstored' | 'waiting'
 >;
 
 interface HealthQuery {
@@ -108,6 +109,8 @@ function assessCluster(
   const { cluster, next, canStart } = facts;
   const planned = sources.clusters.get(cluster);
   const conditions = listObstacles(facts);
+  const unstored = sources.unstored.findOverdue(cluster);
+  if (unstored) conditions.unshift(outcomeNotStored(unstored));
   const expectsMoreRounds = planned && next && next.finishedAfter === undefined;
   if (expectsMoreRounds) {
     const attendance = countAttendance(state, sources, planned, facts.needed, query.nowMs);

@@ -78,7 +78,7 @@ export async function openReplica(
       listConditions: () => sessionCheck.listConditions(),
       replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, ...rest }) => ({
         clusters: new ClusterShare(runtime, store, clusters, rest.applyClusters, rest.changedMs),
-        tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs),
+        tasks: new TaskRunner(runtime, store, finisher, rest.unstored, needs.config.leaseMs),
         activityTasks: [
           shareWaiting(runtime, store, waiting, clusters.all),
           shareActivity(runtime, store, memberLiveness, routerActivity),

@@ -98,6 +98,11 @@ export class ReplicaStore extends RoundStore {
     return (await this.rows(found)).length > 0;
   }
 
+  /** Queues the task that stores a round's outcome. Leaves an existing task and its lease unchanged. */
+  async ensureFinishTask(roundKey: string): Promise<void> {
+    await this.rows(sql`INSERT INTO tasks (kind, round_key) VALUES ('finish', ${roundKey}) ON CONFLICT DO NOTHING`);
+  }
+
   /** Extends a lease by `leaseMs`, unless the task has been claimed again. */
   async renewTask(task: Task, leaseMs: number): Promise<void> {
     await this.rows(sql`UPDATE tasks SET leased_until_ms = ${nowMs} + ${leaseMs}::bigint WHERE ${isClaimed(task)}`);

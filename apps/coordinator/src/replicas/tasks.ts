@@ -14,6 +14,7 @@ import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal/journal-entries';
 import { publish } from '../rounds/round-driver';
 import { type RoundFinisher } from '../rounds/round-finisher';
+import { type UnstoredRounds } from '../rounds/unstored-rounds';
 import { type TaskChange, type TaskKind } from '../store/journal-log';
 import { TASKS } from '../tasks';
 import { type PartialSum, type ReplicaStore, type Task } from './replica-store';
@@ -87,6 +88,7 @@ export class TaskRunner implements Part {
     private readonly runtime: RuntimeState,
     private readonly store: ReplicaStore,
     private readonly finisher: Pick<RoundFinisher, 'finishRound'>,
+    private readonly unstored: Pick<UnstoredRounds, 'listOverdue'>,
     private readonly leaseMs: number,
   ) {
     this.timer = runtime.tasks.every(TASKS.taskQueue, POLL_MS, () => this.poll());
@@ -108,6 +110,9 @@ export class TaskRunner implements Part {
 
   private async poll(): Promise<void> {
     this.wake();
+    // If a record was deleted while its round was in the journal, no task exists that would end the cluster's pause.
+    for (const { key, isFinished } of this.unstored.listOverdue())
+      if (isFinished) await this.store.ensureFinishTask(key);
     // Another replica may have completed a task that failed here.
     for (const [subject, task] of this.failed) {
       if (await this.store.hasTask(task)) continue;

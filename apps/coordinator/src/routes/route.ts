@@ -16,6 +16,7 @@ import { type LiveClusters } from '../planning/clusters';
 import { type ProofSource, type ViewSource } from '../rounds/proofs';
 import { type RoundLister, type ServedSignals } from '../results/results';
 import { type RoundFinisher } from '../rounds/round-finisher';
+import { type UnstoredRounds } from '../rounds/unstored-rounds';
 import { type RoundTriggers } from '../schedule/start-rounds';
 
 /** The services that operations use in addition to the runtime state. */
@@ -36,6 +37,7 @@ export interface RouteParts {
   readonly config: Omit<Config, 'clusters'>;
   readonly views: ViewSource;
   readonly finisher: RoundFinisher;
+  readonly unstored: UnstoredRounds;
   /** Reloads a cluster's scores from the store, which other replicas also update. */
   readonly refreshScores: (cluster: string) => Promise<void>;
   readonly proofs: ProofSource;

@@ -1,20 +1,20 @@
 /**
- * Starts rounds on a schedule, when enough routers are waiting, or at an operator's request.
+ * Starts rounds on a schedule, or when enough routers are waiting. manual-start.ts handles an operator's request.
  * {@link RoundTriggers.findStart} decides when the next round starts, for both the timer and the status.
  */
 import { asSecaggError } from '@secagg/http';
 import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
-import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
+import { type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
 import { clamp, isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
-import { type UsedNonce } from '../store/journal-log';
 import { TASKS } from '../tasks';
 import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
 import { withTargetCost } from '../planning/round-cost';
 import { getActiveDuration } from '../planning/duration';
-import { collectingRounds, liveRound, toOpenRound } from '../rounds/live-rounds';
+import { collectingRounds } from '../rounds/live-rounds';
+import { type UnstoredRounds } from '../rounds/unstored-rounds';
 import { nextDue, type NextRound, type Deferral, type Situation, waitsFor } from './next-round';
 import { withRosterLimit } from '../planning/participant-limit';
 import { PeriodWaits } from './period-wait';
@@ -55,6 +55,7 @@ export class RoundTriggers {
     /** Called when a cluster's rounds are deferred, resume, or are deferred for a different reason. */
     private readonly onDeferred: (cluster: string, found: Deferral | undefined) => void = () => undefined,
     private readonly listMarks: (cluster: string) => Marks = () => new Map(),
+    private readonly unstored?: Pick<UnstoredRounds, 'find' | 'findOverdue'>,
   ) {
     this.startedAtMs = runtime.now();
     this.waits = new PeriodWaits(() => runtime.now(), waiting, listMarks);
@@ -112,8 +113,9 @@ export class RoundTriggers {
     return atMs === Infinity ? undefined : { scheduledMs, atMs, deferral };
   }
 
-  /** Returns from when `secagg round start` is good advice, or Infinity if too few routers are connected. */
+  /** Returns from when `secagg round start` is good advice, or Infinity if that is not known yet. */
   findManualStart(plan: ClusterPlan): number {
+    if (this.unstored?.findOverdue(plan.cluster)) return Infinity;
     return this.waits.findManualStart(this.runtime.journal.state, plan);
   }
 
@@ -144,7 +146,7 @@ export class RoundTriggers {
     return {
       lastMs: findIntervalStart(state, cluster, nowMs),
       waiting: { now: this.waiting.countWaiting(cluster), atAnnouncement },
-      refusal: this.lastErrors.get(cluster),
+      refusal: this.unstored?.findOverdue(cluster) ? 'unavailable' : this.lastErrors.get(cluster),
       nowMs,
     };
   }
@@ -175,6 +177,7 @@ export class RoundTriggers {
     const { cluster } = plan;
     const pauseMs = (this.notBeforeMs.get(cluster) ?? 0) - nowMs;
     if (pauseMs > 0 && pauseMs <= RETRY_DELAY_MS) return true;
+    if (this.unstored?.find(state, cluster)) return true;
     if (collectingRounds(state, cluster).length > 0 || isAwaitingResult(state, plan, nowMs)) return true;
     if (isAwaitingReconnection(state, plan, trigger, nowMs - this.startedAtMs)) return true;
     const waiting = this.waiting.countWaiting(cluster);
@@ -227,7 +230,11 @@ function findIntervalStart(state: CoordinatorState, cluster: string, nowMs: numb
   return Math.max(0, ...[...times, announcedAtMs, vectors?.endedAtMs ?? 0].filter((atMs) => atMs <= latest));
 }
 
-/** Returns a journal step that announces the plan's next round. It throws the same errors as {@link startRound}. */
+/**
+ * Returns a journal step that announces the plan's next round. It throws `committee_unavailable` if no epoch is active,
+ * `round_open` if another round of the cluster is collecting contributions, `insufficient_participants` if the cluster
+ * has too few routers, and `policy` or `budget_exhausted` if the plan is not allowed.
+ */
 export const createAnnouncementStep =
   (
     { context, now }: Pick<RuntimeState, 'context' | 'now'>,
@@ -243,22 +250,3 @@ export const createAnnouncementStep =
     const durationMs = getActiveDuration(state.view, plan);
     return announceRound(state, context, { ...withTargetCost(state, sized, now()), startMs, durationMs }, now(), force);
   };
-
-/**
- * Starts a round immediately. Throws `committee_unavailable` if no epoch is active, `round_open` if another round of
- * the cluster is collecting contributions, `insufficient_participants` if the cluster has too few routers, and `policy`
- * or `budget_exhausted` if the plan is not allowed.
- * @param force Whether to start the round even if another is open.
- */
-export async function startRound(
-  runtime: Pick<RuntimeState, 'journal' | 'context' | 'now'>,
-  plan: ClusterPlan,
-  nonce: UsedNonce,
-  force: boolean,
-  marks: Marks,
-): Promise<OpenRound> {
-  const { journal } = runtime;
-  const announcement = await journal.commit(createAnnouncementStep(runtime, plan, force, marks), nonce);
-  const { cluster, round } = roundConfigMessage.decode(announcement.body);
-  return toOpenRound(liveRound(journal.state, cluster, round));
-}

@@ -55,7 +55,7 @@ function createClusterReloader(shared: SharedParts, { readiness }: Monitoring): 
 }
 
 function createReplica(
-  { backend, runtime, clusters, presence, environment }: SharedParts,
+  { backend, runtime, clusters, presence, unstored, environment }: SharedParts,
   { finisher, refreshScores }: RoundParts,
   reloader: ClusterReloader,
   settings: Settings<object>,
@@ -66,6 +66,7 @@ function createReplica(
     runtime,
     clusters,
     finisher,
+    unstored,
     refreshScores,
     applyClusters: (next) => reloader.apply(next, 'another replica'),
     changedMs: statSync(configFile, { throwIfNoEntry: false })?.mtimeMs,

@@ -2,12 +2,14 @@
 import { join } from 'node:path';
 import {
   endStoreKeyChange,
+  exitCodes,
   failureFields,
   createDataDirectory,
   isDiskFault,
   readStoredState,
   type ServiceContext,
   checkStoredAuthority,
+  toHostFault,
   wipeStoreKey,
 } from '@secagg/host';
 import { Changes } from '@secagg/http';
@@ -100,17 +102,23 @@ async function openEmbedded(needs: StorageOptions): Promise<StorageBackend> {
     };
     const ask = <T>(query: () => Promise<T>): Promise<T> =>
       whenUnlocked(query).catch((error: unknown) => {
+        // The start does not check a database of this size, so any query can be the first to find the damage.
+        if (toHostFault(error).exitCode === exitCodes.corrupt) onFailure(error);
         // Any other error reaches the caller unchanged, which counts it as internal.
         if (isUnavailable(error) || isDiskFault(error)) failures.report('outage');
         throw error;
       });
+    // A large transcript can fail on a disk that still has space for the journal's small writes.
+    const onFinishError = (error: unknown): void => {
+      if (toHostFault(error).exitCode === exitCodes.ioError) onFailure(error);
+    };
     const journal = await readStoredState(path, () =>
       openJournal({ log: sqliteLog(opened, now), onStoreError }, needs),
     );
     return {
       journal,
       contributionStore: new JournalContributionStore(journal),
-      store: new RoundStore(db, { ask, byteOrder: 'BINARY' }),
+      store: new RoundStore(db, { ask, onFinishError, byteOrder: 'BINARY' }),
       failures,
       now,
       async close() {

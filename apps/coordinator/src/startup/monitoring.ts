@@ -76,13 +76,13 @@ function refreshPresenceGauges({ runtime, presence, metrics }: SharedParts): voi
 }
 
 function refreshScheduleGauges(
-  { runtime, clusters, presence, metrics }: SharedParts,
+  { runtime, clusters, presence, unstored, metrics }: SharedParts,
   { triggers }: Schedule,
   readiness: Readiness,
 ): void {
   for (const { plan } of clusters.all)
     metrics.roundsWaitFor(plan.cluster, triggers.next(plan.cluster)?.waitsFor ?? new Set());
-  const sources = { ...presence, clusters, readiness, triggers };
+  const sources = { ...presence, clusters, readiness, triggers, unstored };
   const health = assessHealth(runtime.journal.state, sources, { withParties: false, nowMs: runtime.now() });
   metrics.resultsBlocked(health.clusters);
 }

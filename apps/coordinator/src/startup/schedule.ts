@@ -18,7 +18,7 @@ export interface Schedule {
 }
 
 export function createSchedule(shared: SharedParts): Schedule {
-  const { config, runtime, clusters, presence, logger, observer } = shared;
+  const { config, runtime, clusters, presence, unstored, logger, observer } = shared;
   warnAboutSchedules(shared);
   logUnsignedModels(runtime.journal.state.view, clusters.all, logger);
   runtime.journal.onEvent(({ type }) => {
@@ -31,12 +31,13 @@ export function createSchedule(shared: SharedParts): Schedule {
     observer.roundNotStarted,
     observer.deferralChanged,
     (cluster) => presence.routerActivity.listMarks(cluster, runtime.now()),
+    unstored,
   );
   // Without `autoEpochs`, the operator starts each epoch.
   const epochs = config.autoEpochs ? createAutoEpochs(shared) : undefined;
   const timers = [
     ...(epochs ? [runtime.tasks.every(TASKS.epochRenewal, EPOCH_CHECK_MS, () => epochs.check())] : []),
-    runtime.tasks.every(TASKS.roundStart, TRIGGER_CHECK_MS, () => triggers.check()),
+    runtime.tasks.every(TASKS.roundStart, TRIGGER_CHECK_MS, () => unstored.refresh().finally(() => triggers.check())),
   ];
   return { triggers, timers };
 }

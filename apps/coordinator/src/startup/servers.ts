@@ -32,6 +32,7 @@ export function createServers(
     config,
     clusters,
     scores,
+    unstored: shared.unstored,
     metrics,
     triggers: schedule.triggers,
     readiness: monitoring.readiness,

@@ -10,6 +10,7 @@ import { WaitingRouters } from '../fleet/waiting-routers';
 import { type LoadedState } from './load-state';
 import { attachLogsAndMetrics } from '../logs-and-metrics';
 import { type LiveClusters } from '../planning/clusters';
+import { UnstoredRounds } from '../rounds/unstored-rounds';
 
 /** Records which routers and committee members have polled recently. */
 interface Presence {
@@ -23,6 +24,7 @@ export interface SharedParts extends LoadedState, Pick<ServiceContext<Config>, '
   readonly clusters: LiveClusters;
   readonly presence: Presence;
   readonly joining: JoiningPeriod;
+  readonly unstored: UnstoredRounds;
   readonly metrics: CoordinatorMetrics;
   /** Reports events and failures to the log and the metrics. */
   readonly observer: ReturnType<typeof attachLogsAndMetrics>;
@@ -41,8 +43,9 @@ export function createSharedParts(
   const metrics = createMetrics({ app: 'coordinator', processMetrics: ownsProcess });
   const countActiveRouters = (cluster: string) => presence.routerActivity.countActive(runtime.now(), cluster);
   const observer = attachLogsAndMetrics(runtime, metrics, logger, joining, countActiveRouters);
+  const unstored = new UnstoredRounds(runtime, logger);
   const closing = new AbortController();
-  return { ...state, config, logger, environment, clusters, presence, joining, metrics, observer, closing };
+  return { ...state, config, logger, environment, clusters, presence, joining, unstored, metrics, observer, closing };
 }
 
 function createPresence(nowMs: number): Presence {

@@ -55,6 +55,8 @@ const toFinishedRound = ({ decision, ...row }: Stored): FinishedRound => ({ ...r
 interface RoundStoreOptions {
   /** Runs a query, and throws `unavailable` if the database is temporarily unusable. */
   readonly ask: <T>(query: () => Promise<T>) => Promise<T>;
+  /** Receives the error if a round's outcome cannot be written. The caller receives it too. */
+  readonly onFinishError?: (error: unknown) => void;
   /** The collation that compares bytewise, which matches how ids are sorted elsewhere. */
   readonly byteOrder: 'BINARY' | 'C';
   /** The number of bytes per query for a transcript that an earlier release stored. */
@@ -112,7 +114,7 @@ export class RoundStore {
    * @param count Updates the cluster's scores in the same transaction, at most once per round. It is a function because
    * rounds may finish concurrently. It must not throw.
    */
-  finishRound(
+  async finishRound(
     { key, cluster, round, phase, contributions, decision, finishedAtMs }: FinishedRound,
     output?: RoundOutput,
     count?: CountRound,
@@ -126,7 +128,7 @@ export class RoundStore {
       summary: output?.summary ?? null,
       is_empty: output?.isEmpty ? 1 : 0,
     };
-    return this.write('finish-round', async (transaction) => {
+    const writing = this.write('finish-round', async (transaction) => {
       // Upsert the row first, which locks the round for the rest of this transaction.
       const before = await transaction
         .insertInto('finished_rounds')
@@ -142,6 +144,12 @@ export class RoundStore {
       if (output?.addAttendance) await updateAttendance(transaction, cluster, output.addAttendance);
       if (count && before.phase !== 'published') await countSuspicion(transaction, cluster, count);
     });
+    try {
+      await writing;
+    } catch (error) {
+      this.options.onFinishError?.(error);
+      throw error;
+    }
   }
 
   /** Returns the suspicion scores by cluster, for one cluster or for all that have scores. */

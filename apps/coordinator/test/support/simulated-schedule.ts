@@ -108,6 +108,7 @@ export class SimulatedSchedule {
       readiness: { listConditions: () => [] },
       routerActivity: new RouterActivity(),
       triggers: this.createTriggers(state),
+      unstored: { findOverdue: () => undefined },
       waiting: this.waiting,
     };
     return listDue(
