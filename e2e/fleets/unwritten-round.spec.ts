@@ -31,7 +31,9 @@ if (!server) console.error('PostgreSQL is not installed: skipping the tests of a
   });
 
   it("rejects the operator's next round, and names the cause", async () => {
-    await expect(fleet.startRound()).rejects.toThrow('has stored the outcome of round 1');
+    const operator = fleet.directory.at('parties', fleet.operator);
+    const starting = fleet.operate(`round start ${fleet.url} --cluster ${fleet.cluster}`, '--operator', operator);
+    await expect(starting).rejects.toThrow('has stored the outcome of round 1');
   });
 
   it('no longer asks any member to attest the unwritten round', async () => {
