@@ -1,4 +1,5 @@
 /** Fails each step of a contribution, with and without each protection. No contribution may result from it. */
+import { DpNoiseError } from '@secagg/dp-noise';
 import { type RandomBytes } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { prepareContribution } from '../src';
@@ -40,11 +41,9 @@ describe.each<[string, () => Scenario]>([
   }
 
   it('fails and wipes the vector if any draw of randomness fails', () => {
-    // The second error has the code of a library error, which the router converts for its caller.
-    for (const failure of [
-      new Error('no randomness'),
-      Object.assign(new Error('no randomness'), { code: 'invalid' }),
-    ]) {
+    // The router converts only the noise library's errors about invalid input.
+    const failures = [new Error('no randomness'), new DpNoiseError('noise_out_of_range', 'the sample is too large')];
+    for (const failure of [...failures, Object.assign(new Error('no randomness'), { code: 'invalid' })]) {
       const { calls, ...complete } = buildWithFailure(-1, failure);
       expect(complete).toEqual({ thrown: undefined, isWiped: true });
       expect(calls).toBeGreaterThanOrEqual(2);
