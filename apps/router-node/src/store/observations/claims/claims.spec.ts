@@ -12,14 +12,16 @@ const KEY = 'c/1';
 const directory = useTestFolder();
 let store: ObservationTables;
 
-function addRows(length: number): void {
-  const row = { model: 'a', task: 'x', success: true, latency_s: 1 };
+function addRows(length: number, model = 'a'): void {
+  const row = { model, task: 'x', success: true, latency_s: 1 };
   const rows = Array.from({ length }, () => store.observations.buildRow(row));
   store.transaction(() => store.observations.add(rows, 1));
 }
 
 beforeEach(() => {
   store = openObservationTables({ dataDir: directory(), hash: (id) => id });
+  // These rows stay outside the claim, so that the first chunk is not full.
+  addRows(10, 'other');
   addRows(ROWS);
   store.discards.addOmitted(OMITTED);
   store.claims.put({ roundKey: KEY, observations: ROWS }, { ...store.claims.findUnclaimedRange(), keys: ['a:x'] });
@@ -35,7 +37,7 @@ describe.each([true, false])('when the rows are assigned: %s', (isAssigned) => {
     while (!store.claims.settleNextChunk(KEY, outcome, { afterReturn }));
 
     const isReturned = outcome === 'unused';
-    expect(store.observations.counts()).toEqual({ waiting: isReturned ? ROWS + 1 : 1, taken: 0 });
+    expect(store.observations.counts()).toEqual({ waiting: isReturned ? ROWS + 11 : 11, taken: 0 });
     expect(store.claims.all()).toEqual([]);
     expect(store.discards.omitted).toBe(isReturned ? OMITTED : 0);
     expect(afterReturn).toHaveBeenCalledTimes(Number(isReturned));
@@ -46,5 +48,5 @@ describe.each([true, false])('when the rows are assigned: %s', (isAssigned) => {
 it('changes nothing if a claim is returned twice', () => {
   settleClaim(store, KEY, 'unused');
   settleClaim(store, KEY, 'unused');
-  expect([store.observations.counts().waiting, store.discards.omitted]).toEqual([ROWS + 1, OMITTED]);
+  expect([store.observations.counts().waiting, store.discards.omitted]).toEqual([ROWS + 11, OMITTED]);
 });
