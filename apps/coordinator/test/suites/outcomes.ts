@@ -73,6 +73,18 @@ export function testOutcomes(store: Store): void {
       expect((await round(4)).status?.phase).toBe('published');
     });
 
+    it('does not report a pending outcome as missing when it stops', async () => {
+      for (const member of members) member.ignores.add('attest');
+      const { number } = await round(4);
+      const { client } = running;
+      const polled = getErrorCode(client.outcome(fleet.cluster, number, { waitMs: 50_000 }));
+      // The coordinator holds this later poll for a moment, by which time it also holds the first.
+      await client.outcome(fleet.cluster, number, { waitMs: 200 });
+      await running.stop();
+      await start();
+      expect(await polled).toBe('unavailable');
+    });
+
     it('notes that a published round lacks a router', async () => {
       const { number } = await round(3);
       const findNote = async () =>

@@ -72,15 +72,17 @@ export class RoundFollower {
   async run(signal: AbortSignal): Promise<void> {
     const { router } = this;
     const { cluster, round } = ofRoundKey(this.key);
+    let wasUnreachable = false;
     for (let attempt = 1; !this.isSettled(); attempt++) {
       const polledAtMs = router.now();
       const reported = await pollRoundStatus(router, cluster, round, signal);
       if (this.isSettled()) return;
+      if (wasUnreachable && reported !== 'away') this.wait?.restart();
+      wasUnreachable = reported === 'away';
       if (isReportedFinished(reported)) {
         await this.settle(reported, attempt, signal);
       } else if (reported === 'away') {
         await router.contact.backOff(attempt, signal);
-        this.wait?.restart();
       } else {
         // The round is still in progress.
         this.undecided.delete(this.key);

@@ -11,10 +11,17 @@ import { assertSecaggError, isTransient } from '../connection/coordinator-contac
 import { pollRoundStatus } from '../fleet/unsigned-responses';
 import { type RouterParts } from './router-parts';
 
-/** A coordinator that is stopping also ends a poll early, so only a repeated early 404 shows that a round has expired. */
+/** A coordinator up to 0.15.0 also responds early when it stops, so only a repeated early 404 shows an expiry. */
 const EARLY_RESPONSES_UNTIL_EXPIRED = 2;
 /** If rounds follow each other faster than members attest them, more long polls would use up the node's connections. */
 const MAX_LONG_POLLS = 4;
+/** The shortest poll whose duration shows whether the coordinator has held it. */
+const SHORT_POLL_MS = 2000;
+/** Recurring outages must not prevent the fallback. */
+const MAX_RESTARTS = 10;
+
+/** Without an outcome, the coordinator responds with 404. It first holds the poll only if members can still attest. */
+type PollResult = AttestedOutcome | 'pending' | 'early' | 'unclear';
 
 /** The public values from which the size of a round's transcript follows. */
 export interface RoundSize {
@@ -33,6 +40,7 @@ type WaitParts = Pick<RouterParts, 'client' | 'contact' | 'config' | 'context' |
 
 export class OutcomeWait {
   private startMs = performance.now();
+  private outages = 0;
   /** Undefined until the shortest wait is over, because most outcomes arrive before that. */
   private plan: WaitPlan | undefined;
 
@@ -45,7 +53,7 @@ export class OutcomeWait {
 
   /** Starts the wait again after an outage, which has also interrupted the members' downloads. */
   restart(): void {
-    this.startMs = performance.now();
+    if (++this.outages <= MAX_RESTARTS) this.startMs = performance.now();
   }
 
   /**
@@ -55,12 +63,20 @@ export class OutcomeWait {
    */
   async pollOutcome(terms: boolean, signal: AbortSignal): Promise<AttestedOutcome | undefined> {
     let wasPending = false;
-    for (let earlyResponses = 0; earlyResponses < EARLY_RESPONSES_UNTIL_EXPIRED;) {
-      const response = await this.retry(() => this.pollOnce(terms, signal), signal);
-      if (typeof response !== 'string') return response;
-      earlyResponses = response === 'early' ? earlyResponses + 1 : 0;
-      if (response === 'pending') wasPending = true;
+    let earlyResponses = 0;
+    while (earlyResponses < EARLY_RESPONSES_UNTIL_EXPIRED) {
+      const isLong = this.router.outcomePolls.size < MAX_LONG_POLLS;
+      const poll = (): Promise<PollResult> =>
+        this.pollOnce(terms, isLong, signal).catch((error: unknown) => {
+          earlyResponses = 0;
+          throw error;
+        });
+      const result = await this.retry(poll, signal);
+      if (typeof result !== 'string') return result;
+      if (result === 'early') earlyResponses += 1;
+      if (result === 'pending') [wasPending, earlyResponses] = [true, 0];
       if (await this.isOver(signal)) return undefined;
+      if (!isLong && result === 'pending') await pause(clamp(this.remainingMs, 0, MIN_ATTESTATION_MS), signal);
     }
     // If the round expires during the wait, the coordinator ends the polls of all routers together.
     if (wasPending) {
@@ -105,23 +121,18 @@ export class OutcomeWait {
     return this.startMs + attestationMs + delayMs - performance.now();
   }
 
-  /** The coordinator responds with 404 in both cases, but it holds the poll only while members can still attest. */
-  private async pollOnce(terms: boolean, signal: AbortSignal): Promise<AttestedOutcome | 'pending' | 'early'> {
+  private async pollOnce(terms: boolean, isLong: boolean, signal: AbortSignal): Promise<PollResult> {
     const { client, contact, outcomePolls } = this.router;
     const { cluster, round } = ofRoundKey(this.key);
-    const request = (waitMs: number): Promise<AttestedOutcome | undefined> =>
-      contact.ask('attested-outcome', () => client.outcome(cluster, round, { waitMs, terms }, { signal }));
-    const waitMs = Math.ceil(clamp(this.remainingMs, 0, MIN_ATTESTATION_MS));
-    if (outcomePolls.size >= MAX_LONG_POLLS) {
-      const attested = await request(0);
-      if (attested) return attested;
-      await pause(waitMs, signal);
-      return (await request(0)) ?? 'pending';
-    }
+    const waitMs = Math.ceil(clamp(this.remainingMs, 0, isLong ? MIN_ATTESTATION_MS : SHORT_POLL_MS));
     const polledAtMs = performance.now();
-    outcomePolls.add(this);
-    const attested = await request(waitMs).finally(() => outcomePolls.delete(this));
-    return attested ?? (performance.now() - polledAtMs < waitMs / 2 ? 'early' : 'pending');
+    if (isLong) outcomePolls.add(this);
+    const attested = await contact
+      .ask('attested-outcome', () => client.outcome(cluster, round, { waitMs, terms }, { signal, attempts: 1 }))
+      .finally(() => outcomePolls.delete(this));
+    if (attested) return attested;
+    if (waitMs < SHORT_POLL_MS) return 'unclear';
+    return performance.now() - polledAtMs < waitMs / 2 ? 'early' : 'pending';
   }
 
   private async isOver(signal: AbortSignal): Promise<boolean> {
@@ -130,13 +141,17 @@ export class OutcomeWait {
   }
 
   private async makePlan(signal: AbortSignal): Promise<WaitPlan> {
-    while (!this.plan) {
+    const retriesEndMs = performance.now() + MIN_ATTESTATION_MS;
+    for (let attempt = 1; !this.plan; attempt++) {
       let size: RoundSize | undefined;
       try {
         size = await this.findSize();
       } catch (error) {
         assertSecaggError(error, signal);
-        if (isTransient(error) && (await this.waitOutOutage(signal))) continue;
+        if (isTransient(error) && ((await this.waitOutOutage(signal)) || performance.now() < retriesEndMs)) {
+          await this.router.contact.backOff(attempt, signal);
+          continue;
+        }
       }
       const { attestationMs = 0, spreadMs = 0 } = size ? getAttestationTimes(size.round, size.contributions) : {};
       // eslint-disable-next-line no-restricted-properties -- jitter

@@ -5,7 +5,7 @@
 import { failureFields } from '@secagg/host';
 import { roundKey } from '@secagg/protocol';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
-import { SecaggError } from '@secagg/schema';
+import { type RoundStatus, SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
@@ -64,7 +64,8 @@ export class ResultFollower {
   /** Whether results may be missing because the first attempt to fetch missed rounds has not finished. */
   get isIncomplete(): boolean {
     const mayHaveRounds = this.latest !== 0 || this.isLatestOutdated;
-    return this.failedCatchUps === 0 && (this.isCatchingUp || (this.isBehind && mayHaveRounds));
+    const awaitsLatest = this.verifying.has(this.latest ?? 0);
+    return this.failedCatchUps === 0 && (this.isCatchingUp || awaitsLatest || (this.isBehind && mayHaveRounds));
   }
 
   /** Whether `latest` predates the last outage, in which case it may omit rounds that the node missed. */
@@ -105,15 +106,18 @@ export class ResultFollower {
     if (this.isPolling || !isDue) return;
     this.isPolling = true;
     this.nextPollAtMs = performance.now() + POLL_INTERVAL_MS;
+    let status: RoundStatus | undefined;
     try {
-      let isInProgress = await this.pollLatestRound(mayBeBehind, signal);
-      while (isInProgress) {
+      status = await this.pollLatestRound(mayBeBehind, signal);
+      while (status && !isReportedFinished(status)) {
         await this.router.contact.backOff(REPOLL_BACKOFF_ATTEMPT, signal);
-        isInProgress = await this.pollLatestRound(false, signal);
+        status = await this.pollLatestRound(false, signal);
       }
     } finally {
       this.isPolling = false;
     }
+    // The outcome can take hours. Meanwhile, later calls remind a restored coordinator, and fetch earlier rounds.
+    if (status?.phase === 'published' && !this.verifying.has(status.round)) await this.observe(status.round, signal);
     if (!this.isLatestOutdated) await this.catchUpIfDue(signal);
   }
 
@@ -174,8 +178,8 @@ export class ResultFollower {
     return isComplete && !hasFailed;
   }
 
-  /** Fetches the result of the latest round if it has finished. Returns true while the round is still in progress. */
-  private async pollLatestRound(remindsNow: boolean, signal: AbortSignal): Promise<boolean> {
+  /** Returns the status of the latest round, unless that is unavailable or the node already follows the round. */
+  private async pollLatestRound(remindsNow: boolean, signal: AbortSignal): Promise<RoundStatus | undefined> {
     const { client, contact, config, log } = this.router;
     const { connections } = this;
     // The response may omit a round that the node answers while it waits.
@@ -188,17 +192,15 @@ export class ResultFollower {
       this.latestConnection = connections;
       this.router.schedule.recordHint(latest, this.router.now(), readScheduleFacts(this.router));
       await this.reminder.remind(answered, latest?.round ?? 0, remindsNow, signal);
-      if (!latest || this.isKnown(latest.round) || this.followed.has(latest.round)) return false;
+      if (!latest || this.isKnown(latest.round) || this.followed.has(latest.round)) return undefined;
       const reported = await pollRoundStatus(this.router, config.cluster, latest.round, signal);
-      if (typeof reported === 'string') return false;
-      if (reported.phase === 'published') await this.observe(latest.round, signal);
-      return !isReportedFinished(reported);
+      return typeof reported === 'string' ? undefined : reported;
     } catch (error) {
       assertSecaggError(error, signal);
       // Retry soon instead of waiting for the next interval.
       this.nextPollAtMs = 0;
       log.debug({ code: error.code }, 'failed to fetch the latest round');
-      return false;
+      return undefined;
     }
   }
 

@@ -25,7 +25,7 @@ let requests: string[];
 /** While this is set, the coordinator holds the member's attestations. */
 let attestations: (() => void)[] | undefined;
 /** Handles a request of the router instead of the coordinator if it returns true. */
-let onRequest: (route: string, response: ServerResponse) => boolean;
+let onRequest: (route: string, response: ServerResponse, url: string) => boolean;
 
 const readParty = ({ headers }: IncomingMessage): string | undefined =>
   readProofMessage.decode(new Uint8Array(Buffer.from(String(headers['secagg-signature']), 'base64url'))).party;
@@ -40,7 +40,7 @@ async function startFleet(preset?: 'unsigned-layout'): Promise<void> {
       return attestations.push(() => coordinator.answerTo(request, response)) > 0;
     if (request.method !== 'GET' || readParty(request) !== 'router-1') return false;
     requests.push(route);
-    return onRequest(route, response);
+    return onRequest(route, response, String(request.url));
   };
   await coordinator.listen();
   member = await TestNode.start(fleet.environment('router-0', coordinator.port));
@@ -109,7 +109,7 @@ describe.each(ROLES)('when a router %s a round', (_, takesPart, success) => {
     let isDown = false;
     onRequest = (route, response) => {
       if (isDown) return Boolean(response.writeHead(502).end());
-      // A coordinator that is stopping ends its long polls with 404.
+      // A coordinator of 0.15.0 that is stopping ends its long polls with 404.
       isDown = route === 'outcome' && count('outcome') === 1;
       return isDown && sendNotFound(response);
     };
@@ -149,4 +149,23 @@ describe.each(ROLES)('when a router %s a round', (_, takesPart, success) => {
     const key = await coordinator.publishRound([member, node], SMALL);
     expect(coordinator.round(key).accepted.size).toBe(2);
   });
+});
+
+it('fetches an earlier round while it waits for the latest outcome', async () => {
+  await startFleet();
+  releaseAttestations();
+  coordinator.startEpoch();
+  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+  for (let rounds = 0; rounds < 2; rounds++) await coordinator.publishRound([member], SMALL);
+  onRequest = (_route, _response, url) => url.includes('/rounds/2/outcome');
+  const node = (router = await TestNode.start(fleet.environment('router-1', coordinator.port)));
+  await eventually('a poll for the latest outcome', () => count('outcome') > 0);
+  const isVerified = (round: number): boolean =>
+    node.log.some((line) => line.round === round && line.msg.startsWith('verified'));
+  await eventually('the earlier result', () => {
+    // This makes the next poll for the latest round due.
+    monotonicMs += 1000;
+    return isVerified(1) || isVerified(2);
+  });
+  expect([isVerified(1), isVerified(2)]).toEqual([true, false]);
 });

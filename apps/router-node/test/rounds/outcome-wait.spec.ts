@@ -20,7 +20,7 @@ const RETRY_MAX_MS = 20_000;
 const { signal } = new AbortController();
 setMaxListeners(0, signal);
 
-/** Behaves as the coordinator of every release does. All times count from the publication. */
+/** Behaves as a coordinator of 0.15.0 does. All times count from the publication. */
 class ScriptedCoordinator {
   attestedAtMs = Infinity;
   expiresAtMs = Infinity;
@@ -41,9 +41,11 @@ class ScriptedCoordinator {
     const stopsAtMs = this.outage.fromMs > this.nowMs ? this.outage.fromMs : Infinity;
     const heldMs = Math.min(this.nowMs + waitMs, this.attestedAtMs, this.expiresAtMs, stopsAtMs) - this.nowMs;
     if (heldMs > 0) {
-      this.maxLongPolls = Math.max(this.maxLongPolls, ++this.longPolls);
+      const weight = Number(waitMs > 2000);
+      this.longPolls += weight;
+      this.maxLongPolls = Math.max(this.maxLongPolls, this.longPolls);
       await pause(heldMs);
-      this.longPolls -= 1;
+      this.longPolls -= weight;
     }
     return this.nowMs >= this.attestedAtMs && this.nowMs < this.expiresAtMs ? OUTCOME : undefined;
   }
@@ -121,6 +123,21 @@ describe('when the members need over a minute for the transcript', () => {
     expect(await pollOutcome(undefined)).toEqual({ result: undefined, atMs: 25_000 });
   });
 
+  it("keeps waiting after a transient error of the round's decision", async () => {
+    const findSize = jest.fn(async () => LARGE).mockRejectedValueOnce(new SecaggError('overloaded', 'busy'));
+    const [{ result }] = await finish(
+      new OutcomeWait(createRouter(), scenario.key, findSize).pollOutcome(true, signal),
+    );
+    expect(result).toBe(OUTCOME);
+  });
+
+  it('keeps waiting if the coordinator restarts twice in quick succession', async () => {
+    jest.spyOn(Math, 'random').mockReturnValue(0.5);
+    coordinator.outage = { fromMs: 5000, untilMs: 6000 };
+    setTimeout(() => (coordinator.outage = { fromMs: 15_000, untilMs: 16_000 }), 6000);
+    expect((await pollOutcome(LARGE)).result).toBe(OUTCOME);
+  });
+
   it('holds at most four long polls for many rounds', async () => {
     const router = createRouter();
     const ends = await finish(
@@ -146,6 +163,18 @@ describe('when no member attests', () => {
     expectSpread(await listFallbacks(), coordinator.expiresAtMs);
   });
 
+  it('falls back although the connection drops regularly', async () => {
+    jest.spyOn(Math, 'random').mockReturnValue(0.5);
+    const planOutage = () =>
+      (coordinator.outage = { fromMs: coordinator.nowMs + 26_000, untilMs: coordinator.nowMs + 29_000 });
+    const timer = setInterval(planOutage, MINUTE_MS);
+    const onFallback = jest.fn();
+    void createWait(LARGE).pollOutcome(false, signal).then(onFallback);
+    await jest.advanceTimersByTimeAsync(30 * MINUTE_MS);
+    clearInterval(timer);
+    expect(onFallback).toHaveBeenCalledWith(undefined);
+  });
+
   it('requests the outcome again before it repeats a failed download', async () => {
     const wait = createWait(SMALL);
     await finish(wait.pollOutcome(false, signal));
@@ -156,9 +185,25 @@ describe('when no member attests', () => {
   });
 });
 
-it('does not wait for an outcome that has expired', async () => {
-  coordinator.expiresAtMs = 0;
-  expect(await pollOutcome(LARGE)).toEqual({ result: undefined, atMs: 0 });
+describe('when the outcome has expired', () => {
+  beforeEach(() => {
+    coordinator.expiresAtMs = 0;
+  });
+
+  it('does not wait', async () => expect(await pollOutcome(LARGE)).toEqual({ result: undefined, atMs: 0 }));
+
+  it('does not wait while four other rounds hold long polls', async () => {
+    const router = createRouter();
+    for (let i = 0; i < 4; i++) router.outcomePolls.add({});
+    expect(await finish(createWait(LARGE, router).pollOutcome(true, signal))).toEqual([{ result: undefined, atMs: 0 }]);
+  });
+
+  it('does not wait before it repeats a download that failed after 30 s', async () => {
+    const wait = createWait(LARGE);
+    await finish(wait.pollOutcome(false, signal));
+    await jest.advanceTimersByTimeAsync(30_000);
+    expect(await finish(wait.pollOutcome(false, signal))).toEqual([{ result: undefined, atMs: 30_000 }]);
+  });
 });
 
 describe.each([

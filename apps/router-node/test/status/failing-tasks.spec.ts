@@ -165,7 +165,14 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
       'the settlement',
       async () => (await nodes[0].client.status()).participations[0]?.state === 'included',
     );
-    breakRoute(/\/(transcript|outcome)/);
+    breakRoute(/\/transcript/);
+    const { intercept } = coordinator;
+    // The node needs the transcript, because the attested outcome has expired.
+    coordinator.intercept = (request, response) => {
+      if (!request.url?.includes('/outcome?')) return intercept(request, response);
+      response.writeHead(404, { 'content-type': 'application/problem+json' }).end('{"code":"not_found"}');
+      return true;
+    };
     return startNode('router-1');
   },
   async freshness_poll(skip) {
