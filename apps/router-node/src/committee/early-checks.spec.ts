@@ -116,8 +116,12 @@ describe('when contributions are due after 22 s', () => {
     return polls.map(Math.floor);
   }
 
-  it('polls every 5 s until then, and twice a second afterwards', async () => {
+  it('polls every 5 s until then, and twice a second at that time', async () => {
     expect(await listPolls(23.8)).toEqual([0, 5, 10, 15, 20, 22, 22, 23, 23]);
+  });
+
+  it('polls less again if no contribution ever arrives', async () => {
+    expect((await listPolls(44)).slice(5)).toEqual([22, 22, 23, 23, 24, 25, 27, 29, 33, 38, 43]);
   });
 
   it('polls often after an early contribution, and again when others are due', async () => {

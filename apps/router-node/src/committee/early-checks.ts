@@ -6,7 +6,7 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { pause } from '@secagg/client';
 import { EarlyViews, type VerifiedRound, viewChecker } from '@secagg/protocol';
 import { type MemberIndex, type RoundConfig, SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { clamp, MINUTE_MS } from '@secagg/schema/internal';
 import { preparationMs } from '../rounds/slot';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';
@@ -75,7 +75,7 @@ export class EarlyChecks {
     const { cluster, round: number, epoch, max_participants: most } = round.config;
     const check = viewChecker(round, index, getEpochSecrets(this.member, epoch).kemSecret);
     const dueMs = this.predictFirstArrival(round.config);
-    let lastArrivalMs: number | undefined;
+    let lastArrivalMs = -Infinity;
     // At most one view per router is retained, however many the coordinator sends.
     for (let from = 0; from < most;) {
       const { views } = await contact.ask('arrivals', () =>
@@ -102,12 +102,13 @@ export class EarlyChecks {
   }
 }
 
-/** Polls often when contributions are due and while they arrive. At other times, frequent polls could trip a rate limit. */
-function choosePollInterval(nowMs: number, dueMs: number, lastArrivalMs: number | undefined): number {
-  const clamp = (ms: number): number => Math.min(MAX_POLL_INTERVAL_MS, Math.max(MIN_POLL_INTERVAL_MS, ms));
-  if (lastArrivalMs === undefined) return clamp(dueMs - nowMs);
-  const sinceArrivalMs = nowMs - lastArrivalMs;
-  return clamp(Math.min(sinceArrivalMs / 2, nowMs < dueMs ? dueMs - nowMs : (nowMs - dueMs) / 2));
+/**
+ * Polls often when contributions are due and while they arrive. At other times, frequent polls could trip a rate limit.
+ * The polls also slow down if nothing ever arrives, because a coordinator on PostgreSQL returns only empty pages.
+ */
+function choosePollInterval(nowMs: number, dueMs: number, lastArrivalMs: number): number {
+  const intervalMs = Math.min((nowMs - lastArrivalMs) / 2, nowMs < dueMs ? dueMs - nowMs : (nowMs - dueMs) / 2);
+  return clamp(intervalMs, MIN_POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
 }
 
 const getHashKey = ({ configHash }: Pick<VerifiedRound, 'configHash'>): string =>
