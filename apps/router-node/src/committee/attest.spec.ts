@@ -2,9 +2,10 @@
 import { randomBytes } from 'node:crypto';
 import { LocalFleet, roundOf } from '@secagg/protocol';
 import { defaultFields, type MemberIndex, type Signed, type Transcript, type WorkItem } from '@secagg/schema';
+import { Downloads } from './downloads';
 import { type Member } from './member';
 import { type OpenedRounds } from './opened-rounds';
-import { RoundWork } from './committee';
+import { RoundWork } from './round-work';
 
 const nowMs = Date.UTC(2026, 0, 1);
 const fleet = new LocalFleet({
@@ -66,7 +67,11 @@ async function askThrice(...records: Transcript[]) {
     },
   };
   const index = round.epoch.body.members.findIndex(({ id }) => id === members[0].identity.id) as MemberIndex;
-  const rounds = { identify: () => ({ round, index }) };
+  const rounds = {
+    identify: () => ({ round, index }),
+    downloads: new Downloads(),
+    allowForTranscript: () => undefined,
+  };
   const work = new RoundWork(node as unknown as Member, rounds as unknown as OpenedRounds);
   const refused: unknown[] = [];
   for (let i = 0; i < 3; i++)

@@ -21,6 +21,7 @@ import {
   verifyAnnouncement,
   wipeSeeds,
 } from '@secagg/protocol';
+import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
 import {
   type EpochCertificate,
   type MemberIndex,
@@ -30,6 +31,7 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
+import { Downloads } from './downloads';
 import { EarlyChecks } from './early-checks';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';
@@ -51,6 +53,7 @@ interface CachedRound {
 
 export class OpenedRounds {
   readonly pollTiming = new WorkPollTiming();
+  readonly downloads = new Downloads();
   private readonly kept = new Map<string, CachedRound>();
   private readonly early: EarlyChecks;
   /** The deadline of the last round of each epoch. */
@@ -114,17 +117,33 @@ export class OpenedRounds {
     return opened;
   }
 
-  /** Wipes idle rounds and all rounds of the given epochs. */
-  sweep(erasedEpochs: readonly number[] = []): void {
-    const before = this.member.now() - IDLE_MS;
-    this.early.sweep(this.member.now(), erasedEpochs);
+  /** Retains the secrets of a replaced epoch for as long as this round's transcripts can take on a slow link. */
+  allowForTranscript(round: VerifiedRound): void {
+    const { epoch, deadline_ms, max_participants, layout } = round.config;
+    const contributions = Math.min(max_participants, memberState(this.member).view.certificates.size);
+    const extraMs = getAttestationTimes(round, contributions).attestationMs - MIN_ATTESTATION_MS;
+    const transcripts = layout.pair_minimum ? 2 : 1;
+    this.extendDeadline(epoch, deadline_ms + transcripts * extraMs);
+  }
+
+  /**
+   * Wipes idle rounds and all rounds of the given epochs, and cancels the downloads of those epochs.
+   * @param isInUse whether a step of the round with this key is in progress, and will still need its seeds
+   */
+  sweep(erasedEpochs: readonly number[] = [], isInUse: (key: string) => boolean = () => false): void {
+    const nowMs = this.member.now();
+    this.downloads.cancel("the epoch's secrets have been erased", ({ epoch }) => erasedEpochs.includes(epoch));
+    this.early.sweep(nowMs, erasedEpochs);
     for (const epoch of erasedEpochs) this.deadlines.delete(epoch);
-    for (const [key, { opened, usedAtMs }] of this.kept) {
-      if (usedAtMs < before || erasedEpochs.includes(opened.round.config.epoch)) this.forget(key);
+    for (const [key, cached] of this.kept) {
+      if (isInUse(key)) cached.usedAtMs = nowMs;
+      if (cached.usedAtMs < nowMs - IDLE_MS || erasedEpochs.includes(cached.opened.round.config.epoch))
+        this.forget(key);
     }
   }
 
   wipeAll(): void {
+    this.downloads.cancel('the member has stopped', () => true);
     for (const key of [...this.kept.keys()]) this.forget(key);
     this.early.sweep(Infinity);
   }
@@ -134,8 +153,10 @@ export class OpenedRounds {
     const { round, index } = await this.verify(shown, signal);
     const { cluster, round: number, epoch } = round.config;
     try {
-      const { views, closing } = await member.contact.ask('views', () =>
-        member.client.views(cluster, number, index, { signal, dueInMs: getStepMs(round.config) }),
+      const { views, closing } = await this.downloads.run('views', round.config, signal, (downloadSignal) =>
+        member.contact.ask('views', () =>
+          member.client.views(cluster, number, index, { signal: downloadSignal, dueInMs: getStepMs(round.config) }),
+        ),
       );
       const startedMs = performance.now();
       const opened = openViews(round, index, getEpochSecrets(member, epoch).kemSecret, views, this.early.take(round));
@@ -185,8 +206,12 @@ export class OpenedRounds {
     member.contact.waits.beginRound(config);
     // A second opening needs the epoch's secrets for longer.
     const endMs = config.deadline_ms + (config.layout.pair_minimum ? member.config.epochGraceMs / 2 : 0);
-    this.deadlines.set(config.epoch, Math.max(endMs, this.deadlines.get(config.epoch) ?? 0));
+    this.extendDeadline(config.epoch, endMs);
     return { round, index: index as MemberIndex };
+  }
+
+  private extendDeadline(epoch: number, endMs: number): void {
+    this.deadlines.set(epoch, Math.max(endMs, this.deadlines.get(epoch) ?? 0));
   }
 
   /**

@@ -23,7 +23,7 @@ import {
 } from '@secagg/schema';
 import { type Member } from './member';
 import { type OpenedRounds } from './opened-rounds';
-import { RoundWork } from './committee';
+import { RoundWork } from './round-work';
 
 const nowMs = Date.UTC(2026, 0, 1);
 const lateMs = nowMs + 40_000;

@@ -25,7 +25,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { random, unsafeSeededRandom } from '@secagg/test-support/random';
 import { pino } from 'pino';
-import { RoundWork } from '../../src/committee/committee';
+import { RoundWork } from '../../src/committee/round-work';
 import { seat, sign } from '../../src/committee/epochs';
 import { type Member } from '../../src/committee/member';
 import { OpenedRounds } from '../../src/committee/opened-rounds';

@@ -111,6 +111,8 @@ export class AttackHarness {
   readonly accomplice: LocalMember;
   /** The work that each member receives at its next poll, by member id. */
   private readonly asked = new Map<string, Bytes>();
+  /** Returns each member's latest work for a round, unless the member has responded to it. */
+  private readonly unanswered = new Map<string, () => Bytes | undefined>();
   private readonly captured: { key: string; member: number; part: Part; bytes: Bytes }[] = [];
   /** Contributions shown to members, by round. */
   private readonly shown = new Map<string, readonly Contribution[]>();
@@ -396,12 +398,13 @@ export class AttackHarness {
     );
     const certificate = this.coordinator.local.state.epoch?.certificate;
     if (!certificate) throw new Error('no epoch');
-    this.asked.set(
-      id,
-      workMessage.encode({ items: [item], epoch_certificates: [epochCertificateMessage.encode(certificate)] }),
-    );
+    const work = workMessage.encode({
+      items: [item],
+      epoch_certificates: [epochCertificateMessage.encode(certificate)],
+    });
+    this.asked.set(id, work);
     let reply: MemberReply | undefined;
-    await eventually(`${id} to respond to ${item.kind}`, () => {
+    const hasResponded = (): boolean => {
       const sent = this.captured.find(
         (entry) => entry.key === roundKey(item.cluster, item.round) && entry.member === member && entry.part === part,
       );
@@ -414,7 +417,9 @@ export class AttackHarness {
       if (sent) reply = { sent: sent.bytes };
       else if (refused) reply = { refused };
       return reply !== undefined;
-    });
+    };
+    this.unanswered.set(id, () => (reply || hasResponded() ? undefined : work));
+    await eventually(`${id} to respond to ${item.kind}`, hasResponded);
     return reply as MemberReply;
   }
 
@@ -658,7 +663,8 @@ export class AttackHarness {
   private async sendWork(id: string, response: ServerResponse): Promise<void> {
     await pollUntil(() => !this.isScripted || this.asked.has(id), WORK_POLL_MS);
     if (response.destroyed) return;
-    const work = this.asked.get(id);
+    // A member polls during a slow step, and would cancel the step if its work were missing.
+    const work = this.asked.get(id) ?? this.unanswered.get(id)?.();
     this.asked.delete(id);
     response.writeHead(work ? 200 : 204).end(work);
   }
