@@ -73,6 +73,8 @@ async function open({ config, logger: log, tasks, start }: ServiceContext<Config
     for (;;) {
       await pause(totalEveryMs - (Date.now() % totalEveryMs), signal);
       await tasks.runUntilDone(TOTALS_TASK, closeTotals);
+      // Totals also expire while no cohort publishes a round.
+      void tasks.runUntilDone(RETENTION_TASK, () => store.release(Date.now(), totalRetentionMs));
     }
   }
 
@@ -81,7 +83,6 @@ async function open({ config, logger: log, tasks, start }: ServiceContext<Config
     if (totals.length === 0) return;
     log.info({ totals: totals.length }, 'closed new totals');
     if (totals.length > 1) warnAboutQuotas(totals);
-    void tasks.runUntilDone(RETENTION_TASK, () => store.release(Date.now(), totalRetentionMs));
   }
 
   function warnAboutQuotas(totals: readonly number[]): void {
