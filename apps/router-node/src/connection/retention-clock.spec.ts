@@ -31,6 +31,23 @@ describe('the retention clock', () => {
     expect(clock.now()).toBeUndefined();
   });
 
+  it('waits only a minute for a response that never ends', () => {
+    elapse(59_000);
+    expect(clock.now()).toBeUndefined();
+    elapse(1000);
+    expect(clock.now()).toBe(systemMs);
+  });
+
+  it('lets a false time from the coordinator delay expiry by only a day', async () => {
+    await respond(START_MS - 365 * DAY_MS);
+    clock.now();
+    elapse(DAY_MS - 1);
+    expect(clock.now()).toBe(systemMs - 365 * DAY_MS);
+    elapse(1);
+    await respond(systemMs - 365 * DAY_MS);
+    expect(clock.now()).toBe(systemMs);
+  });
+
   it('uses the system clock if the coordinator is unreachable at the start', async () => {
     await fail();
     expect(clock.now()).toBe(START_MS);

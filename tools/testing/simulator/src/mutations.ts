@@ -244,7 +244,7 @@ export const mutations: readonly Mutation[] = [
     name: 'an unconfirmed clock expires observations',
     formerName: 'observations are dropped by a clock that nobody has confirmed',
     file: 'apps/router-node/src/connection/retention-clock.ts',
-    find: 'return Math.min(systemMs, this.originMs + monotonicMs);',
+    find: 'return Math.min(systemMs, this.originMs + monotonicMs - this.correctionMs);',
     replace: 'return systemMs;',
     scene: 'clocks-ahead',
   },
