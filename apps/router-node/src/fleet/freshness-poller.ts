@@ -36,11 +36,22 @@ export class FreshnessPoller {
     });
   }
 
+  /** Polls the coordinator for statements. */
   async run(signal: AbortSignal): Promise<void> {
     const { fleet } = this.node;
     for (;;) {
-      this.directory?.check();
       if (fleet.view && performance.now() >= this.nextPollAtMs) await this.ask(signal);
+      await pause(CHECK_INTERVAL_MS, signal);
+    }
+  }
+
+  /**
+   * Reads `documentsDir`, and logs changes of the documents' freshness. This has its own loop, because a coordinator that
+   * withholds a revocation could otherwise delay the directory's copy by responding slowly.
+   */
+  async watch(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      this.directory?.check();
       this.check();
       await pause(CHECK_INTERVAL_MS, signal);
     }

@@ -34,6 +34,7 @@ export function createRoles(node: Node, { seats }: Stores, router: RouterParts):
   const loops: Loop[] = [
     (signal) => participant.run(signal),
     (signal) => freshness.run(signal),
+    (signal) => freshness.watch(signal),
     (signal) => new Enrolment(node).run(signal),
     (signal) => pollPlan(router, signal),
     (signal) => router.budgetForecast.poll(signal),

@@ -1,0 +1,40 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { once } from 'node:events';
+import { signedMessage } from '@secagg/schema';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { FleetTracker } from '../../src/connection/fleet-tracker';
+import { NodeFleet } from '../support/fleet';
+import { TestNode } from '../support/test-node';
+
+const fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+const directory = fleet.at('documents');
+afterAll(() => fleet.remove());
+afterEach(() => jest.restoreAllMocks());
+
+function writeDocuments(): void {
+  mkdirSync(directory, { recursive: true });
+  for (const name of ['policy', 'roster'] as const)
+    writeFileSync(join(directory, `${name}.cbor`), signedMessage.encode(fleet.documents[name]));
+}
+
+it('reads a new roster from documentsDir while a poll for freshness stalls', async () => {
+  const poll = jest.spyOn(FleetTracker.prototype, 'requestStatement').mockImplementation(async (signal) => {
+    await once(signal, 'abort');
+    throw signal.reason;
+  });
+  writeDocuments();
+  const node = await TestNode.start(
+    fleet.environment('router-1', await freePort(), { SECAGG_DOCUMENTS_DIR: directory }),
+  );
+  try {
+    await eventually('the poll', () => poll.mock.calls.length > 0);
+    fleet.sign();
+    writeDocuments();
+    await eventually('the roster', async () => (await node.client.status()).documents?.roster === 2);
+    expect(poll).toHaveBeenCalledTimes(1);
+  } finally {
+    await node.stop();
+  }
+});
