@@ -77,6 +77,8 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
     { stop: () => router.vectors.close() },
     servers.api,
     servers.monitors,
+    // Erase expired epoch secrets, even if the node has left its fleet.
+    roles.committee?.createEraser(),
     // Take part in rounds, and run the background work.
     loops([
       ...(config.standalone ? [] : roles.loops),

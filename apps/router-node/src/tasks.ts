@@ -5,6 +5,7 @@ const CHECK_COORDINATOR = "check the proxies between this node and the coordinat
 
 export const TASKS = {
   retention: { name: 'retention', impact: 'expired data is not deleted' },
+  secretErasure: { name: 'secret_erasure', impact: 'the secrets of an expired epoch may remain on the disk' },
   storedRounds: { name: 'stored_rounds', impact: 'priors and regressions lack the rounds from before the restart' },
   periodTerms: { name: 'period_terms', impact: "this node cannot join rounds under the policy's latest terms" },
   participation: { name: 'participation', impact: 'this node cannot complete a round' },

@@ -81,6 +81,7 @@ export class EarlyChecks {
       const { views } = await contact.ask('arrivals', () =>
         client.arrivals(cluster, number, index, from, { signal, attempts: 1 }),
       );
+      signal.throwIfAborted();
       for (const entry of views) {
         early.add(entry, check(entry));
         // Yield to the event loop between views.

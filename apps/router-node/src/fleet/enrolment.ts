@@ -103,16 +103,12 @@ const ROLES = {
   committee: { poll: 'work', level: 'info', text: 'not serving on the committee' },
 } as const;
 
-/**
- * Waits until the roster gives this node the role.
- * @param waited called after each pause
- */
+/** Waits until the roster gives this node the role. */
 export async function untilOnRoster(
   { context, contact, config, fleet, log, now }: Node,
   role: keyof typeof ROLES,
   viewNow: () => FleetView,
   signal: AbortSignal,
-  waited: () => unknown = () => undefined,
 ): Promise<void> {
   const { poll, level, text } = ROLES[role];
   const joinsByMs = performance.now() + JOINING_MS;
@@ -126,7 +122,6 @@ export async function untilOnRoster(
       lastMessage = problem.detail;
     }
     await pause(Math.min(MAX_PAUSE_MS, polls < FAST_POLLS ? config.retryMaxMs : 12 * config.retryMaxMs), signal);
-    await waited();
     await fleet.refresh(signal).catch((error: unknown) => assertSecaggError(error, signal));
   }
 }

@@ -8,6 +8,7 @@ import { SecaggError } from '@secagg/schema';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { EpochManager } from '../../src/committee/epochs';
 import { FleetTracker } from '../../src/connection/fleet-tracker';
 import { Enrolment } from '../../src/fleet/enrolment';
 import { RoundFeed } from '../../src/rounds/round-feed';
@@ -127,6 +128,7 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
   plan_poll: withRoute(/\/catalogue/),
   budget_forecast: withRoute(/\/budget/),
   stored_rounds: () => (breakMethod(RoundFeed.prototype, 'learn'), startNode()),
+  secret_erasure: () => (breakMethod(EpochManager.prototype, 'eraseDue'), startNode()),
   participation: () => (breakMethod(FleetTracker.prototype, 'untilRefreshed'), startNode()),
   cohort_totals: () => startNode('router-0', { SECAGG_PARENT_URL: parentUrl, SECAGG_PARENT_KEY: 'ab'.repeat(32) }),
   shared_comparisons: () =>

@@ -37,7 +37,16 @@ import { type CommitteeStore, openCommitteeStore } from '../../src/store/committ
 export const GRACE_MS = 120_000;
 const STEP_MS = 500;
 
-type RequestName = 'work' | 'views' | 'presence' | 'transcript' | 'outcome' | 'documents';
+type RequestName =
+  | 'work'
+  | 'documents'
+  | 'views'
+  | 'report'
+  | 'vote'
+  | 'presence'
+  | 'answer'
+  | 'transcript'
+  | 'outcome';
 
 interface Request {
   readonly name: RequestName;
@@ -77,7 +86,8 @@ export class SlowMember {
     const settings = { id: identity.id, dataDir: this.dataDir };
     this.store = openCommitteeStore(settings, authority.publicKey, createStoreKey(random(32)), ignore);
     this.store.journal.append([{ type: 'fleet-updated', documents: view.documents }]);
-    const catchUp = (): Promise<void> => this.send('documents', undefined, {}, ignore);
+    const catchUp = (_view: unknown, _named: unknown, signal: AbortSignal): Promise<void> =>
+      this.send('documents', undefined, { signal }, ignore);
     const committee = new Committee({
       now: () => Date.now(),
       random,
@@ -94,7 +104,7 @@ export class SlowMember {
       contact: new CoordinatorContact(() => Date.now(), 5000),
       client: this.createClient(),
     } as unknown as Member);
-    this.parts = [loops([(signal) => committee.run(signal)])];
+    this.parts = [committee.createEraser(), loops([(signal) => committee.run(signal)])];
   }
 
   /** Installs fake timers, starts the member, and sets up an epoch that lasts for two hours. */
@@ -213,12 +223,14 @@ export class SlowMember {
         this.send('outcome', round, call, () => coordinator.takeOutcome(roundKey(cluster, round), outcome)),
       sendSeat: async (seat: Signed) => coordinator.takeSeat(seat, Date.now()),
       sendEpochSignature: async (signature: EpochSignature) => coordinator.takeEpochSignature(signature, Date.now()),
-      sendReport: async (cluster: string, round: number, report: Signed) =>
-        coordinator.takeReport(roundKey(cluster, round), report),
-      sendVote: async (cluster: string, round: number, vote: Vote) =>
-        coordinator.takeVote(roundKey(cluster, round), vote, Date.now()),
-      sendAnswer: async (cluster: string, round: number, answer: AnswerBody) =>
-        coordinator.takeAnswer(roundKey(cluster, round), answerBodyMessage.encode(answer), Date.now()),
+      sendReport: (cluster: string, round: number, report: Signed, call: CallOptions) =>
+        this.send('report', round, call, () => coordinator.takeReport(roundKey(cluster, round), report)),
+      sendVote: (cluster: string, round: number, vote: Vote, call: CallOptions) =>
+        this.send('vote', round, call, () => coordinator.takeVote(roundKey(cluster, round), vote, Date.now())),
+      sendAnswer: (cluster: string, round: number, answer: AnswerBody, call: CallOptions) =>
+        this.send('answer', round, call, () =>
+          coordinator.takeAnswer(roundKey(cluster, round), answerBodyMessage.encode(answer), Date.now()),
+        ),
     };
   }
 }
