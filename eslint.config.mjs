@@ -268,8 +268,8 @@ const impureModules = [
     '@secagg/journal/sqlite',
   ]);
 
-/** The adversary tests of both apps replace protocol modules with these doubles. */
-const adversaryDoubles = ['libs/protocol/test/support/(doubles|disabled-checks)$'];
+/** The apps' tests replace protocol modules with these doubles, and run a committee member in these rounds. */
+const protocolTestSupport = ['libs/protocol/test/support/(doubles|disabled-checks|minimum-round|scenario)$'];
 
 export default tseslint.config(
   {
@@ -325,7 +325,7 @@ export default tseslint.config(
   },
   {
     files: ['**/*.spec.ts', '**/test/**/*.ts'],
-    rules: { '@nx/enforce-module-boundaries': moduleBoundaries(testBoundaries, adversaryDoubles) },
+    rules: { '@nx/enforce-module-boundaries': moduleBoundaries(testBoundaries, protocolTestSupport) },
   },
   {
     // Whole-system specs run the CLI in their own process, and reuse the apps' fixtures.
