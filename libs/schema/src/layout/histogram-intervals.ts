@@ -5,6 +5,7 @@
  * The allowance for percentiles is tuned on recorded agent calls, whose p95 was otherwise often above its interval at
  * 1,000 to 1,500 requests.
  */
+import { clamp } from '../clamp';
 import { type KeyDetails } from './decode';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
 import { type KnotTotals } from './pool-rounds';
@@ -18,7 +19,7 @@ const MIN_REQUESTS = 2000;
 const MIN_KNOT_ERRORS = 100;
 const LAST_KNOT = Math.max(...KNOTS.latency);
 /** Rounded shares can add up to slightly less than 1. */
-export const MAX_RANK = 1 - 1e-9;
+const MAX_RANK = 1 - 1e-9;
 
 /** Allows for the unknown distribution between two knots, as a factor on the value and a margin on its rank. */
 interface Allowance {
@@ -42,9 +43,29 @@ function boundMean({ mean, standardError, count, shares, highestKnot }: Histogra
 }
 
 /** Returns the standard error that the noise of the counts adds to the rank of a percentile. */
-export function computeRankError({ count, shares }: HistogramEstimate, error: number, rank: number): number {
+function computeRankError({ count, shares }: HistogramEstimate, error: number, rank: number): number {
   const selected = shares.filter((share) => share > 0).length;
   return (error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count;
+}
+
+/**
+ * Returns the standard error of a percentile from noise and sampling, without the allowance for the knots. It moves the
+ * rank by two standard errors in each direction, and halves the longer distance (R. S. Woodruff, "Confidence Intervals
+ * for Medians and Other Position Measures", JASA 47, 1952).
+ * @param error the standard error of each count
+ */
+export function computeQuantileError(
+  knots: readonly number[],
+  estimate: HistogramEstimate,
+  error: number,
+  rank: number,
+): number {
+  const { shares, count } = estimate;
+  const margin = 2 * Math.hypot(computeRankError(estimate, error, rank), Math.sqrt((rank * (1 - rank)) / count));
+  const [low, value, high] = [rank - margin, rank, rank + margin].map((moved) =>
+    estimateQuantile(knots, shares, clamp(moved, 1 - MAX_RANK, MAX_RANK)),
+  );
+  return Math.max(value - low, high - value) / 2;
 }
 
 /** Moves the rank by two standard errors in each direction, and adds the allowance. */

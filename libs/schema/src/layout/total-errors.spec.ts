@@ -72,3 +72,20 @@ it('allows for expensive requests that only a busier model shows', () => {
   // The quiet model shows a mean of 1 instead of 0.98 + 0.02 * 64 = 2.26. The allowance is two standard errors.
   expect(1e6 * errors['b:chat'].cost_efficiency!).toBeCloseTo(0.63, 3);
 });
+
+describe('if the busiest model is free for most requests', () => {
+  const busiest = [...createRows(9900, 2, 0), ...createRows(100, 2, 8)];
+
+  it('does not scale its hidden requests with a price', () => {
+    const errors = computeErrors(HISTOGRAMS, [...busiest, ...createRows(1000, 2, 4, 'b')], 10);
+    // This is the error of the noise alone: 10 / 1000 * 2 * (2 * 4 - 4).
+    expect(1e6 * errors['b:chat'].cost_efficiency!).toBeCloseTo(0.08, 3);
+  });
+
+  it('allows for them at an equal model that looks free', () => {
+    const quiet = [...createRows(990, 2, 0, 'b'), ...createRows(10, 2, 8, 'b')];
+    const errors = computeErrors(HISTOGRAMS, [...busiest, ...quiet], 10);
+    // The quiet model shows a mean of 0 instead of 0.08.
+    expect(1e6 * errors['b:chat'].cost_efficiency!).toBeCloseTo(0.04, 3);
+  });
+});

@@ -2,14 +2,13 @@
  * Computes the standard errors with which the pages compare the models of a task. Unlike the intervals of latency and
  * cost, they include sampling error. docs/design/estimates.md, "The highest and lowest values", describes their use.
  */
-import { clamp } from '../clamp';
 import { splitSignalKey } from '../signal/key';
 import { MEASURES } from '../signal/measures';
 import { type DecodedSums } from './decode';
 import { type DisplayedQuantity, readDisplayedValue } from './displayed-values';
 import { type FieldSpec, findMeasureBound, getDenominator, hasVersion2Fields } from './fields';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
-import { computeRankError, MAX_RANK } from './histogram-intervals';
+import { computeQuantileError } from './histogram-intervals';
 import { limitKnots } from './limited-mean';
 import { type KnotTotals, type NoisySums, type PoolableRound, readKnotTotals } from './pool-rounds';
 import { computeHistogramDeviation, computeMaxDeviation, MIN_SKEWED_VALUES } from './sampling-error';
@@ -75,7 +74,7 @@ export function computeTotalErrors(
       const histogram = histograms.get(key);
       const reference = references.get(splitSignalKey(key).task);
       if (!histogram || !reference) return undefined;
-      const hidden = value * estimateHiddenShare(statistic, histogram, reference, hasLimit);
+      const hidden = estimateHiddenShift(statistic, value, histogram, reference, hasLimit);
       // `known` already allows for one hidden knot. An allowance counts as two standard errors.
       return Math.hypot(Math.max(known, hidden / 2), computeRandomError(statistic, histogram, hasLimit));
     });
@@ -121,11 +120,12 @@ function evaluate(statistic: Statistic, estimate: HistogramEstimate, hasLimit: b
 }
 
 /**
- * Returns the share by which the reference's value would change if it had this histogram's noise. Otherwise, rare slow
+ * Returns the amount by which the reference's value would change if it had this histogram's noise. Otherwise, rare slow
  * or expensive requests would count against a busy model, and not against an equal but quiet one.
  */
-function estimateHiddenShare(
+function estimateHiddenShift(
   statistic: Statistic,
+  value: number,
   histogram: Histogram,
   reference: Histogram,
   hasLimit: boolean,
@@ -133,27 +133,19 @@ function estimateHiddenShare(
   if (histogram === reference) return 0;
   const error = THRESHOLD_FACTOR * getRelativeNoise(histogram) * reference.count;
   const coarse = decodeHistogram(KNOTS[statistic.measure], reference.counts, error);
-  const visible = coarse ? evaluate(statistic, coarse, hasLimit) : 0;
   // If nothing of the reference remains, the value may be wrong by its own size.
-  return visible > 0 ? Math.abs(evaluate(statistic, reference, hasLimit) / visible - 1) : 1;
+  if (!coarse) return value;
+  const visible = evaluate(statistic, coarse, hasLimit);
+  const shift = Math.abs(evaluate(statistic, reference, hasLimit) - visible);
+  // The shift shrinks with a smaller value. It never grows, because a nearly free reference would multiply it without limit.
+  return value < visible ? (shift * value) / visible : shift;
 }
 
-/**
- * Returns the sampling error of a mean. For a percentile, it moves the rank by two standard errors of noise and
- * sampling in each direction, and halves the longer distance (R. S. Woodruff, "Confidence Intervals for Medians and
- * Other Position Measures", JASA 47, 1952).
- */
+/** Returns the sampling error of a mean. The error of a percentile also includes the noise. */
 function computeRandomError(statistic: Statistic, histogram: Histogram, hasLimit: boolean): number {
   const { measure, rank } = statistic;
-  const { shares, count, error } = histogram;
-  const value = evaluate(statistic, histogram, hasLimit);
-  if (rank === undefined) {
-    const knots = listMeanKnots(statistic, histogram, hasLimit);
-    return computeHistogramDeviation(knots, { ...histogram, mean: value }) / Math.sqrt(count);
-  }
-  const margin = 2 * Math.hypot(computeRankError(histogram, error, rank), Math.sqrt((rank * (1 - rank)) / count));
-  const [low, high] = [rank - margin, rank + margin].map((moved) =>
-    estimateQuantile(KNOTS[measure], shares, clamp(moved, 1 - MAX_RANK, MAX_RANK)),
-  );
-  return Math.max(value - low, high - value) / 2;
+  if (rank !== undefined) return computeQuantileError(KNOTS[measure], histogram, histogram.error, rank);
+  const knots = listMeanKnots(statistic, histogram, hasLimit);
+  const mean = evaluate(statistic, histogram, hasLimit);
+  return computeHistogramDeviation(knots, { ...histogram, mean }) / Math.sqrt(histogram.count);
 }
