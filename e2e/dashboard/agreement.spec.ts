@@ -314,6 +314,33 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await page.close();
   });
 
+  describe('if the gateway is slower, and a note has a long name', () => {
+    let page: Page;
+
+    beforeAll(async () => {
+      const status = (await (await get(`${urls.node}/v1/status`)).json()) as object;
+      const detail = `this gateway's results were clearly lower for ${'m'.repeat(100)}`;
+      const due = [{ reason: 'below_fleet', severity: 'note', detail, action: '' }];
+      const json = { ...status, due, slower_than_fleet: [{ model: MODELS[1], task: 'general' }] };
+      page = await logIn(urls.node, async (opened) => {
+        await opened.route(/\/v1\/status/, (route) => route.fulfill({ json }));
+      });
+      await page.getByText('Its cause can be a slower host, or longer answers.').waitFor();
+    });
+    afterAll(() => page?.close());
+
+    it('labels only the row of the slower pair', async () => {
+      const labelled = page.getByRole('rowheader', { name: 'your latency is clearly higher' });
+      expect(await labelled.getByRole('button').allTextContents()).toEqual([MODELS[1]]);
+    });
+
+    it('fits the width of a phone', async () => {
+      await page.setViewportSize({ width: 360, height: 800 });
+      await page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+    });
+  });
+
   it("still shows the node's own values after an empty first round", async () => {
     const result = (await (await get(`${urls.node}/v1/signal`)).json()) as PublishedSignal;
     const report = (await (await get(`${urls.node}/v1/regressions`)).json()) as object;

@@ -45,6 +45,14 @@ const chromium = findChromium();
     expect(await page.locator('[data-title="Requests"] .mark, [data-title="Success (%)"] .mark').count()).toBe(0);
   });
 
+  it('marks no mean latency beside the medians', async () => {
+    expect(await page.locator('[data-title="Mean latency (s)"]').count()).toBeGreaterThan(0);
+    expect(await page.locator('[data-title="Mean latency (s)"] .mark').count()).toBe(0);
+  });
+
+  it('explains that the plot shows the price of a token', async () =>
+    expect(await page.locator('.task-plot .note').textContent()).toContain('can cost more per request'));
+
   it('warns once that the prompts differ', async () => {
     const text = (await page.locator('.panel.models').textContent()) ?? '';
     expect(text.match(/different prompts|\bbest\b/gi)).toEqual(['different prompts']);

@@ -1,7 +1,8 @@
 /** Measures how often the marks are wrong, in seeded fleets with twelve models and three tasks. */
 import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
-import { findMarks, type Marks } from '@secagg/dashboard/models/leaders';
+import { type FleetRow, listFleetRows } from '@secagg/dashboard/models/fleet-rows';
 import { createRoundSimulator, type FleetOptions, type Traffic } from '@secagg/fixtures/uneven-rounds';
+import { buildRegressionReport } from '@secagg/regressions';
 import { type DisplayedQuantity, readDisplayedValue } from '@secagg/schema/internal';
 
 const MODELS = Array.from({ length: 12 }, (_, i) => `m${i}`);
@@ -15,7 +16,7 @@ const stored = { signal: { cluster_hash: 'ab' }, privacy: { unit: 'request' } } 
 interface View {
   readonly task: string;
   readonly result: PublishedSignal;
-  readonly marks: Marks;
+  readonly rows: readonly FleetRow[];
 }
 
 type Changes = (model: number, round: number) => Partial<Traffic>;
@@ -27,19 +28,21 @@ function simulateViews(input: FleetOptions['input'], weeks: number, getChanges: 
     const rounds = simulate(28, (_router, _task, round, model) => ({ ...USUAL, ...getChanges(model, round) }));
     return lengths.flatMap((length) => {
       const result = serveSignal(stored, rounds.slice(0, length));
-      const marks = findMarks(result);
-      return TASKS.map((task) => ({ task, result, marks }));
+      const rows = listFleetRows({ report: buildRegressionReport([]), result });
+      return TASKS.map((task) => ({ task, result, rows: rows.filter((row) => row.task === task) }));
     });
   });
 }
 
-const listMarked = ({ task, marks }: View, quantity: DisplayedQuantity): string[] =>
-  MODELS.filter((model) => marks.get(`${model}:${task}`)?.[quantity]);
+const readMark = ({ rows }: View, model: string, quantity: DisplayedQuantity): string | undefined =>
+  rows.find(({ name }) => name === model)?.cells[quantity]?.mark;
+const listMarked = (view: View, quantity: DisplayedQuantity): string[] =>
+  MODELS.filter((model) => readMark(view, model, quantity));
 const findShare = (views: readonly View[], test: (view: View) => boolean): number =>
   views.filter(test).length / views.length;
 
 describe.each([
-  ['requests', ['latency_p50', 'latency_p95', 'avg_latency', 'speed_p50']],
+  ['requests', ['latency_p50', 'latency_p95', 'speed_p50']],
   ['signals', ['avg_latency']],
 ] as const)('with %s', (input, timings) => {
   const quantities = ['success_rate', 'quality_score', 'cost_efficiency', ...timings] as const;
@@ -83,7 +86,7 @@ describe.each([
   });
 });
 
-describe('if the model with the highest values cannot be compared', () => {
+describe('if the model with the highest values has less data', () => {
   const LEADER = { success: 1, quality: 1, latency: 0.2, cost: 1e-6 };
   const simulateWith = (getLeader: (round: number) => Partial<Traffic>, length: number): View => {
     const getChanges: Changes = (model, round) =>
@@ -91,11 +94,10 @@ describe('if the model with the highest values cannot be compared', () => {
     return simulateViews('requests', 1, getChanges, [length])[0];
   };
 
-  it('compares only the others if it lacks many rounds', () => {
+  it('marks it although it lacks many rounds', () => {
     const view = simulateWith((round) => ({ requests: round % 4 === 0 ? 1000 : 0 }), 28);
     expect(view.result.pooled?.pairs?.['m0:chat'].missing_rounds).toHaveLength(21);
-    expect(view.marks.get('m0:chat')).toBeUndefined();
-    expect(view.marks.get('m1:chat')).toMatchObject({ success_rate: 'highest', latency_p50: 'lowest' });
+    expect([listMarked(view, 'success_rate'), listMarked(view, 'latency_p50')]).toEqual([['m0'], ['m0']]);
   });
 
   it('does not mark its withheld quality', () => {
@@ -103,16 +105,15 @@ describe('if the model with the highest values cannot be compared', () => {
     expect([listMarked(view, 'success_rate'), listMarked(view, 'quality_score')]).toEqual([['m0'], ['m1']]);
   });
 
-  it('does not mark its lower bound', () => {
+  it('marks nothing beside its lower bound', () => {
     const view = simulateWith(() => ({ requests: 300 }), 1);
-    expect(readDisplayedValue(view.result, 'm0:chat', 'avg_latency')?.high).toBe(Infinity);
-    expect(listMarked(view, 'avg_latency')).toEqual(['m1']);
-    expect(view.marks.get('m1:chat')?.avg_latency).toBe('≈ lowest');
+    expect(readDisplayedValue(view.result, 'm0:chat', 'latency_p95')?.high).toBe(Infinity);
+    expect(listMarked(view, 'latency_p95')).toEqual([]);
   });
 
   it('marks its success rate, whose interval ends at 100%', () => {
     const view = simulateWith(() => ({}), 28);
     expect(readDisplayedValue(view.result, 'm0:chat', 'success_rate')?.high).toBe(1);
-    expect(view.marks.get('m0:chat')?.success_rate).toBe('highest');
+    expect(readMark(view, 'm0', 'success_rate')).toBe('highest');
   });
 });

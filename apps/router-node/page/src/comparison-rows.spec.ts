@@ -78,6 +78,12 @@ describe('if one of several tasks is slower', () => {
       ['code', 'your latency is clearly higher'],
     ]));
 
+  it('names longer answers only beside a higher latency', () => {
+    const readHint = (value: number) =>
+      listRows({ avg_latency: { ...SLOWER, value, low: value - 6, high: value + 6 } })[1].badge?.hint;
+    expect([readHint(36), readHint(-36)]).toEqual(['longer answers can cause this', undefined]);
+  });
+
   it('retains a total with a clear difference', () =>
     expect(listLatencies(SLOWER)[0]).toEqual([undefined, 'your latency is clearly higher']));
 

@@ -3,6 +3,7 @@ import {
   type Cell,
   COLUMNS,
   type ColumnName,
+  findLatency,
   listColumns,
   toCell,
   toOwnCell,
@@ -25,7 +26,7 @@ export interface ComparisonRow {
   readonly others: Cell | undefined;
   readonly difference: Cell | undefined;
   /** Present if the difference is clear. */
-  readonly badge: { readonly text: string; readonly isWorse: boolean } | undefined;
+  readonly badge: { readonly text: string; readonly isWorse: boolean; readonly hint: string | undefined } | undefined;
 }
 
 /** Shows only the decimals that the nearer end of the interval justifies. */
@@ -48,7 +49,8 @@ function formatDifference(column: ColumnName, { value, low, high }: OwnDifferenc
 
 function describeBadge(column: ColumnName, { value }: OwnDifference): ComparisonRow['badge'] {
   const isWorse = value > 0 === (COLUMNS[column].isLowerBetter === true);
-  return { text: describeClearDifference([column], value > 0 ? 'higher' : 'lower'), isWorse };
+  const hint = isWorse && findLatency([column]) ? 'longer answers can cause this' : undefined;
+  return { text: describeClearDifference([column], value > 0 ? 'higher' : 'lower'), isWorse, hint };
 }
 
 /** Two values share a row only if they have the same mix. */

@@ -54,6 +54,7 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
               <>
                 {task ?? title}
                 {badge ? <small class={badge.isWorse ? 'worse' : 'better'}>{badge.text}</small> : null}
+                {badge?.hint ? <small>{badge.hint}</small> : null}
               </>
             ),
           },

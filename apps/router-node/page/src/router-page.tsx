@@ -88,6 +88,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
                 isOutdated={status.results?.is_overdue === true}
                 ownValues={{ Comparison: OwnComparisonTable }}
                 lowerModels={status.below_fleet}
+                slowerPairs={status.slower_than_fleet}
               />
             ) : null}
             {!awaitsValues && hasEncrypted && signal.data ? <OwnValuesPanel result={signal.data} /> : null}

@@ -1,4 +1,4 @@
-/** Tests that only its owner learns that a node supplies all the scores of a pair, or has a lower success rate. */
+/** Tests that only its owner learns that a node supplies all the scores of a pair, has a lower success rate, or is slower. */
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
@@ -9,7 +9,7 @@ const coordinator = new CoordinatorDouble(fleet);
 const nodes: TestNode[] = [];
 /** The URL, headers and body of every request to the coordinator. */
 const messages: string[] = [];
-const FINDING = /dominates|40%|scores of|below_fleet|clearly lower/;
+const FINDING = /dominates|40%|scores of|below_fleet|slower_than|clearly lower/;
 
 const read = async (path: string): Promise<string> => (await fetch(`${nodes[0].url}${path}`)).text();
 const createRows = (length: number, measures: object = {}) =>
@@ -27,7 +27,7 @@ beforeAll(async () => {
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   await nodes[0].client.postObservations([...createRows(80, { quality: 1 }), ...createRows(20, { success: false })]);
-  await nodes[1].client.postObservations(createRows(900));
+  await nodes[1].client.postObservations(createRows(900, { latency_s: 8 }));
   await coordinator.publishRound(nodes);
   await eventually('the finding', async () => (await read('/v1/status')).includes('dominates_measure'));
 });
@@ -46,8 +46,15 @@ it('names the model with a lower success rate, without its values', async () => 
   expect(due.find(({ reason }) => reason === 'below_fleet')).toMatchObject({
     severity: 'note',
     detail: expect.stringMatching(/^\D*m1 \(success rate\)$/),
+    action: expect.stringContaining('easier prompts'),
   });
   expect((await nodes[1].client.status()).below_fleet).toEqual([]);
+});
+
+it('names the slower pair, without a note', async () => {
+  const [quicker, slower] = await Promise.all(nodes.map(({ client }) => client.status()));
+  expect([quicker.slower_than_fleet, slower.slower_than_fleet]).toEqual([[], [{ model: 'm1', task: 't1' }]]);
+  expect(slower.due?.map(({ reason }) => reason)).not.toContain('below_fleet');
 });
 
 it.each(['/metrics', '/readyz', '/healthz', '/v1/signal', '/v1/signal?rounds=4'])(

@@ -8,6 +8,7 @@ import {
 } from '@secagg/fixtures/uneven-rounds';
 import { compareWithOthers } from '@secagg/node-routing/own-values/compare-with-others';
 import { listLowerModels } from '@secagg/node-routing/own-values/lower-models';
+import { listSlowerPairs } from '@secagg/node-routing/own-values/slower-pairs';
 import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
 
 const TASKS = [
@@ -125,6 +126,14 @@ describe.each([
       },
     );
 
+    it('labels no row as slower', () => {
+      const labels = Object.entries(EQUAL_MEMBERS).flatMap(([name, [changes, options]]) => {
+        const simulate = createRoundSimulator(name, { input, ...options });
+        return repeat(10, () => listSlowerPairs(simulate(4, vary(changes)), readPart)).flat();
+      });
+      expect(labels).toEqual([]);
+    });
+
     it.each(Object.keys(EQUAL_MEMBERS))('covers zero with %s', (name) => {
       for (const quantity of quantities) {
         const misses = findShare(
@@ -217,6 +226,17 @@ describe.each([
       findShare(weeks, (tasks) => listClearTasks(tasks, quantity, sign).join() === expected.join());
     expect(findRate(latency, 1)).toBeGreaterThanOrEqual(0.95);
     if (input === 'requests') expect(findRate('speed_p50', -1)).toBeGreaterThanOrEqual(0.95);
+  });
+
+  it.each([
+    ['twice as slow in one task', [2, 1], ['chat']],
+    ['four times as slow in one of three tasks', [1, 4, 1], ['code']],
+    ['slightly slower', [1.3, 1.3], []],
+    ['faster', [0.25, 0.25], []],
+  ])('labels the right rows of a member that is %s', (_, factors, expected) => {
+    const labels = simulate(40, 4, factors).map((rounds) => listSlowerPairs(rounds, readPart).map(({ task }) => task));
+    const share = findShare(labels, (tasks) => tasks.join() === expected.join());
+    expect(share).toBeGreaterThanOrEqual(input === 'requests' ? 0.95 : 0.8);
   });
 
   it('rarely marks an equal member if 2% of the requests are outliers', () => {

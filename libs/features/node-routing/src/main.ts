@@ -53,6 +53,7 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
     onRound: () => priors.changed(),
     getStatus: async () => ({
       below_fleet: await jobs.listLowerModels(),
+      slower_than_fleet: await jobs.listSlowerPairs(),
       routing: pipeline.getStatus(now()),
       fleet_advice: getAdvice(),
       scores: usage.getScoreStatus(),

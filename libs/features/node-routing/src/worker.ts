@@ -16,6 +16,7 @@ import { type LowerModel } from './own-values/conditions';
 import { COMPARED_ROUNDS, listLowerModels } from './own-values/lower-models';
 import { computeOwnSuccess } from './own-values/own-success';
 import { cachePerRound } from './own-values/round-cache';
+import { listSlowerPairs, type SlowerPair } from './own-values/slower-pairs';
 import { type CallDetails, readCallDetails } from './reports/call-details';
 import { collectFeedback, type RoutingFeedback } from './reports/feedback';
 import { HOUR_MS } from './retention-limits';
@@ -45,6 +46,7 @@ export function openRouting(host: WorkerHost, settings: Settings) {
   const listKnown = () => host.listRounds().rounds;
   const ownSuccess = cachePerRound(listKnown, (count) => computeOwnSuccess(listRecent(count), readPart));
   const lowerModels = cachePerRound(listKnown, (count) => listLowerModels(listRecent(count), readPart));
+  const slowerPairs = cachePerRound(listKnown, (count) => listSlowerPairs(listRecent(count), readPart));
   return {
     jobs: {
       priors: (request?: PriorsRequest) => priors.part(request),
@@ -54,6 +56,7 @@ export function openRouting(host: WorkerHost, settings: Settings) {
         return compareWithOthers(model, listRecent(rounds), readPart);
       },
       listLowerModels: (): LowerModel[] => lowerModels.read(COMPARED_ROUNDS),
+      listSlowerPairs: (): SlowerPair[] => slowerPairs.read(COMPARED_ROUNDS),
       readOwnSuccess: ownSuccess.read,
       removeOutageFailures: (failures: readonly OutageFailures[]) =>
         host.database.transaction(() => removeOutageFailures(own, failures)),
@@ -67,6 +70,7 @@ export function openRouting(host: WorkerHost, settings: Settings) {
       // If no further round arrives, the cached values must still expire with the node's parts.
       ownSuccess.clear();
       lowerModels.clear();
+      slowerPairs.clear();
       dropExpiredUsage(host, nowMs);
       // Statistics outlive the age limit, because priors fall back on them if no newer reports arrive.
       if (own.dropOlder(nowMs - 4 * settings.priorAgeLimitHours * HOUR_MS)) keyLimit.reset();

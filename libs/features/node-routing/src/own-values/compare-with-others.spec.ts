@@ -10,6 +10,7 @@ import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { compareWithOthers } from './compare-with-others';
 import { listLowerModels } from './lower-models';
 import { computeOwnSuccess } from './own-success';
+import { listSlowerPairs } from './slower-pairs';
 
 const KEYS = ['m:code', 'm:general', 'other:general'];
 const pairs = { models: ['m', 'other'], maxRequests: 10_000, minimum: { routers: 3, requests: 400 } };
@@ -227,6 +228,25 @@ describe('when it lists the models with lower results', () => {
     expect(listClear(round)).toEqual(['success_rate']);
     expect(listLowerModels([round], ({ part }) => part)).toEqual([]);
   });
+});
+
+describe('when it lists the slower pairs of a mean latency', () => {
+  /** With a bound of 60 s, the difference between 20 s and 10 s has a standard error of 40 s / sqrt(requests). */
+  function compareMeans(requests: number, own: number, others: number) {
+    const createRows = (latency_s: number) =>
+      drawRequests(requests, { success: 1 }).map((row) => ({ ...row, latency_s }));
+    const round = createRound(createRows(own), createRows(others), { noise: 0, fields: LINEAR });
+    return { clear: listClear(round), slower: listSlowerPairs([round], ({ part }) => part) };
+  }
+
+  it.each([
+    ['three and a half standard errors', 196, 20, []],
+    ['five standard errors', 400, 20, [{ model: 'm', task: 'general' }]],
+    ['a ratio of 1.4', 5000, 14, []],
+    ['a ratio of 1.6', 5000, 16, [{ model: 'm', task: 'general' }]],
+  ])('handles a clear difference of %s', (_, requests, own, slower) =>
+    expect(compareMeans(requests, own, 10)).toEqual({ clear: expect.arrayContaining(['avg_latency']), slower }),
+  );
 });
 
 describe('when it selects pairs and rounds', () => {

@@ -24,6 +24,9 @@ export const belowFleet = defineCondition<readonly LowerModel[]>({
   },
   remedies: () => [
     { actor: 'node_owner', text: "select the model in the dashboard's table for details" },
-    { actor: 'gateway_owner', text: "check the model's host, rate limits and timeouts, and how answers are scored" },
+    {
+      actor: 'gateway_owner',
+      text: "check the model's host, rate limits and timeouts, and how answers are scored; the cause can also be another member that sends this model easier prompts",
+    },
   ],
 });

@@ -8,7 +8,7 @@ import { type LowerModel } from './conditions';
 export const COMPARED_ROUNDS = 4;
 const MAX_MODELS = 50;
 /** Every round tests every model. With three standard errors, 1% of the statuses of equal members had the note. */
-const MIN_ERRORS = 4;
+export const MIN_ERRORS = 4;
 /**
  * The whole 95% interval must show at least this loss. Members always differ a little, so enough traffic would
  * otherwise give half of them a note.
@@ -39,7 +39,7 @@ function isLower(difference: OwnDifference | undefined, minLoss: number): boolea
   return difference.high < -minLoss && difference.value < -MIN_ERRORS * error;
 }
 
-function listBusiestModels(parts: ReadonlyMap<PoolableRound, Float64Array | undefined>): string[] {
+export function listBusiestModels(parts: ReadonlyMap<PoolableRound, Float64Array | undefined>): string[] {
   const unitsByModel = new Map<string, number>();
   for (const [{ layout }, part] of parts) {
     const samples = layout.fields.findIndex(({ name }) => name === 'samples');

@@ -18,12 +18,18 @@ interface OwnPair {
 /**
  * Lists the decrypted pairs in which the gateway had requests.
  * @param part the gateway's vector, or undefined if the round's sums have none
+ * @param model limits the list to one model's pairs
  */
-export function listOwnPairs({ layout, source }: PoolableRound, part: Float64Array | undefined): OwnPair[] {
+export function listOwnPairs(
+  { layout, source }: PoolableRound,
+  part: Float64Array | undefined,
+  model?: string,
+): OwnPair[] {
   if (part?.length !== source.sums.length) return [];
   const width = layout.fields.length;
   const samples = layout.fields.findIndex(({ name }) => name === 'samples');
   return layout.keys.flatMap((key, k) => {
+    if (model !== undefined && key.slice(0, key.lastIndexOf(':')) !== model) return [];
     const start = k * width;
     if (part[start + samples] <= 0 || isWatchKey(key) || isClosed(layout, source.sums, k)) return [];
     return { key, ...splitSignalKey(key), own: part.subarray(start, start + width), start };

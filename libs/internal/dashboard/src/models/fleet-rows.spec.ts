@@ -5,7 +5,7 @@ import { encodeObservation, type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, type Regression } from '@secagg/schema/internal';
 import { type FleetRow, listFleetRows, listMissingTasks } from './fleet-rows';
 import { type ColumnName } from './rows';
-import { describeGaps, explainValues } from './table-notes';
+import { describeGaps, explainComparison, explainValues } from './table-notes';
 import { getRowKey, groupByTask, needsGroups } from './task-groups';
 
 const KEYS = ['a', 'b', 'c'].flatMap((model) => ['chat', 'code', 'general'].map((task) => `${model}:${task}`));
@@ -114,7 +114,12 @@ describe('when a slow task opens in every fourth round', () => {
   });
 
   it('explains what the values describe', () => {
-    expect(explainValues(rows, sources.result)).toMatch(/busy routers and busy hours.*peak hours/);
+    expect(explainValues(rows, sources.result)).toContain('busy routers and busy hours');
+  });
+
+  it('warns once that the row may have missed an outage', () => {
+    const notes = explainComparison(rows, false) + explainValues(rows, sources.result);
+    expect(notes.match(/missed an outage/g)).toHaveLength(1);
   });
 });
 

@@ -2,15 +2,18 @@
 import { type PublishedSignal } from '@secagg/coordinator-api';
 import { type PairSeries, toPairSeries } from '@secagg/regressions';
 import {
+  type DisplayedValue,
   GENERAL_TASK,
+  type ModelProfile,
   type OwnSuccess,
   readDisplayedValue,
+  readProfileValue,
   type Regression,
   type RegressionReport,
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
 import { splitPair } from '../parts/measures';
-import { findMarks, type Marks } from './leaders';
+import { addMarks } from './leaders';
 import {
   buildRow,
   type Cell,
@@ -21,7 +24,6 @@ import {
   listColumns,
   type Row,
   toCell,
-  toProfileRow,
   toReportCell,
 } from './rows';
 import { getRowKey, needsGroups, type TaskRow } from './task-groups';
@@ -50,7 +52,7 @@ export function listFleetRows(sources: Sources): FleetRow[] {
   const pairs = listPairRows(sources);
   // A total that consists of one pair replaces that pair's empty row.
   const byKey = new Map([...pairs, ...listTotalRows(sources, pairs)].map((row) => [getRowKey(row), row]));
-  const measured = [...byKey.values()];
+  const measured = addMarks([...byKey.values()], sources.result?.pooled?.pairs ?? {});
   const rows = [...measured, ...listUnmeasuredRows(sources.report, measured)];
   const isGrouped = needsGroups(rows);
   return rows.map((row) => completeRow(row, sources, isGrouped));
@@ -62,32 +64,36 @@ const findPairSeries = ({ pairs }: RegressionReport, model: string, task: string
 const readSeries = (series: readonly PairSeries[], column: ColumnName): Cell | undefined =>
   isQuantity(column) ? toReportCell(series.find(({ measure }) => measure === COLUMNS[column].measure)) : undefined;
 
-function readResult(
-  result: PublishedSignal | undefined,
-  marks: Marks,
-  key: string,
-  column: ColumnName,
-): Cell | undefined {
+/** Only a cell with an interval is marked or plotted. */
+function toComparedCell(column: ColumnName, interval: DisplayedValue | undefined): Cell | undefined {
+  const cell = toCell(column, interval);
+  return cell && { ...cell, interval };
+}
+
+const toTotalRow = (profile: ModelProfile): Row =>
+  buildRow(profile.model, (column) =>
+    isQuantity(column) ? toComparedCell(column, readProfileValue(profile, column)) : undefined,
+  );
+
+function readResult(result: PublishedSignal | undefined, key: string, column: ColumnName): Cell | undefined {
   if (!result || !isQuantity(column)) return undefined;
   const round = result.pooled?.pairs?.[key]?.single_rounds?.[column];
   if (round !== undefined) return { text: '–', detail: ` round ${round} has a value` };
   const interval = readDisplayedValue(result, key, column);
-  const cell = toCell(column, interval);
   // Without pooling, the cells of a row can cover different rounds, so they are neither marked nor plotted.
-  return cell && result.pooled?.pairs ? { ...cell, interval, mark: marks.get(key)?.[column] } : cell;
+  return result.pooled?.pairs ? toComparedCell(column, interval) : toCell(column, interval);
 }
 
 /** Rounds without sums cannot be pooled, so their values come from the report, or else from the latest result. */
 function listPairRows({ report, result }: Sources): TaskRow[] {
   const pooled = result?.pooled?.pairs;
-  const marks = findMarks(result);
   const regressed = report.regressions.flatMap(({ model, task }) => (task === null ? [] : `${model}:${task}`));
   const reported = pooled ? [] : (report.pairs ?? []).map(({ model, task }) => `${model}:${task}`);
   const published = Object.keys(pooled ?? result?.signal.reward_signals ?? {}).filter((key) => !WATCH_KEY.test(key));
   return [...new Set([...reported, ...published, ...regressed])].flatMap((key) => {
     const { model, task } = splitPair(key);
     const series = pooled ? [] : findPairSeries(report, model, task);
-    const row = buildRow(model, (column) => readSeries(series, column) ?? readResult(result, marks, key, column));
+    const row = buildRow(model, (column) => readSeries(series, column) ?? readResult(result, key, column));
     return listColumns([row]).length > 0 || regressed.includes(key) ? { ...row, task } : [];
   });
 }
@@ -96,7 +102,7 @@ function listPairRows({ report, result }: Sources): TaskRow[] {
 function listTotalRows({ report, result }: Sources, pairs: readonly TaskRow[]): TaskRow[] {
   const published = new Set(pairs.filter(hasValues).map(({ name }) => name));
   const totals =
-    result?.pooled?.models?.map(toProfileRow) ??
+    result?.pooled?.models?.map(toTotalRow) ??
     report.models.map(({ model, measures }) => buildRow(model, (column) => readSeries(measures, column)));
   return totals
     .filter((row) => !published.has(row.name) && hasValues(row))

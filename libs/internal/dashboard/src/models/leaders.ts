@@ -1,20 +1,13 @@
-/** Finds the highest or lowest values among the models of one task (docs/design/adr/0260). */
+/** Marks the highest or lowest values among the rows of each task (docs/design/adr/0260). */
 import { type PublishedSignal } from '@secagg/coordinator-api';
-import {
-  computeBonferroniLimit,
-  type DisplayedQuantity,
-  type DisplayedValue,
-  readDisplayedValue,
-} from '@secagg/schema/internal';
-import { splitPair } from '../parts/measures';
+import { computeBonferroniLimit, type DisplayedQuantity, type DisplayedValue } from '@secagg/schema/internal';
 import { COLUMNS } from './rows';
+import { getRowKey, type TaskRow } from './task-groups';
 
-/** A page tests seven measures in each task, so the usual 5% would put a false mark on most pages. */
+/** A page tests up to six measures in each task, so the usual 5% would put a false mark on most pages. */
 const FALSE_POSITIVE_RATE = 0.01;
-/** Two pairs cover nearly the same rounds if they share this fraction of the rounds that either covers. */
-const MIN_SHARED_ROUNDS = 0.9;
 
-/** Starts the mark of a value that shares the lead. */
+/** Starts the mark of a value whose lead is shared or uncertain. */
 export const TIE_PREFIX = '≈ ';
 
 const MARKED_QUANTITIES: readonly DisplayedQuantity[] = [
@@ -27,64 +20,65 @@ const MARKED_QUANTITIES: readonly DisplayedQuantity[] = [
   'speed_p50',
 ];
 
+/** One displayed value in the column of a task. */
 export interface Contender {
   readonly key: string;
   readonly shown: Pick<DisplayedValue, 'value' | 'low' | 'high'>;
-  /** The standard error, including sampling error. */
-  readonly error: number;
-  readonly rounds: ReadonlySet<number>;
+  /** The standard error, including sampling error. A value with too few requests has none. */
+  readonly error: number | undefined;
 }
 
-/** Maps a model–task pair's key to the marks of its values, such as "highest" or "≈ lowest". */
-export type Marks = ReadonlyMap<string, Partial<Record<DisplayedQuantity, string>>>;
+type TestedContender = Contender & { readonly error: number };
+type PairProfiles = NonNullable<NonNullable<PublishedSignal['pooled']>['pairs']>;
 
-/** Rounds that cannot be pooled have no errors for a comparison, so their values have no marks. */
-export function findMarks(result: PublishedSignal | undefined): Marks {
-  const marks = new Map<string, Partial<Record<DisplayedQuantity, string>>>();
-  if (!result?.pooled?.pairs) return marks;
-  const { rounds: pooledRounds, pairs } = result.pooled;
-  const byTask = new Map<string, Pick<Contender, 'key' | 'rounds'>[]>();
-  for (const [key, { missing_rounds: missing = [] }] of Object.entries(pairs)) {
-    const { task } = splitPair(key);
-    const group = byTask.get(task) ?? [];
-    group.push({ key, rounds: new Set(pooledRounds.filter((round) => !missing.includes(round))) });
-    byTask.set(task, group);
-  }
+/** Returns the rows with their marks. Rows for all tasks have different mixes of tasks, so they are never compared. */
+export function addMarks(rows: readonly TaskRow[], profiles: PairProfiles): TaskRow[] {
+  const marked = rows.map((row) => ({ ...row, cells: { ...row.cells } }));
+  const byTask = new Map<string, typeof marked>();
+  for (const row of marked) if (row.task !== undefined) byTask.set(row.task, [...(byTask.get(row.task) ?? []), row]);
   for (const group of byTask.values()) {
-    for (const quantity of MARKED_QUANTITIES) {
-      const contenders = group.flatMap((pair) => {
-        const shown = readDisplayedValue(result, pair.key, quantity);
-        const error = pairs[pair.key].total_errors?.[quantity];
-        return shown && error !== undefined ? { ...pair, shown, error } : [];
+    for (const quantity of listMarkedQuantities(group)) {
+      const contenders = group.flatMap((row) => {
+        const key = getRowKey(row);
+        const shown = row.cells[quantity]?.interval;
+        return shown ? { key, shown, error: profiles[key]?.total_errors?.[quantity] } : [];
       });
-      const isLowest = COLUMNS[quantity].isLowerBetter === true;
-      const leaders = selectLeaders(selectComparable(contenders), isLowest);
-      // A lower bound is never marked, but it can still share the lead.
-      const text = `${leaders.length > 1 ? TIE_PREFIX : ''}${isLowest ? 'lowest' : 'highest'}`;
-      for (const { key, shown } of leaders)
-        if (shown.high !== Infinity) marks.set(key, { ...marks.get(key), [quantity]: text });
+      const marks = markColumn(contenders, COLUMNS[quantity].isLowerBetter === true);
+      for (const row of group) {
+        const cell = row.cells[quantity];
+        if (cell) row.cells[quantity] = { ...cell, mark: marks.get(getRowKey(row)) };
+      }
     }
   }
-  return marks;
+  return marked;
 }
 
-function hasSimilarRounds(a: ReadonlySet<number>, b: ReadonlySet<number>): boolean {
-  let shared = 0;
-  for (const round of a) if (b.has(round)) shared++;
-  return shared >= MIN_SHARED_ROUNDS * (a.size + b.size - shared);
+/** A mean from a histogram is limited to a multiple of a noisy median, and its error does not cover that limit. */
+function listMarkedQuantities(rows: readonly TaskRow[]): DisplayedQuantity[] {
+  const hasMedians = rows.some(({ cells }) => cells.latency_p50?.interval);
+  return MARKED_QUANTITIES.filter((quantity) => quantity !== 'avg_latency' || !hasMedians);
 }
 
-/**
- * Selects the contenders that cover nearly the same rounds as one of them. If there are several such groups, it selects
- * the group with the most rounds in total.
- */
-export function selectComparable<Item extends Pick<Contender, 'rounds'>>(contenders: readonly Item[]): Item[] {
-  const references = new Map(contenders.map(({ rounds }) => [[...rounds].join(), rounds]));
-  const countRounds = (group: readonly Item[]): number => group.reduce((sum, { rounds }) => sum + rounds.size, 0);
-  return [...references.values()]
-    .map((reference) => contenders.filter(({ rounds }) => hasSimilarRounds(rounds, reference)))
-    .filter((group) => group.length > 1)
-    .reduce((largest, group) => (countRounds(group) > countRounds(largest) ? group : largest), []);
+const isTested = (contender: Contender): contender is TestedContender => contender.error !== undefined;
+const isLowerBound = ({ shown }: Contender): boolean => shown.high === Infinity;
+const getDisplayedNumber = (contender: Contender): number =>
+  isLowerBound(contender) ? contender.shown.low : contender.shown.value;
+
+/** Maps the key of each marked value to a text such as "highest" or "≈ lowest". */
+export function markColumn(contenders: readonly Contender[], isLowest: boolean): Map<string, string> {
+  const leaders = selectLeaders(contenders.filter(isTested), isLowest);
+  // The test can retain a value that the reader sees far behind, because its errors exceed the displayed margins.
+  const isWithinReach = ({ shown }: Contender): boolean =>
+    contenders.every((rival) => (isLowest ? shown.low <= rival.shown.high : shown.high >= rival.shown.low));
+  const marked: Contender[] = leaders.filter((leader) => !isLowerBound(leader) && isWithinReach(leader));
+
+  const leadingNumber = (isLowest ? Math.min : Math.max)(...contenders.map(getDisplayedNumber));
+  const leading = contenders.filter((contender) => getDisplayedNumber(contender) === leadingNumber);
+  if (!leading.every((contender) => marked.includes(contender))) return new Map();
+
+  const isTied = leaders.length > 1 || contenders.some((rival) => !isTested(rival) && isWithinReach(rival));
+  const text = `${isTied ? TIE_PREFIX : ''}${isLowest ? 'lowest' : 'highest'}`;
+  return new Map(marked.map(({ key }) => [key, text]));
 }
 
 /**
@@ -92,7 +86,7 @@ export function selectComparable<Item extends Pick<Contender, 'rounds'>>(contend
  * selection (S. S. Gupta, "On Some Multiple Decision (Selection and Ranking) Rules", Technometrics 7, 1965). The limit
  * allows for every pair of contenders, because the data decides which of them leads.
  */
-export function selectLeaders(contenders: readonly Contender[], isLowest: boolean): Contender[] {
+function selectLeaders(contenders: readonly TestedContender[], isLowest: boolean): TestedContender[] {
   const { length } = contenders;
   const limit = computeBonferroniLimit(FALSE_POSITIVE_RATE, (length * (length - 1)) / 2);
   const leaders = contenders.filter(
@@ -108,7 +102,7 @@ export function selectLeaders(contenders: readonly Contender[], isLowest: boolea
  * The gap must exceed `limit` standard errors. It must also exceed the combined margins of the displayed intervals
  * (R. G. Newcombe, Statistics in Medicine 17, 1998, method 10), which allow for the coarse knots of a histogram.
  */
-function isClearlyAbove(upper: Contender, lower: Contender, limit: number): boolean {
+function isClearlyAbove(upper: TestedContender, lower: TestedContender, limit: number): boolean {
   const gap = upper.shown.value - lower.shown.value;
   return (
     gap > limit * Math.hypot(upper.error, lower.error) &&

@@ -10,11 +10,11 @@ import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
 import { type FleetRow, listFleetRows } from './fleet-rows';
 import { ModelDetails } from './model-details';
-import { type LowerModel, OWN_POLL_MS, type OwnValuesView } from './own-values';
+import { type LowerModel, OWN_POLL_MS, type OwnValuesView, type SlowerPair } from './own-values';
 import { countRounds, type Period, PERIOD_LABELS } from './periods';
 import { buildTaskPlot } from './plot-points';
 import { COLUMNS, type ColumnName, findLatency, findPrimary, listColumns, type Order, type Row } from './rows';
-import { describeGaps, explainMarks, explainValues } from './table-notes';
+import { describeGaps, explainComparison, explainValues, SLOWER_NOTE } from './table-notes';
 import { BUSIEST_FIRST, getGroupTitle, getRowKey, groupByTask, needsGroups } from './task-groups';
 import { TaskPlots } from './task-plot';
 import { buildValueColumns } from './value-column';
@@ -35,9 +35,17 @@ export interface ModelsProps {
   /** Only a node has own values, which it can compare with those of the other members. */
   readonly ownValues?: OwnValuesView;
   readonly lowerModels?: readonly LowerModel[] | undefined;
+  readonly slowerPairs?: readonly SlowerPair[] | undefined;
 }
 
-export function ModelsTable({ report, signalPath, round, ownValues, lowerModels }: ModelsProps): JSX.Element {
+export function ModelsTable({
+  report,
+  signalPath,
+  round,
+  ownValues,
+  lowerModels,
+  slowerPairs,
+}: ModelsProps): JSX.Element {
   const [period, setPeriod] = useState<Period>('week');
   const [order, setOrder] = useState(BUSIEST_FIRST);
   const [selected, setSelected] = useState<string>();
@@ -50,7 +58,17 @@ export function ModelsTable({ report, signalPath, round, ownValues, lowerModels 
   const shown = isPart ? part : all;
   const ownPath = ownValues && available?.models ? `/v1/own-values/success?rounds=${count}` : undefined;
   const { data: own } = usePolled<OwnSuccess>(ownPath, OWN_POLL_MS, version);
-  const view = { report, own, order, selected, ownValues, lowerModels, onOrder: setOrder, onSelect: setSelected };
+  const view = {
+    report,
+    own,
+    order,
+    selected,
+    ownValues,
+    lowerModels,
+    slowerPairs,
+    onOrder: setOrder,
+    onSelect: setSelected,
+  };
   return (
     <div class="model-results">
       {available?.models ? (
@@ -85,6 +103,7 @@ interface RowsProps {
   readonly selected: string | undefined;
   readonly ownValues: OwnValuesView | undefined;
   readonly lowerModels: ModelsProps['lowerModels'];
+  readonly slowerPairs: ModelsProps['slowerPairs'];
   readonly onOrder: (order: Order) => void;
   readonly onSelect: (key: string | undefined) => void;
 }
@@ -97,6 +116,7 @@ function Rows({
   selected,
   ownValues,
   lowerModels,
+  slowerPairs,
   onOrder,
   onSelect,
 }: RowsProps): JSX.Element {
@@ -118,6 +138,8 @@ function Rows({
         }
       : { onSort: () => onOrder(orderBestFirst(by)) };
   const shown = groupByTask(rows, order).flatMap((group) => group.slice(0, MAX_MODELS_PER_TASK));
+  const isSlower = (row: FleetRow): boolean =>
+    slowerPairs?.some(({ model, task }) => model === row.name && task === row.task) ?? false;
   const renderName = (row: FleetRow): JSX.Element => (
     <>
       <button
@@ -128,13 +150,18 @@ function Rows({
       >
         {row.name}
       </button>
-      <Labels row={row} lower={lowerModels?.find(({ model }) => model === row.name)} isGrouped={isGrouped} />
+      <Labels
+        row={row}
+        lower={lowerModels?.find(({ model }) => model === row.name)}
+        isSlower={isSlower(row)}
+        isGrouped={isGrouped}
+      />
     </>
   );
   // The own success replaces a phone's fixed latency column, so latency is the initial choice.
   const prefersLatency = chosen === BUSIEST_FIRST && columns.includes('own_success');
   const primary = (prefersLatency && findLatency(columns)) || findPrimary(columns, order);
-  const marksNote = explainMarks(rows, plots.length > 0);
+  const comparisonNote = explainComparison(rows, plots.length > 0);
   const titles = Object.fromEntries(columns.map((column) => [column, COLUMNS[column].title]));
   return (
     <>
@@ -167,7 +194,7 @@ function Rows({
           ...buildValueColumns(columns, primary).map((column) => ({ ...column, ...sortBy(column.name) })),
         ]}
       />
-      {marksNote ? <p class="note">{marksNote}</p> : null}
+      {comparisonNote ? <p class="note">{comparisonNote}</p> : null}
       {rows.length > shown.length ? (
         <p class="note">
           The table shows the first {MAX_MODELS_PER_TASK} models of each task, and omits{' '}
@@ -175,7 +202,10 @@ function Rows({
         </p>
       ) : null}
       {ownValues && result?.pooled?.models ? (
-        <p class="note">Select a model to compare all of your values with the other members'.</p>
+        <p class="note">
+          {shown.some(isSlower) ? `${SLOWER_NOTE} ` : ''}Select a model to compare all of your values with the other
+          members'.
+        </p>
       ) : null}
       {gapNote}
       <Footnotes>{explainValues(rows, result)}</Footnotes>
@@ -187,11 +217,12 @@ function Rows({
 interface LabelsProps {
   readonly row: FleetRow;
   readonly lower: LowerModel | undefined;
+  readonly isSlower: boolean;
   readonly isGrouped: boolean;
 }
 
 /** A finding about a whole model appears on each of its rows, but need not apply to every task. */
-function Labels({ row: { regressions, coverage }, lower, isGrouped }: LabelsProps): JSX.Element {
+function Labels({ row: { regressions, coverage }, lower, isSlower, isGrouped }: LabelsProps): JSX.Element {
   const scope = isGrouped ? ' overall' : '';
   return (
     <>
@@ -200,6 +231,7 @@ function Labels({ row: { regressions, coverage }, lower, isGrouped }: LabelsProp
         <small class="worse">has become worse{regressions.some(({ task }) => task !== null) ? '' : scope}</small>
       ) : null}
       {lower ? <small class="worse">{describeClearDifference(lower.measures, 'lower') + scope}</small> : null}
+      {isSlower ? <small class="worse">{describeClearDifference(['latency_p50'], 'higher')}</small> : null}
     </>
   );
 }

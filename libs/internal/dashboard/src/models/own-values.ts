@@ -18,6 +18,12 @@ export interface LowerModel {
   readonly measures: readonly string[];
 }
 
+/** A model–task pair whose latency is clearly higher at this node's gateway. */
+export interface SlowerPair {
+  readonly model: string;
+  readonly task: string;
+}
+
 export interface OwnValuesView {
   /** Compares the node's gateway with the other members, for the selected model. */
   readonly Comparison: ComponentType<OwnComparisonProps>;

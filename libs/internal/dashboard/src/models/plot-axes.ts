@@ -12,7 +12,7 @@ type Pixels = readonly [start: number, end: number];
 
 /** The space beyond the outermost intervals, as a share of their range. */
 const PADDING = 0.07;
-/** An interval can reach 0, so the axis covers only this factor below each cost. */
+/** An interval can come close to 0, so the axis covers only this factor below each cost. */
 const MAX_COST_FACTOR = 3;
 const MIN_TICK_PIXELS = 44;
 

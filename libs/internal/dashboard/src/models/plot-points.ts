@@ -51,7 +51,7 @@ export function buildTaskPlot(rows: readonly FleetRow[]): TaskPlot | undefined {
     remaining = remaining.filter(test);
   };
   retain(({ cells }) => cells.cost_efficiency?.interval, 'the cost in this task is unknown');
-  retain((row) => readInterval(row, 'cost_efficiency').value > 0, 'the axis cannot show a cost of 0');
+  retain((row) => readInterval(row, 'cost_efficiency').low > 0, 'the cost may be 0, which the axis cannot show');
   const scored = remaining.filter(({ cells }) => cells.quality_score?.interval).length;
   const outcome = scored >= Math.max(MIN_POINTS, remaining.length / 2) ? 'quality_score' : 'success_rate';
   retain(

@@ -45,7 +45,7 @@ export interface Cell {
   readonly detail?: string;
   /** Absent if the cell only explains why it has no value. */
   readonly sortValue?: number;
-  /** The value and its interval, in the units of a signal. Only a pair's pooled values have it. */
+  /** The value and its interval, in the units of a signal. Only pooled values have it. */
   readonly interval?: DisplayedValue;
   /** A text such as "highest", if the value leads in its task. */
   readonly mark?: string;

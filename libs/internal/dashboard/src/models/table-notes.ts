@@ -18,6 +18,9 @@ import { type ColumnName, listColumns } from './rows';
 import { getRowKey } from './task-groups';
 import { describeSparseModels } from './wording';
 
+export const SLOWER_NOTE =
+  'Your higher latency refers to the last four rounds. Its cause can be a slower host, or longer answers.';
+
 /** Describes the models and pairs that have no row. The text is empty if there are none. */
 export function describeGaps(
   rows: readonly FleetRow[],
@@ -53,12 +56,13 @@ function countWithheldPairs(rows: readonly FleetRow[], { withheld }: PublishedSi
 const hasMarks = (rows: readonly FleetRow[]): boolean =>
   rows.some(({ cells }) => Object.values(cells).some((cell) => cell?.mark));
 
-/** The text is empty if the table has no marks and no plot. */
-export const explainMarks = (rows: readonly FleetRow[], hasPlot: boolean): string =>
+/** Explains how far the rows can be compared. The text is empty if they have no marks, missing rounds or plot. */
+export const explainComparison = (rows: readonly FleetRow[], hasPlot: boolean): string =>
   [
     hasMarks(rows) &&
-      'Marks show the highest or lowest value in a task, and ≈ means that several models cannot be told apart.',
-    hasMarks(rows) && rows.some(({ coverage }) => coverage) && 'Rows with clearly different rounds are not compared.',
+      'Marks show the highest or lowest value in a task, and ≈ means that the lead is shared or uncertain.',
+    rows.some(({ coverage }) => coverage) &&
+      'A row that lacks rounds may have missed an outage, or may cover only peak hours.',
     (hasMarks(rows) || hasPlot) &&
       'Members send different prompts to different models, so the order can differ on your own prompts.',
   ]
@@ -82,9 +86,7 @@ export function explainValues(rows: readonly FleetRow[], result: PublishedSignal
     'Each router counts a limited number of requests, so counts can be lower than the traffic.',
     WEIGHT_NOTE,
     result?.pooled?.pairs &&
-      'A column has marks only if some model of the task is clearly behind. Values are compared only if they cover nearly the same rounds, and "at least" is never marked.',
-    rows.some(({ coverage }) => coverage) &&
-      'A row with fewer rounds can look worse, for example if it was decrypted only at peak hours.',
+      'A column has marks only if some model of the task is clearly behind, and the leading value has enough data. The mean latency has no marks if the task has medians.',
     Object.values(result?.pooled?.pairs ?? {}).some((pair) => pair.single_rounds) &&
       'Every round adds noise, so a period can withhold a value that one of its rounds has.',
     result &&

@@ -32,9 +32,16 @@ describe('when it selects the points', () => {
   it('names each omitted model with the reason', () =>
     expect(buildTaskPlot([...SCORED, createRow('c'), createRow('d', 0), createRow('e', 1e-6)])?.omissions).toEqual([
       'Omitted, because the cost in this task is unknown: c.',
-      'Omitted, because the axis cannot show a cost of 0: d.',
+      'Omitted, because the cost may be 0, which the axis cannot show: d.',
       'Omitted, because the quality is unknown: e.',
     ]));
+
+  it('omits a model whose cost is positive only by its noise', () => {
+    const row = createRow('c', undefined, 0.7);
+    const cost = { text: 'under 0.003', interval: { value: 1e-9, low: 0, high: 3e-9 } };
+    const plot = buildTaskPlot([...SCORED, { ...row, cells: { ...row.cells, cost_efficiency: cost } }]);
+    expect(plot?.omissions).toEqual(['Omitted, because the cost may be 0, which the axis cannot show: c.']);
+  });
 
   it('plots success if fewer than half have a quality', () => {
     const plot = buildTaskPlot([...SCORED, ...['c', 'd', 'e'].map((name) => createRow(name, 1e-6))]);

@@ -109,7 +109,8 @@ export function TaskPlots({ plots, isGrouped }: { plots: readonly TaskPlot[]; is
         </ol>
       ) : null}
       <p class="note">
-        The bars are the table's 95% intervals.
+        The bars are the table's 95% intervals. The cost is the price of a token, so a model that writes more can cost
+        more per request.
         {plot.points.some(({ isPartial }) => isPartial) ? ' A hollow point lacks some rounds of the period.' : ''}{' '}
         {plot.omissions.join(' ')}
       </p>
