@@ -6,7 +6,7 @@ export {
   SMALL_FLEET_ADVICE,
   describeRegression,
 } from './describe';
-export { estimateDetection } from './plan';
+export { ASSUMED_DAILY_REQUESTS, estimateDetection } from './plan';
 export { type FollowedReport, RegressionFollower, summariseWithinLimit } from './follower';
 export { getRegressionStatus, listHistoryConditions, listRegressionConditions } from './problems';
 export { buildRegressionReport } from './report';

@@ -21,7 +21,9 @@ const POWER_ERRORS = 0.84;
 const PLAN_ALLOWANCE = 1.25;
 /** With the study's judges, the net win rate falls by this much for each unit of correct answers that is lost. */
 const JUDGE_SENSITIVITY = 0.63;
-const ASSUMED = { comparisonsPerDay: 50, requestsPerDay: 4000, successRate: 0.95 };
+/** The requests that each gateway of a planned fleet is assumed to report per day. */
+export const ASSUMED_DAILY_REQUESTS = 4000;
+const ASSUMED = { comparisonsPerDay: 50, requestsPerDay: ASSUMED_DAILY_REQUESTS, successRate: 0.95 };
 /** A smaller advantage over one gateway is within the error of the estimate. */
 const CLEAR_ADVANTAGE = 0.8;
 

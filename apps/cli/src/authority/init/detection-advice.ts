@@ -12,6 +12,9 @@ import { buildSignedFields } from '@secagg/schema/internal';
 import { type SignalSettings } from '../policy/vector-options';
 import { FIRST_FIELDS, MAX_PARTICIPANTS, planSignalCost, type RoundCost } from '../policy/first-plan';
 import { UsageError } from '../../output';
+import { explainEncryptedPairs } from './assumed-traffic';
+
+const getIntervalMs = (content: SignalSettings): number => content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
 
 /** Returns the variance of the noise in a sum of `routers` contributions, for a round that costs `rho`. */
 function computeNoiseVariance(policy: ClusterPolicy, sensitivity: number, rho: number, routers: number): number {
@@ -32,7 +35,7 @@ function estimateForFleet(policy: ClusterPolicy, content: SignalSettings, rho: n
     tasks: (content.tasks ?? DEFAULT_TASKS).length,
     fields,
     noiseVariance: computeNoiseVariance(policy, requestNorm({ fields }), rho, routers),
-    intervalMs: content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs,
+    intervalMs: getIntervalMs(content),
   });
 }
 
@@ -67,6 +70,9 @@ export function describeDetectableLoss(
   const routers = chooseFleetSize(policy, expected);
   const { rho } = planSignalCost(policy, cost);
   const estimate = estimateForFleet(policy, content, rho, routers);
+  // The minimum per pair does not apply to comparisons.
+  const explanation = estimate.measure === 'success' && explainEncryptedPairs(policy, routers, getIntervalMs(content));
+  if (explanation) return explanation;
   const subject = estimate.measure === 'comparison' ? "a watched model's correct answers" : "a model's success rate";
   const lines = [
     `Estimate: within a week, ${routers} gateways (--routers) detect ${formatLoss(estimate.points)} in ${subject}. ` +
