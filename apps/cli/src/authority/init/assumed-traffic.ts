@@ -16,10 +16,10 @@ export function explainEncryptedPairs(
   intervalMs: number,
 ): string[] | undefined {
   const { layout } = policy;
-  const pairs = layout?.pairs;
-  if (!pairs?.minimum) return undefined;
+  if (!layout?.pairs?.minimum) return undefined;
+  const { pairs } = layout;
   const terms = { ...policy, layout: { ...layout, pairs } };
-  const { neededRequests } = planPairMinimum(terms, pairs.minimum.routers, { routers });
+  const { neededRequests } = planPairMinimum(terms, layout.pairs.minimum.routers, { routers });
   const pairCount = pairs.models.length * pairs.tasks.length;
   const periodMs = Math.max(intervalMs, Math.min(MAX_INTERVALS * intervalMs, MAX_PERIOD_MS));
   const fleetRequests = (routers * ASSUMED_DAILY_REQUESTS * periodMs) / DAY_MS;
