@@ -131,7 +131,9 @@ it('reports a download that keeps failing in the background', async () => {
     name === 'transcript' ? pause(40_000, signal).then(() => Promise.reject(outage())) : undefined;
   member.startRound();
   await member.until(() => member.list('transcript').length === 4, 2 * DOWNLOAD_MS);
-  expect(member.tasks.listConditions('operator')).toMatchObject([{ detail: expect.stringContaining('committee_work') }]);
+  expect(member.tasks.listConditions('operator')).toMatchObject([
+    { detail: expect.stringContaining('committee_work') },
+  ]);
 });
 
 it('attests a large round whose epoch is replaced during the download', async () => {
