@@ -1,8 +1,9 @@
 /** Rotates the authority's key in a directory that was restored from before the admission of perth. */
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
 import { hex } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { Fleet } from '../support/fleet';
 import {
@@ -71,6 +72,12 @@ describe('after a hand-over that did not merge', () => {
     (line) => expectRejected(line),
   );
 
+  it('compares a publication that has a token', async () => {
+    writeFileSync(fleet.at('token'), 'ab'.repeat(32), { mode: 0o600 });
+    const { status, err } = await fleet.run('fleet publish', 'fleet', '--token-file', fleet.at('token'));
+    expect({ status, err }).toEqual({ status: 1, err: expect.stringMatching(REJECTION) });
+  });
+
   it('does not replace the key again', async () => {
     await expectRejected('fleet hand-over');
     expect(directory.handOvers()).toHaveLength(1);
@@ -121,6 +128,17 @@ it('completes an interrupted hand-over, but rejects its publication', async () =
   new FleetDirectory(directory.path).handOver();
   await expectRejected('fleet hand-over');
   await expectRejected('fleet publish');
+});
+
+it('publishes a hand-over to a node with a token, without a warning', async () => {
+  await fleet.secagg('fleet', 'hand-over', '--out', SIGNED, '--json');
+  const token = fleet.at('node-token');
+  writeFileSync(token, 'cd'.repeat(32), { mode: 0o600 });
+  const settings = { SECAGG_TOKEN_FILE: token, SECAGG_COORDINATOR_URL: await claimUnreachableUrl() };
+  const node = await fleet.startNode('oslo', settings);
+  const { status, err } = await fleet.run(`fleet publish ${node.url}`, 'fleet', '--token-file', token);
+  await fleet.stopNode('oslo');
+  expect({ status, err }).toEqual({ status: 0, err: '' });
 });
 
 describe('when the coordinator receives the new key', () => {

@@ -1,5 +1,5 @@
 /** Follows the procedures for a restored fleet directory and a stolen key, one after another on the same fleet. */
-import { copyFileSync, rmSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { hex } from '@secagg/protocol';
 import { fetchPublished, listMembers, replaceDirectory } from '../support/membership';
 import { followOffline, takeOffline } from '../support/offline-authority';
@@ -19,7 +19,6 @@ async function outdateBackup(revoked: string, admitted: string): Promise<void> {
 }
 
 async function restoreDirectory(): Promise<void> {
-  rmSync(fleet.at('fleet.old'), { recursive: true, force: true });
   await rehearsal.follow('Restore the fleet directory', { example: 0, values: { BACKUP: 'backup' } });
 }
 

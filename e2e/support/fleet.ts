@@ -127,8 +127,8 @@ export class Fleet {
    * Runs a command that may fail. Unlike `operate`, it passes `--dir` and leaves the working directory unchanged, so
    * a later command without `--dir` cannot find the fleet's keys.
    */
-  run(line: string, directory = 'fleet'): ReturnType<typeof secagg> {
-    return secagg(...line.split(' '), '--dir', this.at(directory));
+  run(line: string, directory = 'fleet', ...args: string[]): ReturnType<typeof secagg> {
+    return secagg(...line.split(' '), ...args, '--dir', this.at(directory));
   }
 
   /** Like `run`, but expects success without anything on standard error, and returns the output. */

@@ -46,6 +46,12 @@ describe('when the directory lacks a published change', () => {
     await expect(compare()).rejects.toThrow(loss);
   });
 
+  it('rejects the loss of a new key, although it has renewed the old one', async () => {
+    published.rotate('lima');
+    restored.renew('lima');
+    await expect(compare()).rejects.toThrow('restore an earlier key of lima');
+  });
+
   it('rejects versions that the coordinator would not accept', async () => {
     published.renew('lima');
     await expect(compare()).rejects.toThrow('need higher versions');

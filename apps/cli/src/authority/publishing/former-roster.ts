@@ -53,9 +53,20 @@ export const describeUncompared = ({ message }: SecaggError): string =>
   "could not compare the documents with the coordinator's roster, so check with secagg fleet show that they list " +
   `every member and revoke every party that must stay out: ${message}`;
 
+/** Tries the directory's keys first, because a coordinator accepts documents even with a token that cannot read. */
+async function fetchServed(url: string, directory: FleetDirectory, tokenFile?: string): Promise<FleetDocuments> {
+  try {
+    return await withCoordinator(url, { directory }, (client) => client.fleet());
+  } catch (error) {
+    if (tokenFile === undefined || !(error instanceof SecaggError) || isOutcomeUnknown(error.code)) throw error;
+    return withCoordinator(url, { tokenFile }, (client) => client.fleet());
+  }
+}
+
 /**
  * Applies {@link checkFormerRoster} to every service, if the documents follow a hand-over. A coordinator that denies
  * the read must still receive them, because it learns the authority's new key only from the documents.
+ * @param tokenFile the token of the only service, which is either a node or a coordinator
  * @returns the error of each unavailable service, which must not receive the documents unchecked if it comes back
  * @throws CommandError if a roster fails the check
  */
@@ -64,13 +75,14 @@ export async function checkFormerRosters(
   documents: FleetDocuments,
   urls: readonly string[],
   warn: Warn,
+  tokenFile?: string,
 ): Promise<Map<string, SecaggError>> {
   const unavailable = new Map<string, SecaggError>();
   if (!rosterMessage.decode(documents.roster.body).hand_overs) return unavailable;
   const next = verifyFleet(directory.publicKey(), documents);
   const check = async (url: string): Promise<void> => {
     try {
-      checkFormerRoster(directory, next, await withCoordinator(url, { directory }, (client) => client.fleet()));
+      checkFormerRoster(directory, next, await fetchServed(url, directory, tokenFile));
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
       if (isOutcomeUnknown(error.code)) unavailable.set(url, error);

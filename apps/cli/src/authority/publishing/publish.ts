@@ -19,6 +19,14 @@ export interface Publication {
 
 const formatOutcome = ({ code, message }: SecaggError): string => `${code}: ${message}`;
 
+/** @throws UsageError if the token would be sent to several services */
+export function checkTokenTargets(urls: readonly string[], tokenFile: string | undefined): void {
+  if (tokenFile !== undefined && urls.length > 1)
+    throw new UsageError(
+      '--token-file can only be used with a single URL, so that the token is not sent to other services',
+    );
+}
+
 /**
  * Sends the documents to every URL. An unreachable service does not affect the others.
  * @param tokenFile the file with a node's bearer token
@@ -28,10 +36,7 @@ export async function publishTo(
   { documents, freshness }: { readonly documents?: FleetDocuments; readonly freshness?: FreshnessProof },
   tokenFile?: string,
 ): Promise<Outcomes> {
-  if (tokenFile !== undefined && urls.length > 1)
-    throw new UsageError(
-      '--token-file can only be used with a single URL, so that the token is not sent to other services',
-    );
+  checkTokenTargets(urls, tokenFile);
   const token = tokenFile === undefined ? undefined : readToken(tokenFile);
   const give = async (client: CoordinatorClient | RouterNodeClient): Promise<string> => {
     try {
@@ -71,13 +76,18 @@ export async function sendDirectory(directory: FleetDirectory, urls: readonly st
 }
 
 /**
- * Sends the directory's documents to services that need no token.
+ * Sends the directory's documents to the services.
  * @throws CommandError if they would undo a part of a roster from before a hand-over
  */
-export async function publishDirectory(directory: FleetDirectory, urls: readonly string[], warn: Warn) {
-  const unavailable = await checkFormerRosters(directory, directory.documents(), urls, warn);
+export async function publishDirectory(
+  directory: FleetDirectory,
+  urls: readonly string[],
+  warn: Warn,
+  tokenFile?: string,
+) {
+  const unavailable = await checkFormerRosters(directory, directory.documents(), urls, warn, tokenFile);
   const available = urls.filter((url) => !unavailable.has(url));
-  const done = await sendDirectory(directory, available);
+  const done = await sendDirectory(directory, available, tokenFile);
   const skipped = [...unavailable].map(([url, error]) => [parseServiceUrl(url).shown, formatOutcome(error)] as const);
   return { ...done, published: { ...done.published, ...Object.fromEntries(skipped) } };
 }

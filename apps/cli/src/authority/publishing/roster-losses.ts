@@ -15,17 +15,21 @@ interface Comparison {
   /** The party that has each serial number on the next roster. */
   readonly holders: ReadonlyMap<number, string>;
   readonly revocations: ReadonlyMap<string, Revocation>;
+  /** The earlier serial numbers that this directory has replaced for each party. Undefined without the key. */
+  readonly renewed: ReadonlyMap<string, readonly number[]> | undefined;
   readonly nowMs: number;
 }
 
 /** Returns one phrase for each kind of loss, such as `drop perth`. Each completes "the roster would". */
 export function listLosses(directory: FleetDirectory, next: FleetView, published: FleetView): string[] {
+  // The history of a copy without the key lacks what the authority has revoked and admitted since.
+  const history = existsSync(directory.at('authority.key')) ? readRevocations(directory.path) : undefined;
   const comparison: Comparison = {
     next,
     published,
     holders: new Map([...next.certificates.values()].map(({ serial, id }) => [serial, id])),
-    // The history of a copy without the key lacks what the authority has revoked and admitted since.
-    revocations: existsSync(directory.at('authority.key')) ? readRevocations(directory.path).revoked : new Map(),
+    revocations: history?.revoked ?? new Map(),
+    renewed: history?.renewed,
     nowMs: directory.now(),
   };
   const select = (isLost: (comparison: Comparison, theirs: Certificate) => boolean): string[] =>
@@ -58,7 +62,11 @@ function isReadmitted(comparison: Comparison, theirs: Certificate): boolean {
 function isKeyReverted(comparison: Comparison, theirs: Certificate): boolean {
   const ours = findAdmitted(comparison.next, theirs);
   if (!ours || comparison.published.revoked.has(theirs.serial) || isRevokedNext(comparison, theirs)) return false;
-  return ours.not_before_ms < theirs.not_before_ms && !sameBytes(ours.public_key, theirs.public_key);
+  if (sameBytes(ours.public_key, theirs.public_key)) return false;
+  // A renewal gives an old key a later date, so the directory must also have known the certificate that it replaces.
+  const { renewed } = comparison;
+  const isUnknown = renewed !== undefined && !renewed.get(theirs.id)?.includes(theirs.serial);
+  return isUnknown || ours.not_before_ms < theirs.not_before_ms;
 }
 
 function findAdmitted({ certificates, revoked }: FleetView, { id }: Certificate): Certificate | undefined {
