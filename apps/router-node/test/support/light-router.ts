@@ -3,7 +3,6 @@
  * requests, and waits for the attested outcome with the node's own code.
  */
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
 import {
   askToEnrol,
@@ -15,15 +14,10 @@ import {
 } from '@secagg/protocol';
 import { countDecided, signRead } from '@secagg/protocol/internal';
 import { accumulate, type PartyId, type RewardObservation, roundConfigMessage } from '@secagg/schema';
-import { parseAnyInvitation } from '../../apps/cli/src/invitation-format/short-invitation';
-import {
-  assertSecaggError,
-  CoordinatorContact,
-  isTransient,
-} from '../../apps/router-node/src/connection/coordinator-contact';
-import { isReportedFinished, pollRoundStatus } from '../../apps/router-node/src/fleet/unsigned-responses';
-import { OutcomeWait } from '../../apps/router-node/src/rounds/outcome-wait';
-import { type RouterParts } from '../../apps/router-node/src/rounds/router-parts';
+import { assertSecaggError, CoordinatorContact, isTransient } from '../../src/connection/coordinator-contact';
+import { isReportedFinished, pollRoundStatus } from '../../src/fleet/unsigned-responses';
+import { OutcomeWait } from '../../src/rounds/outcome-wait';
+import { type RouterParts } from '../../src/rounds/router-parts';
 
 /** A node's default settings. */
 const POLL_WAIT_MS = 25_000;
@@ -31,15 +25,17 @@ const RETRY_MAX_MS = 5000;
 
 export class LightRouter {
   private readonly identity: Identity;
-  private readonly invitation: ReturnType<typeof parseAnyInvitation>;
   private readonly client: CoordinatorClient;
   private readonly contact = new CoordinatorContact(Date.now, RETRY_MAX_MS);
   private readonly stopped = new AbortController();
   private contribution: Uint8Array | undefined;
 
-  constructor(id: string, url: string, invitationFile: string) {
+  constructor(
+    id: string,
+    url: string,
+    private readonly invitation: Parameters<typeof askToEnrol>[0],
+  ) {
     this.identity = { id: id as PartyId, secretKey: new Uint8Array(randomBytes(32)) };
-    this.invitation = parseAnyInvitation(readFileSync(invitationFile, 'utf8'));
     const keys = {
       authorityKey: this.invitation.authority,
       party: this.identity.id,
