@@ -41,7 +41,7 @@ type WaitParts = Pick<RouterParts, 'client' | 'contact' | 'config' | 'context' |
 export class OutcomeWait {
   private startMs = performance.now();
   private outages = 0;
-  /** Undefined until the shortest wait is over, because most outcomes arrive before that. */
+  /** Undefined until the shortest wait has expired, because most outcomes arrive before that. */
   private plan: WaitPlan | undefined;
 
   /** @param findSize resolves to undefined if an attested outcome would be of no use to this node */
@@ -57,9 +57,9 @@ export class OutcomeWait {
   }
 
   /**
-   * Polls until the outcome arrives. If the wait is already over, it requests the outcome once more.
+   * Polls until the outcome arrives. If the wait has already expired, it requests the outcome once more.
    * @returns undefined if the node should now download the transcript
-   * @throws SecaggError if a response is invalid, or if requests still fail when the wait is over
+   * @throws SecaggError if a response is invalid, or if requests still fail when the wait has expired
    */
   async pollOutcome(terms: boolean, signal: AbortSignal): Promise<AttestedOutcome | undefined> {
     let wasPending = false;
@@ -75,7 +75,7 @@ export class OutcomeWait {
       if (typeof result !== 'string') return result;
       if (result === 'early') earlyResponses += 1;
       if (result === 'pending') [wasPending, earlyResponses] = [true, 0];
-      if (await this.isOver(signal)) return undefined;
+      if (await this.hasExpired(signal)) return undefined;
       if (!isLong && result === 'pending') await pause(clamp(this.remainingMs, 0, MIN_ATTESTATION_MS), signal);
     }
     // If the round expires during the wait, the coordinator ends the polls of all routers together.
@@ -88,7 +88,7 @@ export class OutcomeWait {
 
   /**
    * Fetches this node's inclusion proof, without verifying it.
-   * @throws SecaggError if there is no proof, or if requests still fail when the wait is over
+   * @throws SecaggError if there is no proof, or if requests still fail when the wait has expired
    */
   fetchInclusion(signal: AbortSignal): Promise<InclusionProof> {
     const { client, contact, context } = this.router;
@@ -99,7 +99,7 @@ export class OutcomeWait {
   }
 
   /**
-   * Repeats a request after transient errors, until the wait is over. It does not give up during an outage, because the
+   * Repeats a request after transient errors, until the wait expires. It does not give up during an outage, because the
    * transcript is then unavailable too.
    * @throws the request's last error
    */
@@ -110,7 +110,7 @@ export class OutcomeWait {
       } catch (error) {
         assertSecaggError(error, signal);
         if (!isTransient(error)) throw error;
-        if (!(await this.waitOutOutage(signal)) && (await this.isOver(signal))) throw error;
+        if (!(await this.waitOutOutage(signal)) && (await this.hasExpired(signal))) throw error;
         await this.router.contact.backOff(attempt, signal);
       }
     }
@@ -135,7 +135,7 @@ export class OutcomeWait {
     return performance.now() - polledAtMs < waitMs / 2 ? 'early' : 'pending';
   }
 
-  private async isOver(signal: AbortSignal): Promise<boolean> {
+  private async hasExpired(signal: AbortSignal): Promise<boolean> {
     if (this.remainingMs <= 0) await this.makePlan(signal);
     return this.remainingMs <= 0;
   }
