@@ -200,8 +200,9 @@ function readExpectations(payload: JsonObject): RequestExpectations {
 
 /** The rows of the hook and of `@secagg/ai-sdk` omit the conversation, and state the fact instead. */
 function mayBeSilent({ model, response, completion_tokens: tokens, secagg, messages }: JsonObject): boolean {
+  const finishReasons = listFinishReasons(response);
   return (
-    isEndOfClaudeTurn({ model, finishReasons: listFinishReasons(response), outputTokens: asNumber(tokens) }) &&
+    isEndOfClaudeTurn({ models: [model], finishReasons, outputTokens: asNumber(tokens) }) &&
     (asObject(secagg)?.follows_tool_result === true || followsToolResult(messages))
   );
 }

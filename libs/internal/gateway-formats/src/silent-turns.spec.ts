@@ -45,11 +45,21 @@ describe("Claude's empty answer in a row", () => {
 
 describe("Claude's empty answer in a span", () => {
   const RESULT = [{ role: 'user', parts: [{ type: 'tool_call_response' }] }];
+  const ALIAS = { 'gen_ai.request.model': 'large', 'gen_ai.response.model': 'claude-opus' };
+  const RAW_RESULT = {
+    'gen_ai.input.messages': undefined,
+    'llm.input_messages.0.message.role': 'user',
+    'input.value': JSON.stringify({ messages: [{ role: 'user', content: [{ type: 'tool_result' }] }] }),
+  };
 
   it.each<[string, string, Values]>([
     ['a tool result', 'success', {}],
     ['no recorded prompt', 'failure', { 'gen_ai.input.messages': undefined }],
     ['another model behind the name', 'failure', { 'litellm.provider.model': 'openai/gpt' }],
+    ['its name only in the response', 'success', ALIAS],
+    ['its name only in the request', 'success', { 'gen_ai.response.model': 'large' }],
+    ['the name of another model', 'failure', { 'gen_ai.request.model': 'gpt' }],
+    ['a tool result only in the raw request', 'success', RAW_RESULT],
   ])('with %s counts as %s', (_, expected, values) => {
     const row = mapBareSpan({
       'gen_ai.operation.name': 'chat',

@@ -6,8 +6,8 @@ import { asList, asObject, asText } from './fields';
 import { announcesToolCalls, judgeFinishReasons } from './provider-codes';
 
 interface EmptyAnswer {
-  /** The provider's name for the model, if the report has one. */
-  readonly model: unknown;
+  /** The values in the report that can be the provider's name for the model. */
+  readonly models: readonly unknown[];
   readonly finishReasons: readonly unknown[];
   readonly outputTokens: number | undefined;
 }
@@ -20,9 +20,9 @@ const RESULT_ROLES: ReadonlySet<unknown> = new Set(['tool', 'function']);
 const RESULT_PARTS: ReadonlySet<unknown> = new Set(['tool_result', 'tool_call_response']);
 
 /** Returns true if the model is Claude, and nothing in the report contradicts a normal end of its turn. */
-export function isEndOfClaudeTurn({ model, finishReasons, outputTokens = MIN_OUTPUT_TOKENS }: EmptyAnswer): boolean {
-  const name = asText(model);
-  const isClaude = name === undefined ? finishReasons.includes('end_turn') : /claude/i.test(name);
+export function isEndOfClaudeTurn({ models, finishReasons, outputTokens = MIN_OUTPUT_TOKENS }: EmptyAnswer): boolean {
+  const names = models.flatMap((model) => asText(model) ?? []);
+  const isClaude = names.length === 0 ? finishReasons.includes('end_turn') : names.some((name) => /claude/i.test(name));
   const verdict = judgeFinishReasons(finishReasons);
   const hasStopped = (verdict === 'stop' || verdict === 'neutral') && !finishReasons.some(announcesToolCalls);
   return isClaude && hasStopped && outputTokens >= MIN_OUTPUT_TOKENS;

@@ -127,7 +127,7 @@ export function readRequestExpectations(attributes: Attributes): RequestExpectat
 }
 
 /** Only Langfuse and OpenInference record the messages in the provider's own format. */
-function readRawMessages(attributes: Attributes): unknown {
+export function readRawMessages(attributes: Attributes): unknown {
   const request = asObject(readStructure(attributes, 'input.value'));
   return readLangfuseInput(attributes)?.messages ?? request?.messages ?? request?.input;
 }

@@ -15,6 +15,7 @@ import {
   listWholeTexts,
   readAnswer,
   readPrompt,
+  readRawMessages,
   readRawResponse,
   readRequestExpectations,
   requestsBackground,
@@ -157,10 +158,12 @@ function readExpectations(
 }
 
 function mayBeSilent(finishReasons: readonly unknown[], { attributes, usage }: CallSpan): boolean {
-  // The requested model in LiteLLM's spans can be the operator's own name.
-  const model = findScalar(attributes, ['litellm.provider.model', ...NAMES.model]);
-  const isNormalEnd = isEndOfClaudeTurn({ model, finishReasons, outputTokens: usage.output });
-  return isNormalEnd && followsToolResult(readPrompt(attributes));
+  // The requested or the returned model can be the operator's own name. Only LiteLLM states which is the provider's.
+  const providerModel = findScalar(attributes, ['litellm.provider.model']);
+  const models = providerModel === undefined ? NAMES.model.map((name) => attributes.get(name)) : [providerModel];
+  if (!isEndOfClaudeTurn({ models, finishReasons, outputTokens: usage.output })) return false;
+  // OpenInference's flattened messages can omit the types of Anthropic's content blocks.
+  return followsToolResult(readPrompt(attributes)) || followsToolResult(readRawMessages(attributes));
 }
 
 /** Returns true if the finish reason or the number of tokens shows that the recorded answer may be incomplete. */
