@@ -23,6 +23,8 @@ export class DownloadCancelled extends Error {}
 
 export class Downloads {
   private readonly active = new Map<AbortController, Download>();
+  /** The keys of the rounds whose download has been deferred, in the order in which they began to wait. */
+  private readonly waiting = new Set<string>();
 
   /**
    * Runs a download together with the work that retains its bytes. At most one transcript of each kind is in memory.
@@ -36,10 +38,16 @@ export class Downloads {
     signal: AbortSignal,
     work: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    if (kind !== 'views' && [...this.active.values()].some((other) => other.kind === kind))
-      throw new DownloadDeferred("another round's transcript is being downloaded");
+    const key = roundKey(cluster, round);
+    if (kind !== 'views') {
+      if ([...this.active.values()].some((other) => other.kind === kind)) {
+        this.waiting.add(key);
+        throw new DownloadDeferred("another round's transcript is being downloaded");
+      }
+      this.waiting.delete(key);
+    }
     const cancellation = new AbortController();
-    this.active.set(cancellation, { kind, key: roundKey(cluster, round), epoch });
+    this.active.set(cancellation, { kind, key, epoch });
     try {
       const result = await withEitherSignal(signal, cancellation.signal, work);
       cancellation.signal.throwIfAborted();
@@ -47,6 +55,12 @@ export class Downloads {
     } finally {
       this.active.delete(cancellation);
     }
+  }
+
+  /** Returns the rounds that wait for a download, longest wait first. Forgets those that are no longer requested. */
+  listWaiting(isRequested: (key: string) => boolean): string[] {
+    for (const key of this.waiting) if (!isRequested(key)) this.waiting.delete(key);
+    return [...this.waiting];
   }
 
   cancel(reason: string, isSelected: (download: Download) => boolean): void {
