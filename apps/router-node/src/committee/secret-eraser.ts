@@ -44,7 +44,8 @@ export class SecretEraser {
   /** Wipes the seeds of the removed seats even if the disk fails. */
   private removeDueSeats(): void {
     const { seats } = memberState(this.member);
-    const before = [...seats.keys()];
+    // Include the epochs of verified rounds, because a new seat can displace an uncertified seat between two runs.
+    const before = [...new Set([...seats.keys(), ...this.rounds.deadlines.keys()])];
     try {
       this.epochs.eraseDue(this.rounds.deadlines);
     } finally {
