@@ -118,9 +118,12 @@ function formatTwoDigits(value: number, round: (scaled: number) => number): stri
   return String(Number((digits * step).toPrecision(2)));
 }
 
+/** Returns the number that {@link formatRange} shows for a lower bound. */
+export const roundLowerBound = (low: number): number => Number(formatTwoDigits(low, Math.floor));
+
 /** Formats an asymmetric interval as "4.1 (2.8–6)" or "at least 2.8". The bounds are rounded outwards. */
 export function formatRange({ value, low, high }: DisplayedValue): string {
-  const from = formatTwoDigits(low, Math.floor);
+  const from = roundLowerBound(low);
   if (high === Infinity) return `at least ${from}`;
   return `${formatTwoDigits(value, Math.round)} (${from}–${formatTwoDigits(high, Math.ceil)})`;
 }

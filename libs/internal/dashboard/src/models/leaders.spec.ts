@@ -66,4 +66,8 @@ describe('with values of 3 and 10', () => {
     ['a distant value without an error', create('c', 8, undefined), { a: 'lowest' }],
     ['a distant value with a large hidden error', create('c', 8, 4, 0.5), { a: '≈ lowest' }],
   ])('handles %s', (_, contender, marks) => expect(markLowest(...others, contender)).toEqual(marks));
+
+  it('marks nothing if a bound leads only after it is rounded down', () => {
+    expect(markLowest(create('a', 10.6, 0.5), createBound('b', 10.9, 11), create('c', 40, 0.5))).toEqual({});
+  });
 });

@@ -1,6 +1,11 @@
 /** Marks the highest or lowest values among the rows of each task (docs/design/adr/0260). */
 import { type PublishedSignal } from '@secagg/coordinator-api';
-import { computeBonferroniLimit, type DisplayedQuantity, type DisplayedValue } from '@secagg/schema/internal';
+import {
+  computeBonferroniLimit,
+  type DisplayedQuantity,
+  type DisplayedValue,
+  roundLowerBound,
+} from '@secagg/schema/internal';
 import { COLUMNS } from './rows';
 import { getRowKey, type TaskRow } from './task-groups';
 
@@ -62,7 +67,7 @@ function listMarkedQuantities(rows: readonly TaskRow[]): DisplayedQuantity[] {
 const isTested = (contender: Contender): contender is TestedContender => contender.error !== undefined;
 const isLowerBound = ({ shown }: Contender): boolean => shown.high === Infinity;
 const getDisplayedNumber = (contender: Contender): number =>
-  isLowerBound(contender) ? contender.shown.low : contender.shown.value;
+  isLowerBound(contender) ? roundLowerBound(contender.shown.low) : contender.shown.value;
 
 /** Maps the key of each marked value to a text such as "highest" or "≈ lowest". */
 export function markColumn(contenders: readonly Contender[], isLowest: boolean): Map<string, string> {
