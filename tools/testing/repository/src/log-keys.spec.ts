@@ -10,6 +10,7 @@ const spreads = {
   failureFields: ['code', 'detail', 'check', 'party', 'error'],
   ofRoundKey: ['cluster', 'round'],
   describe: ['epoch', 'member', 'reason'],
+  describeItem: ['kind', 'round'],
   address: ['host', 'port', 'socket'],
 };
 
