@@ -9,6 +9,8 @@ import { TASKS } from '../tasks';
 import { type DocumentsDirectory } from './documents-directory';
 
 const CHECK_INTERVAL_MS = 1000;
+/** A poll that is due usually renews the statement, so a problem is logged only after the poll or after this time. */
+const POLL_PATIENCE_MS = MINUTE_MS;
 /** How many times the node polls the coordinator within the maximum age that the policy allows. */
 const POLLS_WHEN_FRESH = 8;
 const POLLS_WHEN_DUE = 64;
@@ -50,9 +52,13 @@ export class FreshnessPoller {
    * withholds a revocation could otherwise delay the directory's copy by responding slowly.
    */
   async watch(signal: AbortSignal): Promise<void> {
+    let dueSinceMs: number | undefined;
     for (;;) {
       this.directory?.check();
-      this.check();
+      const nowMs = performance.now();
+      const isPollDue = this.node.fleet.view !== undefined && nowMs >= this.nextPollAtMs;
+      dueSinceMs = isPollDue ? (dueSinceMs ?? nowMs) : undefined;
+      if (dueSinceMs === undefined || nowMs - dueSinceMs >= POLL_PATIENCE_MS) this.check();
       await pause(CHECK_INTERVAL_MS, signal);
     }
   }

@@ -5,6 +5,7 @@ import { signedMessage } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { FleetTracker } from '../../src/connection/fleet-tracker';
+import { DocumentsDirectory } from '../../src/fleet/documents-directory';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
 
@@ -34,6 +35,30 @@ it('reads a new roster from documentsDir while a poll for freshness stalls', asy
     writeDocuments();
     await eventually('the roster', async () => (await node.client.status()).documents?.roster === 2);
     expect(poll).toHaveBeenCalledTimes(1);
+  } finally {
+    await node.stop();
+  }
+});
+
+it('reports a missing statement only if its first poll stalls for a minute', async () => {
+  jest.spyOn(FleetTracker.prototype, 'requestStatement').mockImplementation(async (signal) => {
+    await once(signal, 'abort');
+    throw signal.reason;
+  });
+  const readDirectory = jest.spyOn(DocumentsDirectory.prototype, 'check');
+  let monotonicMs = performance.now();
+  jest.spyOn(performance, 'now').mockImplementation(() => monotonicMs);
+  writeDocuments();
+  const node = await TestNode.start(
+    fleet.environment('router-0', await freePort(), { SECAGG_DOCUMENTS_DIR: directory }),
+  );
+  const isReported = (): boolean => node.log.some(({ freshness }) => freshness === 'missing');
+  try {
+    const reads = readDirectory.mock.calls.length;
+    await eventually('two further checks', () => readDirectory.mock.calls.length >= reads + 2);
+    expect(isReported()).toBe(false);
+    monotonicMs += 60_000;
+    await eventually('the report', isReported);
   } finally {
     await node.stop();
   }
