@@ -1,15 +1,21 @@
 /** Tests that real routers without a seat learn a result without the transcript, although the members are slow. */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
-import { type RoundPlan } from '@secagg/protocol';
+import type * as protocol from '@secagg/protocol/internal';
 import { readProofMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
 
-const SMALL = { minParticipantsPerGroup: 1 };
-/** Members at 1 Mbit/s need more than 25 s for this round's transcript. */
-const LARGE = { ...SMALL, keys: Array.from({ length: 18_000 }, (_, i) => `m:${i}`).sort() };
+// A real transcript of several megabytes would take a minute to build, so each contribution counts as a thousand.
+jest.mock('@secagg/protocol/internal', () => {
+  const actual = jest.requireActual<typeof protocol>('@secagg/protocol/internal');
+  const getAttestationTimes: typeof actual.getAttestationTimes = (round, contributions) =>
+    actual.getAttestationTimes(round, 1000 * contributions);
+  return { ...actual, getAttestationTimes };
+});
+
+const PLAN = { minParticipantsPerGroup: 1 };
 const ROLES = [
   ['took part in', true, 'round settled by its attested outcome'],
   ['missed', false, 'verified a round in which this node did not take part'],
@@ -30,8 +36,8 @@ let onRequest: (route: string, response: ServerResponse, url: string) => boolean
 const readParty = ({ headers }: IncomingMessage): string | undefined =>
   readProofMessage.decode(new Uint8Array(Buffer.from(String(headers['secagg-signature']), 'base64url'))).party;
 
-async function startFleet(preset?: 'unsigned-layout'): Promise<void> {
-  fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1, preset });
+async function startFleet(): Promise<void> {
+  fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet);
   [router, requests, attestations, onRequest] = [undefined, [], [], () => false];
   coordinator.intercept = (request, response) => {
@@ -59,12 +65,12 @@ afterEach(async () => {
 });
 
 /** Publishes the first round. If the router does not take part, it starts afterwards. */
-async function publish(takesPart: boolean, plan: Partial<RoundPlan> = SMALL): Promise<TestNode> {
+async function publish(takesPart: boolean): Promise<TestNode> {
   const start = (): Promise<TestNode> => TestNode.start(fleet.environment('router-1', coordinator.port));
   if (takesPart) router = await start();
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  await coordinator.publishRound(router ? [member, router] : [member], plan);
+  await coordinator.publishRound(router ? [member, router] : [member], PLAN);
   return (router ??= await start());
 }
 
@@ -93,10 +99,10 @@ describe.each(ROLES)('when a router %s a round', (_, takesPart, success) => {
   }
 
   it('waits longer than 25 s for the outcome of a large round', async () => {
-    await startFleet('unsigned-layout');
+    await startFleet();
     let poll: ServerResponse | undefined;
     onRequest = (route, response) => route === 'outcome' && !poll && Boolean((poll = response));
-    const node = await publish(takesPart, LARGE);
+    const node = await publish(takesPart);
     await eventually('a poll', () => poll !== undefined);
     monotonicMs += 25_000;
     sendNotFound(poll as ServerResponse);
@@ -145,8 +151,8 @@ describe.each(ROLES)('when a router %s a round', (_, takesPart, success) => {
     const node = await publish(takesPart);
     await eventually('a poll', () => poll !== undefined);
     // A node that has missed a round joins after its first full period.
-    if (!takesPart) await coordinator.publishRound([member], SMALL);
-    const key = await coordinator.publishRound([member, node], SMALL);
+    if (!takesPart) await coordinator.publishRound([member], PLAN);
+    const key = await coordinator.publishRound([member, node], PLAN);
     expect(coordinator.round(key).accepted.size).toBe(2);
   });
 });
@@ -156,7 +162,7 @@ it('fetches an earlier round while it waits for the latest outcome', async () =>
   releaseAttestations();
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  for (let rounds = 0; rounds < 2; rounds++) await coordinator.publishRound([member], SMALL);
+  for (let rounds = 0; rounds < 2; rounds++) await coordinator.publishRound([member], PLAN);
   onRequest = (_route, _response, url) => url.includes('/rounds/2/outcome');
   const node = (router = await TestNode.start(fleet.environment('router-1', coordinator.port)));
   await eventually('a poll for the latest outcome', () => count('outcome') > 0);
