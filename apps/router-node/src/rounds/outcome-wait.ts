@@ -131,8 +131,11 @@ export class OutcomeWait {
       .ask('attested-outcome', () => client.outcome(cluster, round, { waitMs, terms }, { signal, attempts: 1 }))
       .finally(() => outcomePolls.delete(this));
     if (attested) return attested;
-    if (waitMs < SHORT_POLL_MS) return 'unclear';
-    return performance.now() - polledAtMs < waitMs / 2 ? 'early' : 'pending';
+    const heldMs = performance.now() - polledAtMs;
+    if (waitMs >= SHORT_POLL_MS) return heldMs < waitMs / 2 ? 'early' : 'pending';
+    // Without this pause, immediate responses would cause continuous polls until the wait expires.
+    if (heldMs < waitMs) await pause(waitMs - heldMs, signal);
+    return 'unclear';
   }
 
   private async hasExpired(signal: AbortSignal): Promise<boolean> {

@@ -198,6 +198,14 @@ describe('when the outcome has expired', () => {
     expect(await finish(createWait(LARGE, router).pollOutcome(true, signal))).toEqual([{ result: undefined, atMs: 0 }]);
   });
 
+  it('does not poll continuously in the last seconds of the wait', async () => {
+    const wait = createWait(SMALL);
+    await jest.advanceTimersByTimeAsync(24_000);
+    const outcome = jest.spyOn(coordinator, 'outcome').mockImplementation(() => pause(1).then(() => undefined));
+    await finish(wait.pollOutcome(false, signal));
+    expect(outcome.mock.calls.length).toBeLessThanOrEqual(2);
+  });
+
   it('does not wait before it repeats a download that failed after 30 s', async () => {
     const wait = createWait(LARGE);
     await finish(wait.pollOutcome(false, signal));
