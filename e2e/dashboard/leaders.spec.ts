@@ -45,7 +45,7 @@ const chromium = findChromium();
     expect(await page.locator('[data-title="Requests"] .mark, [data-title="Success (%)"] .mark').count()).toBe(0);
   });
 
-  it('marks no mean latency beside the medians', async () => {
+  it('does not mark the mean latency if there are medians', async () => {
     expect(await page.locator('[data-title="Mean latency (s)"]').count()).toBeGreaterThan(0);
     expect(await page.locator('[data-title="Mean latency (s)"] .mark').count()).toBe(0);
   });

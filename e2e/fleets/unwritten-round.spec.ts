@@ -1,4 +1,4 @@
-/** Tests that a round whose record PostgreSQL rejects pauses a real fleet, which then continues by itself. */
+/** Tests that a real fleet pauses while PostgreSQL rejects a round's record, and then resumes automatically. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import pg from 'pg';
 import { Fleet } from '../support/fleet';

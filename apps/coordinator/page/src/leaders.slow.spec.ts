@@ -105,7 +105,7 @@ describe('if the model with the highest values has less data', () => {
     expect([listMarked(view, 'success_rate'), listMarked(view, 'quality_score')]).toEqual([['m0'], ['m1']]);
   });
 
-  it('marks nothing beside its lower bound', () => {
+  it('marks nothing in the column with its lower bound', () => {
     const view = simulateWith(() => ({ requests: 300 }), 1);
     expect(readDisplayedValue(view.result, 'm0:chat', 'latency_p95')?.high).toBe(Infinity);
     expect(listMarked(view, 'latency_p95')).toEqual([]);

@@ -78,7 +78,7 @@ describe('if one of several tasks is slower', () => {
       ['code', 'your latency is clearly higher'],
     ]));
 
-  it('names longer answers only beside a higher latency', () => {
+  it('mentions longer answers only if the latency is higher', () => {
     const readHint = (value: number) =>
       listRows({ avg_latency: { ...SLOWER, value, low: value - 6, high: value + 6 } })[1].badge?.hint;
     expect([readHint(36), readHint(-36)]).toEqual(['longer answers can cause this', undefined]);

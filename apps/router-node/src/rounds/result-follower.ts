@@ -116,7 +116,7 @@ export class ResultFollower {
     } finally {
       this.isPolling = false;
     }
-    // The outcome can take hours. Meanwhile, later calls remind a restored coordinator, and fetch earlier rounds.
+    // This wait can last for hours, so it must not block later calls from sending reminders or catching up.
     if (status?.phase === 'published' && !this.verifying.has(status.round)) await this.observe(status.round, signal);
     if (!this.isLatestOutdated) await this.catchUpIfDue(signal);
   }

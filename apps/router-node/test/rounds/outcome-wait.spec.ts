@@ -234,7 +234,7 @@ describe('when only the requests for the outcome and the proof fail', () => {
     expect(ends.map(({ result }) => result)).toEqual([PROOF, OUTCOME]);
   });
 
-  it('gives up when the wait is over', async () => {
+  it('stops retrying when the wait expires', async () => {
     coordinator.failsUntilMs = Infinity;
     const ends = await finish(createWait(SMALL).fetchInclusion(signal), createWait(SMALL).pollOutcome(false, signal));
     for (const { result, atMs } of ends) {

@@ -67,7 +67,7 @@ async function fetchServed(url: string, directory: FleetDirectory, tokenFile?: s
  * Applies {@link checkFormerRoster} to every service, if the documents follow a hand-over. A coordinator that denies
  * the read must still receive them, because it learns the authority's new key only from the documents.
  * @param tokenFile the token of the only service, which is either a node or a coordinator
- * @returns the error of each unavailable service, which must not receive the documents unchecked if it comes back
+ * @returns the error of each unavailable service. Do not publish to those services, because they were not checked.
  * @throws CommandError if a roster fails the check
  */
 export async function checkFormerRosters(

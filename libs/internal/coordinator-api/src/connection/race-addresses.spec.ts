@@ -135,14 +135,14 @@ describe('while a lookup is still in progress', () => {
     expect(await connected).toBe(attempts[1].socket);
   });
 
-  it('reports a refusal once the lookup confirms the address', async () => {
+  it('reports ECONNREFUSED after the lookup confirms the address', async () => {
     await refusePrevious();
     finishLookup([IPV4]);
     await expect(connected).rejects.toMatchObject({ code: 'ECONNREFUSED' });
     expect(attempts).toHaveLength(1);
   });
 
-  it('reports a refusal once the lookup fails', async () => {
+  it('reports ECONNREFUSED after the lookup fails', async () => {
     await refusePrevious();
     failLookup(new Error('getaddrinfo EAI_AGAIN'));
     await expect(connected).rejects.toMatchObject({ code: 'ECONNREFUSED' });

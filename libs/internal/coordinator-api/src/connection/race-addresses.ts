@@ -98,7 +98,7 @@ export function raceAddresses(
   });
 }
 
-/** Selects the failure that reveals most about the service. A refusal shows that its machine is reachable. */
+/** Selects the most informative error code. ECONNREFUSED shows that the service's machine is reachable. */
 function selectCode(codes: readonly (string | undefined)[]): string | undefined {
   if (codes.includes('ECONNREFUSED')) return 'ECONNREFUSED';
   return codes.find((code) => code !== undefined && !NO_ROUTE_CODES.has(code)) ?? codes[0];
