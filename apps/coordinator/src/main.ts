@@ -28,6 +28,11 @@ async function main(): Promise<void> {
       check: checkStart,
       start: async (owner) => {
         const coordinator = await startCoordinator(owner);
+        try {
+          host.recordDatabase(owner.config, process.env);
+        } catch (error) {
+          owner.logger.error({ error }, 'cannot record the database, so daily backups will fail until a restart');
+        }
         reload = () =>
           void coordinator.reload().catch((error: unknown) => {
             if (!(error instanceof host.ConfigError)) return owner.exit(error);

@@ -47,6 +47,7 @@ export {
   writeNextIdentity,
 } from './identity-file';
 export { createDataDirectory, ensurePrivateDatabase, readKeyFile, readTokenFile } from './key-file';
+export { type DatabaseRecord, readDatabaseRecord, recordDatabase } from './database-record';
 export { createDirectories, renameFile, syncPath } from './disk';
 export {
   createTermsRecord,
