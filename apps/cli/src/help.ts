@@ -40,6 +40,7 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     completion: 'print a shell completion script',
   },
   'Services:': {
+    service: 'install, upgrade or remove a systemd service',
     coordinator: 'run a coordinator',
     'router-node': 'run the node for one gateway',
     parent: 'run the service that adds up several fleets',

@@ -7,6 +7,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import {
+  BACK_UP_FOR_TIMER,
+  JOIN_FOR_INSTALLER,
   locateProgram,
   type ProgramName,
   runNode,
@@ -34,6 +36,8 @@ export async function launch(args: readonly string[]): Promise<void> {
   // A signal handler cannot run while a command blocks its thread, for example to wait for standard input.
   if (isInit && !LONG_RUNNING.includes(name)) return runInChild(args);
   if (name === SERVE_FOR_PARENT) return serveForParent(options[0] as ProgramName);
+  if (name === JOIN_FOR_INSTALLER) return (await import('./installer/node/join-task')).serveJoinTask();
+  if (name === BACK_UP_FOR_TIMER) return (await import('./backup/daily-backup')).runDailyBackup(options[0], options[1]);
   if (name === SET_UP_FOR_PARENT) exitWithParent();
   const { run } = await import('./run');
   return run(name === SET_UP_FOR_PARENT ? options : args);

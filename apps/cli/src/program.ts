@@ -22,6 +22,7 @@ import { privacyCommand } from './commands/privacy';
 import { programCommands } from './commands/programs';
 import { roundCommand } from './commands/round';
 import { routersCommand } from './commands/routers';
+import { serviceCommand } from './commands/service';
 import { settingsCommand } from './commands/settings';
 import { statusCommand } from './commands/status';
 import { suspicionCommand } from './commands/suspicion';
@@ -50,6 +51,7 @@ export function createProgram(output: Output): Command {
     clusterCommand,
     routersCommand,
     joinCommand,
+    serviceCommand,
     identityCommand,
     epochCommand,
     roundCommand,

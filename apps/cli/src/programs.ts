@@ -19,6 +19,12 @@ export const SET_UP_FOR_PARENT = '--set-up-for-parent';
 /** The first argument of a child process that runs a service of a local fleet. */
 export const SERVE_FOR_PARENT = '--serve-for-parent';
 
+/** The first argument of the child process that joins as the service's user. See installer/node/join-task.ts. */
+export const JOIN_FOR_INSTALLER = '--join-for-installer';
+
+/** The first argument of the process that secagg-backup.service starts. Installed units contain this text. */
+export const BACK_UP_FOR_TIMER = '--back-up-for-timer';
+
 /** The message with which the parent stops such a service. */
 export const STOP_MESSAGE = 'stop';
 

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { ConfigError, formatSetVariable } from '@secagg/host';
 import { command, group } from '../command';
 import { replaceFile } from '../files';
-import { HOOK_PATH } from '../litellm-hook';
+import { HOOK_PATH } from '../deploy-files';
 import { findLocalNode } from '../node/local-node';
 import { CommandResult, CommandError } from '../output';
 import { getServiceUrl, type SetUp } from '../service-set-up';

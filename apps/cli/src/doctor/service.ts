@@ -7,6 +7,7 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { ConfigError, HostFault, readIdentityFile, readPublicKey, settingName, takeStoreKey } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
 import { version } from '../../package.json';
+import { checkBackupTimer } from './backup-timer';
 import { checkCoordinator, COORDINATOR_TITLE } from './coordinator';
 import {
   badAuthorityKey,
@@ -57,6 +58,7 @@ export async function examine(
     ...found,
     ...checkDataDirectory(setUp),
     ...port.found,
+    ...(isNode(setUp) ? [] : checkBackupTimer()),
     ...(url === undefined ? [] : await checkCoordinator(url, { ...setUp, owner: getOwner(setUp) }, keys)),
     ...fleet,
   ];

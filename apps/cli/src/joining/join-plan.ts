@@ -34,7 +34,7 @@ export interface MemberOptions extends SignalDeclarations {
   readonly signalMeasures?: readonly string[];
 }
 
-interface JoinRequest {
+export interface JoinRequest {
   readonly url: string;
   readonly token: InvitationToken;
   readonly directory: string;

@@ -80,7 +80,7 @@ function findInFile(file: string, location: NodeLocation, warn: (text: string) =
   );
 }
 
-function listInvitees(tokens: ReadonlyMap<string, InvitationToken>): string {
+export function listInvitees(tokens: ReadonlyMap<string, InvitationToken>): string {
   if (tokens.size === 0) return '';
   return `, only for ${formatShortList([...tokens.keys()], MAX_NAMES_SHOWN)}`;
 }
@@ -111,7 +111,7 @@ function listPossibleNames(location: NodeLocation, file: string): string[] {
 }
 
 /** Returns the name of the node in a directory, if it has joined a fleet. */
-function readMemberId(directory: string): string | undefined {
+export function readMemberId(directory: string): string | undefined {
   const settings = readNodeSettings(directory);
   return typeof settings?.id === 'string' && !isStandalone(settings) ? settings.id : undefined;
 }

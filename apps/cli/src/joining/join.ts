@@ -7,7 +7,7 @@ import { type InvitationToken, SecaggError } from '@secagg/schema';
 import { parseWatchKeys, type WatchList } from '@secagg/schema/internal';
 import { isOutcomeUnknown } from '../failure';
 import { describeSharing } from '../features/sharing/describe-sharing';
-import { listSharingOptions, planOptIn, type SharingOptions } from '../features/sharing/opt-in';
+import { listSharingOptions, type OptIn, planOptIn, type SharingOptions } from '../features/sharing/opt-in';
 import { withFileLock } from '../files';
 import { getInvitedId } from '../invitation-format/invitation-file';
 import {
@@ -23,7 +23,7 @@ import { withCoordinator } from '../services';
 import { enrol, type EnrolledNode } from './enrol';
 import { type GatewayLines, locateGatewayLines, recordGatewayLines, saveGatewayLines } from './gateway-lines';
 import { type Guarantee, recordGuarantee } from './guarantee';
-import { type JoinPlan, type MemberOptions, planJoin } from './join-plan';
+import { type JoinPlan, type JoinRequest, type MemberOptions, planJoin } from './join-plan';
 import { chooseDirectory, hasUsed, type JoinSource } from './join-source';
 import { listWarnings } from './join-warnings';
 import { recordLostLedger } from './lost-ledger';
@@ -32,7 +32,7 @@ import { describeSignalTerms } from './signal-declarations';
 
 const RETRY_INTERVAL_MS = 2000;
 
-type JoinOptions = MemberOptions & SharingOptions;
+export type JoinOptions = MemberOptions & SharingOptions;
 
 /** The command's output. The fields that describe the fleet are absent if the command did not contact the coordinator. */
 export interface Joined extends Guarantee, Awaited<ReturnType<typeof describeSharing>>, WithWarnings {
@@ -54,14 +54,20 @@ interface JoinOutcome {
   readonly warnings: string[];
 }
 
+/** These steps only read, so a rejected option leaves no files behind. */
+export async function prepareJoin(
+  client: CoordinatorClient,
+  request: JoinRequest & { readonly options: JoinOptions },
+): Promise<{ plan: JoinPlan; watched: WatchList; optIn: OptIn | undefined }> {
+  const plan = await planJoin(client, request);
+  const watched = await fetchWatchList(client, plan, request.options);
+  return { plan, watched, optIn: planOptIn(request.directory, request.options, watched) };
+}
+
 function join(url: string, token: InvitationToken, options: JoinOptions): Promise<Joined> {
   const directory = chooseDirectory(getInvitedId(token), options);
   return withCoordinator(url, { node: directory, invitation: token }, async (client) => {
-    // These steps only read, so a rejected option leaves no files behind.
-    const plan = await planJoin(client, { url, token, directory, options });
-    const watched = await fetchWatchList(client, plan, options);
-    const optIn = planOptIn(directory, options, watched);
-
+    const { plan, watched, optIn } = await prepareJoin(client, { url, token, directory, options });
     const node = await enrol(client, plan);
     const settings = saveSettings(plan, node, optIn?.save());
     // The warnings compare the policy with the previous guarantee, which the next step replaces.

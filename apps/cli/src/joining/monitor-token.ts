@@ -12,8 +12,10 @@ const TOKEN_FILE = 'monitor.key';
 export const chooseMonitorToken = ({ policy }: FleetView, settings: NodeSettings | undefined): NodeChanges =>
   policy.readers === 'members' && settings?.monitorTokenFile === undefined ? { monitorTokenFile: TOKEN_FILE } : {};
 
+export const generateMonitorToken = (): Uint8Array => Buffer.from(`${hex(systemRandom(32))}\n`);
+
 /** Generates the token, unless it exists or the owner has chosen another file. */
 export function createMonitorToken(directory: string, { monitorTokenFile }: NodeSettings): void {
   const path = join(directory, TOKEN_FILE);
-  if (monitorTokenFile === TOKEN_FILE && !isWritten(path)) writeSecret(path, Buffer.from(`${hex(systemRandom(32))}\n`));
+  if (monitorTokenFile === TOKEN_FILE && !isWritten(path)) writeSecret(path, generateMonitorToken());
 }

@@ -17,6 +17,7 @@ import { NODE_FORMS } from './forms/node';
 import { OPERATION_FORMS } from './forms/operations';
 import { PRIVACY_FORMS } from './forms/privacy';
 import { ROUND_FORMS } from './forms/rounds';
+import { SERVICE_FORMS } from './forms/service';
 import { CommandResult } from '../output';
 import { type ProvedEvidence } from '../verification/evidence';
 
@@ -31,6 +32,7 @@ const FORMS: TerminalForms = {
   ...OPERATION_FORMS,
   ...PRIVACY_FORMS,
   ...ROUND_FORMS,
+  ...SERVICE_FORMS,
 };
 
 const listCommands = (parent: Command): Command[] =>

@@ -26,13 +26,19 @@ export function formatSummary<Result extends object>(
           failure ? [] : wrap(title, width),
           formatFields({ ...result, ...fields, warnings: undefined }, width),
           [verbatim],
-          (result.warnings ?? []).flatMap((warning) => wrap(`Warning: ${warning}`, width)),
+          (result.warnings ?? []).flatMap((warning) => formatWarning(warning, width)),
         ];
   if (next && !failure) blocks.push(formatStep(next, width));
   return blocks
     .map((lines) => lines.join('\n'))
     .filter((block) => block !== '')
     .join('\n\n');
+}
+
+/** A warning can continue with a command on a line of its own, which must stay whole. */
+function formatWarning(warning: string, width: number): string[] {
+  const [text, ...commands] = warning.split('\n');
+  return [...wrap(`Warning: ${text}`, width), ...commands.map((command) => `  ${command}`)];
 }
 
 const formatStep = ([purpose, command]: Step, width: number): string[] =>

@@ -57,7 +57,7 @@ const toFlag = (option: Option): string => `--${option.replace(/[A-Z]/g, '-$&').
 export const listSharingOptions = (options: SharingOptions): Option[] =>
   (Object.keys(SETTING_BY_OPTION) as Option[]).filter((option) => options[option] !== undefined);
 
-interface OptIn {
+export interface OptIn {
   readonly warnings: readonly string[];
   /** Writes the gateway key and the token, and returns the settings to change. */
   readonly save: () => NodeSettings;

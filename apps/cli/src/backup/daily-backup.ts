@@ -1,0 +1,53 @@
+/** The job of secagg-backup.service, which runs `secagg backup` on the database of the running coordinator. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { pause } from '@secagg/client';
+import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host';
+import { describeFailure } from '../failure';
+import { CommandError } from '../output';
+import { addBackup } from './backup-series';
+
+/** After a boot, the timer can elapse while the coordinator is still opening its database. */
+const START_TIMEOUT_MS = 300_000;
+const POLL_MS = 500;
+
+/** @param runtimeDirectory the directory in which the coordinator records its database */
+export async function runDailyBackup(runtimeDirectory: string, backupDirectory: string): Promise<void> {
+  try {
+    const database = await waitForDatabase(runtimeDirectory);
+    const file = addBackup(backupDirectory, (path, maxBytes) => writeBackup(database, path, maxBytes));
+    process.stdout.write(`backed up ${database.dataDir ?? 'PostgreSQL'} to ${file}; copy it to another machine\n`);
+  } catch (error) {
+    const { code, message, status } = describeFailure(error);
+    process.stderr.write(`secagg: ${code}: ${message}\n`);
+    process.exitCode = status;
+  }
+}
+
+async function waitForDatabase(directory: string): Promise<DatabaseRecord> {
+  const deadline = performance.now() + START_TIMEOUT_MS;
+  for (; existsSync(directory) && performance.now() < deadline; await pause(POLL_MS)) {
+    const record = readDatabaseRecord(directory);
+    if (record) return record;
+  }
+  throw new CommandError(
+    'no running coordinator has reported its database; run systemctl restart secagg-coordinator, and then ' +
+      'systemctl start secagg-backup',
+  );
+}
+
+/** The kernel enforces the size limit, because the size of a dump cannot be predicted. */
+function writeBackup({ dataDir, variables, workingDirectory }: DatabaseRecord, file: string, maxBytes: number): void {
+  const backup = [process.execPath, process.argv[1], 'backup', dataDir ?? '--postgres', file];
+  const { status, stderr, error } = spawnSync('prlimit', [`--fsize=${maxBytes}`, '--core=0', ...backup], {
+    cwd: workingDirectory,
+    env: { PATH: process.env.PATH, ...variables },
+    encoding: 'utf8',
+  });
+  if (status === 0) return;
+  const cause = error?.message ?? (stderr.trim().replace(/^secagg: \w+: /, '') || 'its process was killed');
+  throw new CommandError(
+    `the backup failed: ${cause}; the earlier backups are unchanged, and the disk has space for a backup of ` +
+      `${Math.floor(maxBytes / 1e6)} MB`,
+  );
+}

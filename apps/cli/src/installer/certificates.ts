@@ -1,0 +1,64 @@
+/** Reads the certificates and keys that the operator passes. */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { decodeKeyText } from '@secagg/schema/internal';
+import { readBytes } from '../files';
+import { CommandError } from '../output';
+
+/** A system's whole bundle of authorities has about 200 kB. */
+const MAX_BYTES = 2 ** 22;
+const CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]*(?:-----END \1-----)?/g;
+
+function readLimited(file: string): Uint8Array {
+  const { size } = statSync(file);
+  if (size > MAX_BYTES) throw new CommandError(`${file} is too large: ${size} bytes (limit: ${MAX_BYTES})`);
+  return readBytes(file);
+}
+
+/** Reads PEM or DER, and ignores anything else in a PEM file, such as a private key. */
+export function readCertificateChain(file: string): X509Certificate[] {
+  const bytes = readLimited(file);
+  try {
+    return (decodeKeyText(bytes).match(CERTIFICATE) ?? [bytes]).map((block) => new X509Certificate(block));
+  } catch {
+    throw new CommandError(`${file} is not a certificate in the PEM or DER format, or is incomplete`);
+  }
+}
+
+export const toPem = (chain: readonly X509Certificate[]): string => chain.map(String).join('');
+
+export interface ServerIdentity {
+  readonly host: string;
+  readonly chain: string;
+  readonly key: string;
+  readonly fingerprint: string;
+}
+
+/** @throws CommandError if clients would reject the certificate, which `nginx -t` does not check */
+export function readServerIdentity(host: string, certificateFile: string, keyFile: string): ServerIdentity {
+  const chain = readCertificateChain(certificateFile);
+  const [leaf] = chain;
+  const key = readPrivateKey(keyFile);
+  if (!leaf.checkPrivateKey(key))
+    throw new CommandError(`${keyFile} is not the key of the first certificate in ${certificateFile}`);
+  if ((isIP(host) ? leaf.checkIP(host) : leaf.checkHost(host)) === undefined)
+    throw new CommandError(
+      `${certificateFile} is not valid for ${host}, only for ${leaf.subjectAltName ?? leaf.subject.replaceAll('\n', ', ')}`,
+    );
+  if (Date.now() < Date.parse(leaf.validFrom) || Date.now() > Date.parse(leaf.validTo))
+    throw new CommandError(
+      `${certificateFile} is valid only from ${leaf.validFrom} to ${leaf.validTo}; renew it, or correct the clock`,
+    );
+  const pem = String(key.export({ type: 'pkcs8', format: 'pem' }));
+  return { host, chain: toPem(chain), key: pem, fingerprint: leaf.fingerprint256 };
+}
+
+function readPrivateKey(file: string): KeyObject {
+  const text = decodeKeyText(readLimited(file));
+  try {
+    return createPrivateKey(text);
+  } catch {
+    throw new CommandError(`${file} is not a private key in the PEM format, or needs a passphrase`);
+  }
+}

@@ -1,0 +1,106 @@
+/** Plans `secagg service install coordinator`. */
+import { join } from 'node:path';
+import { jsonText } from '../../files';
+import { UsageError } from '../../output';
+import { type ServerIdentity } from '../certificates';
+import { BACKUP_DIRECTORY, BACKUP_TIMER, COORDINATOR_SETTINGS, ROLES, SETTINGS_DIRECTORY } from '../layout';
+import { planMonitorToken } from '../monitor-token';
+import { type Plan } from '../plan';
+import { type CommonRequest, planPreparation } from '../preparation';
+import { readUnitVariables } from '../system/systemd';
+import { planStart, planTimer } from '../units';
+import { planSite, planSiteUpgrade, SITE } from './nginx-site';
+import {
+  checkSameFleet,
+  checkStart,
+  type PartyFiles,
+  readPartyFiles,
+  readSettings,
+  type Settings,
+} from './party-files';
+
+const ROLE = ROLES.coordinator;
+const LOOPBACK = /^(localhost|127\.[\d.]+|::1)$/;
+
+export interface CoordinatorRequest extends CommonRequest {
+  /** A copy of fleet/parties/coordinator. */
+  readonly source?: string;
+  readonly site?: ServerIdentity;
+}
+
+export function planCoordinator(plan: Plan, request: CoordinatorRequest): void {
+  const { machine } = plan;
+  const { start, site } = request;
+  const variables = readUnitVariables(machine, ROLE.service);
+  const installed = plan.exists(COORDINATOR_SETTINGS) ? readSettings(machine.at(COORDINATOR_SETTINGS)) : undefined;
+  const party = readPartyFiles(plan, request.source, installed !== undefined);
+  if (party) checkSameFleet(plan, party, installed);
+  if (party && !installed) checkStart(plan, party, variables, start);
+  const given = installed ?? party?.settings;
+  if (!given && start)
+    throw new UsageError(
+      `${COORDINATOR_SETTINGS} does not exist; pass a copy of fleet/parties/coordinator, or --no-start`,
+    );
+
+  // The site is first, so that nothing else has changed if nginx rejects it.
+  const port = variables.SECAGG_PORT || given?.port;
+  if (site) planSite(plan, site, port === undefined ? undefined : Number(port));
+  else planSiteUpgrade(plan);
+  planPreparation(plan, ROLE, request);
+  // A restore never overwrites files, so a machine without a fleet must not receive a token or settings.
+  if (!given) return;
+
+  if (party) planKeys(plan, party);
+  planMonitorToken(plan, party?.token);
+  const dataDir = variables.SECAGG_DATA_DIR || ROLE.directory;
+  const proxy = site || plan.exists(SITE) ? trustProxy(plan, given, variables.SECAGG_HOST) : {};
+  // The settings are written after the keys, because they mark the installation as complete.
+  if (installed) planChanges(plan, installed, { ...(installed.dataDir === 'data' && { dataDir }), ...proxy });
+  else plan.write(COORDINATOR_SETTINGS, jsonText({ ...addMonitor(given), dataDir, ...proxy }), 0o600, ROLE.user);
+  Object.assign(plan.paths, { settings: COORDINATOR_SETTINGS, backups: BACKUP_DIRECTORY });
+  if (!start) return;
+
+  planStart(plan, ROLE.service, 'port');
+  planTimer(plan, BACKUP_TIMER);
+  plan.warnings.push(
+    `the daily backups stay on this machine; copy ${BACKUP_DIRECTORY} and ${SETTINGS_DIRECTORY} to others`,
+  );
+  plan.next = {
+    purpose: 'check the coordinator',
+    command: `cd ${SETTINGS_DIRECTORY} && SECAGG_CONFIG=coordinator.json runuser -u ${ROLE.user} -- secagg doctor`,
+  };
+}
+
+/** The installed files may be later than the source's, as after a rotation, so only missing ones are copied. */
+function planKeys(plan: Plan, { files, directory }: PartyFiles): void {
+  for (const [name, content] of files) {
+    const path = `${SETTINGS_DIRECTORY}/${name}`;
+    if (!plan.exists(path)) plan.write(path, content, 0o600, ROLE.user);
+    else if (!plan.hasContent(path, content))
+      plan.warnings.push(`${path} stays, although ${join(directory, name)} differs`);
+  }
+}
+
+/** The unit sets the port and the token. The file repeats them, because `secagg doctor` reads only the file. */
+const addMonitor = (settings: Settings): Settings => ({
+  ...settings,
+  monitorHost: settings.monitorHost ?? '127.0.0.1',
+  monitorPort: 9400,
+  monitorTokenFile: 'monitor.key',
+});
+
+function trustProxy(plan: Plan, { limits, host = '127.0.0.1' }: Settings, hostOfUnit: string | undefined): Settings {
+  if (limits?.trustedProxies !== undefined) return {};
+  if (!LOOPBACK.test(hostOfUnit || host))
+    plan.warnings.push(
+      `the coordinator now trusts nginx, so a client that connects directly can forge its address; set host to 127.0.0.1 in ${COORDINATOR_SETTINGS}`,
+    );
+  return { limits: { ...limits, trustedProxies: 1 } };
+}
+
+/** The recipe of releases before 0.15.0 left `"dataDir": "data"` in the file, which the unit has always overridden. */
+function planChanges(plan: Plan, installed: Settings, changes: Settings): void {
+  const names = Object.keys(changes).map((name) => (name === 'limits' ? 'limits.trustedProxies' : name));
+  if (names.length > 0)
+    plan.edit(COORDINATOR_SETTINGS, jsonText({ ...installed, ...changes }), `set ${names.join(' and ')}`, 0o600);
+}

@@ -1,0 +1,143 @@
+/** Installs, upgrades and removes the coordinator's nginx site. */
+import { lstatSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
+import { CommandError } from '../../output';
+import { type ServerIdentity } from '../certificates';
+import { PREFIX } from '../layout';
+import { describeRun, describeWrite, type Plan } from '../plan';
+import { NOT_FOUND, toOneLine } from '../system/machine';
+import { writeSystemFile } from '../system/system-files';
+import { readProperty } from '../system/systemd';
+import { adviseOnLimits } from './nginx-limits';
+import { parseUneditedSite, renderSite, SAMPLE } from './site-template';
+
+export const SITE = '/etc/nginx/conf.d/secagg.conf';
+export const TLS_DIRECTORY = '/etc/nginx/tls';
+const UNIT = 'nginx.service';
+/** Tests the configuration as `-t` does, and also prints it. */
+const TEST = ['nginx', '-T'];
+const RELOAD_POLLS = 20;
+const RELOAD_POLL_MS = 250;
+const EDITED = `${SITE} stays, because you have edited it; compare it with ${PREFIX}/lib/node_modules/secagg/deploy/nginx/secagg.conf`;
+
+/** A file without content is deleted. */
+type SiteFile = readonly [path: string, content: string | undefined, mode: number];
+
+const hasNginx = ({ machine }: Plan): boolean => machine.run(['nginx', '-v']).status !== NOT_FOUND;
+
+/** @param port the coordinator's port, if its settings have one */
+export function planSite(plan: Plan, identity: ServerIdentity, port: number | undefined): void {
+  const { host, chain, key } = identity;
+  if (!hasNginx(plan))
+    throw new CommandError(
+      'nginx is not installed; install it, or omit --host, --cert and --key if you use another proxy',
+    );
+  const files: SiteFile[] = [
+    [`${TLS_DIRECTORY}/${host}.pem`, chain, 0o600],
+    [`${TLS_DIRECTORY}/${host}.key`, key, 0o600],
+  ];
+  const text = plan.read(SITE);
+  const before = text === undefined ? SAMPLE : parseUneditedSite(text);
+  if (before) files.push([SITE, renderSite({ host, port: port ?? before.port }), 0o644]);
+  else if (files.every(([path]) => text?.includes(path))) plan.warnings.push(EDITED);
+  else
+    throw new CommandError(
+      `you have edited ${SITE}, and it does not use ${files.map(([path]) => path).join(' and ')}; name those files ` +
+        'there, move the site away, or omit --host, --cert and --key',
+    );
+  planFiles(plan, files, true);
+  plan.run('systemctl', 'enable', UNIT);
+  plan.run('systemctl', 'reload-or-restart', UNIT);
+  plan.add([], () => confirmReload(plan, identity));
+  checkLimits(plan);
+  plan.paths.nginx_site = SITE;
+}
+
+export function planSiteUpgrade(plan: Plan): void {
+  const text = plan.read(SITE);
+  if (text === undefined || !hasNginx(plan)) return;
+  const site = parseUneditedSite(text);
+  checkLimits(plan);
+  if (!site) return void plan.warnings.push(EDITED);
+  const rendered = renderSite(site);
+  // An error in another site must not prevent the start of a coordinator whose site is current.
+  if (rendered === text && plan.machine.run(TEST).status !== 0)
+    return void plan.warnings.push("nginx's configuration has an error, which nginx -t shows");
+  planFiles(plan, [[SITE, rendered, 0o644]], false);
+  plan.run('systemctl', 'try-reload-or-restart', UNIT);
+}
+
+export function planSiteRemoval(plan: Plan): void {
+  const text = plan.read(SITE);
+  if (text === undefined) return;
+  if (!parseUneditedSite(text)) {
+    plan.paths.edited_site = `${SITE}.removed`;
+    plan.write(plan.paths.edited_site, text, 0o600);
+  }
+  if (plan.machine.run(TEST).status === 0) {
+    planFiles(plan, [[SITE, undefined, 0]], false);
+    plan.run('systemctl', 'try-reload-or-restart', UNIT);
+    return;
+  }
+  plan.remove(SITE);
+  if (hasNginx(plan))
+    plan.warnings.push('nginx -t already failed, so check its configuration, and reload nginx yourself');
+}
+
+/** Changes the files together, and puts the previous ones back unless nginx accepts the result. */
+function planFiles(plan: Plan, files: readonly SiteFile[], mustLoadSite: boolean): void {
+  const { machine } = plan;
+  const changed = files.filter(([path, content]) => content === undefined || !plan.hasContent(path, content));
+  const steps = changed.map(([path, content, mode]) => (content ? describeWrite(path, mode) : `delete ${path}`));
+  plan.add([...steps, describeRun(TEST)], () => {
+    const restores: (() => void)[] = [];
+    try {
+      for (const [path, content, mode] of changed) {
+        const restore = saveFile(machine.at(path));
+        if (content === undefined) rmSync(machine.at(path));
+        else writeSystemFile(machine.at(path), content, mode);
+        restores.push(restore);
+      }
+      const { status, stdout, stderr } = machine.run(TEST);
+      if (status !== 0) throw new CommandError(`nginx -t failed, so its files are unchanged: ${toOneLine(stderr)}`);
+      if (mustLoadSite && !stdout.includes(`# configuration file ${SITE}:`))
+        throw new CommandError(
+          `nginx would ignore ${SITE}; add "include /etc/nginx/conf.d/*.conf;" to the http block of nginx.conf`,
+        );
+      plan.warnings.push(
+        ...(stderr.match(/conflicting server name.*/g) ?? []).map((line) => `nginx reports a ${line}`),
+      );
+    } catch (error) {
+      for (const restore of restores) restore();
+      throw error;
+    }
+  });
+}
+
+/** Returns a function that restores a file, a link or their absence. */
+function saveFile(path: string): () => void {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats?.isFile()) {
+    const content = readFileSync(path);
+    return () => writeSystemFile(path, content, stats.mode & 0o777, stats);
+  }
+  const target = stats && readlinkSync(path);
+  return () => {
+    rmSync(path, { force: true });
+    if (target) symlinkSync(target, path);
+  };
+}
+
+/** A reload only sends a signal, so it succeeds even if nginx cannot open the port. */
+async function confirmReload({ machine, warnings }: Plan, { host, fingerprint }: ServerIdentity): Promise<void> {
+  for (let poll = 0; poll < RELOAD_POLLS; poll++, await machine.pause(RELOAD_POLL_MS))
+    if ((await machine.fetchFingerprint(host)) === fingerprint) return;
+  warnings.push(`port 443 of 127.0.0.1 does not serve the certificate of ${host}; read /var/log/nginx/error.log`);
+}
+
+function checkLimits(plan: Plan): void {
+  const { machine } = plan;
+  const { status, stdout } = machine.run(TEST);
+  const configuration = status === 0 ? stdout : (plan.read('/etc/nginx/nginx.conf') ?? '');
+  const advice = adviseOnLimits(configuration, Number(readProperty(machine, UNIT, 'LimitNOFILESoft')) || Infinity);
+  if (advice) plan.warnings.push(advice);
+}

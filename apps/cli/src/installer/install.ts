@@ -1,0 +1,66 @@
+/** Builds the plan of `secagg service install` or `remove`, and applies it. */
+import { mkdirSync } from 'node:fs';
+import { withFileLock } from '../files';
+import { type Joined } from '../joining/join';
+import { addWarnings, type WithWarnings } from '../output';
+import { type CoordinatorRequest, planCoordinator } from './coordinator/coordinator';
+import { type RoleName, ROLES } from './layout';
+import { type MaintainerRequest, planMaintainer } from './maintainer/maintainer';
+import { type NodeRequest, planNode } from './node/node';
+import { type NextStep, Plan } from './plan';
+import { type CommonRequest } from './preparation';
+import { planRemoval } from './removal';
+import { checkLocation, checkSystem } from './requirements';
+import { type Machine } from './system/machine';
+import { planUpgrade } from './upgrade';
+
+const LOCK_DIRECTORY = '/run/secagg-installer';
+
+export type InstallRequest =
+  | ({ readonly role: 'node' } & NodeRequest)
+  | ({ readonly role: 'coordinator' } & CoordinatorRequest)
+  | ({ readonly role: 'maintainer' } & MaintainerRequest)
+  | ({ readonly role: undefined } & CommonRequest);
+
+export interface ServiceReport extends WithWarnings {
+  readonly dry_run?: true;
+  /** The files and commands, in order. */
+  readonly steps: readonly string[];
+  readonly paths: Readonly<Record<string, string>>;
+  /** The output of `secagg join`. */
+  readonly node?: Joined;
+  readonly next?: NextStep;
+}
+
+export const install = (machine: Machine, request: InstallRequest, isDryRun: boolean): Promise<ServiceReport> =>
+  execute(machine, isDryRun, (plan) => {
+    checkLocation(machine);
+    if (request.role === 'node') planNode(plan, request);
+    else if (request.role === 'coordinator') planCoordinator(plan, request);
+    else if (request.role === 'maintainer') planMaintainer(plan, request);
+    else planUpgrade(plan, request);
+    if (request.role && !request.start)
+      plan.next = {
+        purpose: 'restore any files and data (docs/guide/recover.md), and then repeat this command without --no-start',
+      };
+  });
+
+export const remove = (machine: Machine, role: RoleName, isDryRun: boolean): Promise<ServiceReport> =>
+  execute(machine, isDryRun, (plan) => planRemoval(plan, ROLES[role]));
+
+async function execute(machine: Machine, isDryRun: boolean, build: (plan: Plan) => void): Promise<ServiceReport> {
+  checkSystem(machine, isDryRun);
+  const plan = new Plan(machine);
+  if (isDryRun) {
+    build(plan);
+    return addWarnings({ dry_run: true as const, steps: plan.steps, paths: plan.paths }, plan.warnings);
+  }
+  const buildAndApply = (): Promise<void> => {
+    build(plan);
+    return plan.apply();
+  };
+  mkdirSync(machine.at(LOCK_DIRECTORY), { recursive: true, mode: 0o700 });
+  const busyMessage = 'another secagg service command is running; try again when it has finished';
+  await withFileLock(machine.at(LOCK_DIRECTORY), buildAndApply, { busyMessage });
+  return addWarnings({ steps: plan.steps, paths: plan.paths, node: plan.node, next: plan.next }, plan.warnings);
+}

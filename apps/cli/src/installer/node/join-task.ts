@@ -1,0 +1,78 @@
+/**
+ * Runs `join` in a child process, with the user, the proxy and the certificate authority of the node's service. The
+ * task travels on standard input, because it contains secrets.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { isTlsCode } from '@secagg/host';
+import { verifyFleet } from '@secagg/protocol';
+import { SecaggError, unlessRefused } from '@secagg/schema';
+import { readAuthorityKey } from '../../authority/directory/fleet-directory';
+import { describeFailure, isOutcomeUnknown } from '../../failure';
+import { parseAnyInvitation } from '../../invitation-format/short-invitation';
+import { type Joined, joinOnce, type JoinOptions, prepareJoin } from '../../joining/join';
+import { checkNameIsFree } from '../../joining/rejoin';
+import { CommandError } from '../../output';
+import { JOIN_FOR_INSTALLER } from '../../programs';
+import { withCoordinator } from '../../services';
+import { EXECUTABLE } from '../layout';
+import { type Machine, type RunOptions, toOneLine } from '../system/machine';
+
+export interface JoinTask {
+  /** A check contacts the coordinator, and writes nothing. */
+  readonly action: 'check' | 'join';
+  readonly url: string;
+  readonly directory: string;
+  /** Without an invitation, `join` changes only the local settings of a node that has joined. */
+  readonly invitation?: string;
+  readonly options: JoinOptions;
+}
+
+export interface JoinFailure {
+  readonly cause: 'unreachable' | 'tls' | 'rejected';
+  readonly message: string;
+}
+
+export interface JoinReply {
+  readonly joined?: Joined;
+  readonly failure?: JoinFailure;
+}
+
+export function runJoinTask(machine: Machine, task: JoinTask, options: RunOptions): JoinReply {
+  const input = JSON.stringify(task);
+  const { status, stdout, stderr } = machine.run([EXECUTABLE, JOIN_FOR_INSTALLER], { ...options, input });
+  if (status !== 0) throw new CommandError(`secagg join failed: ${toOneLine(stderr)}`);
+  return JSON.parse(stdout) as JoinReply;
+}
+
+/** The entry point of the child process. */
+export async function serveJoinTask(): Promise<void> {
+  process.umask(0o077);
+  const task = (await json(process.stdin)) as JoinTask;
+  const reply = await perform(task).catch((error: unknown): JoinReply => ({ failure: toFailure(error) }));
+  process.stdout.write(JSON.stringify(reply));
+}
+
+async function perform({ action, url, directory, invitation, options: given }: JoinTask): Promise<JoinReply> {
+  const token = invitation === undefined ? undefined : parseAnyInvitation(invitation);
+  const options = { ...given, dir: directory };
+  if (action === 'join') return { joined: await joinOnce(url, token ? { token } : { joined: directory }, options) };
+  await withCoordinator(url, { node: directory, invitation: token }, async (client) => {
+    if (token) {
+      const { plan } = await prepareJoin(client, { url, token, directory, options });
+      if (!existsSync(join(directory, 'identity.key'))) checkNameIsFree(plan.view, plan.invitation);
+      return;
+    }
+    const documents = await client.fleet();
+    if (!unlessRefused(() => verifyFleet(readAuthorityKey(join(directory, 'authority.pub')), documents)))
+      throw new CommandError("the coordinator at that URL does not belong to the node's fleet");
+  });
+  return {};
+}
+
+function toFailure(error: unknown): JoinFailure {
+  const { message } = describeFailure(error);
+  if (!(error instanceof SecaggError) || !isOutcomeUnknown(error.code)) return { cause: 'rejected', message };
+  return { cause: isTlsCode(String(error.details.network)) ? 'tls' : 'unreachable', message };
+}

@@ -1,0 +1,68 @@
+/** Reads what the node's directory already has, and selects the invitation that fits it. */
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { basename, join } from 'node:path';
+import { sameDocument } from '@secagg/protocol';
+import { invitationMessage, type InvitationToken } from '@secagg/schema';
+import { readAuthorityKey } from '../../authority/directory/fleet-directory';
+import { getInvitedId, INVITATION_FILE, readInvitationFile } from '../../invitation-format/invitation-file';
+import { listInvitees, readMemberId, readUsedInvitation } from '../../joining/join-source';
+import { type PendingJoin, readPendingJoin } from '../../joining/pending-join';
+import { type NodeSettings, readNodeSettings } from '../../node/node-directory';
+import { CommandError } from '../../output';
+import { inspectDirectory } from '../accounts';
+import { ROLES } from '../layout';
+import { type Machine } from '../system/machine';
+
+export interface NodeState {
+  /** The node's name, if it has joined a fleet. */
+  readonly id?: string;
+  readonly settings?: NodeSettings;
+  readonly authority?: Uint8Array;
+  readonly usedInvitation?: InvitationToken['invitation'];
+  readonly pending?: PendingJoin;
+}
+
+export const REPLACE_NODE = `to replace that node, run secagg service remove node, and move ${ROLES.node.directory} away`;
+
+export const readNodeState = (machine: Machine): NodeState =>
+  inspectDirectory(machine, ROLES.node, (directory) => {
+    const id = readMemberId(directory);
+    const authorityFile = join(directory, 'authority.pub');
+    return {
+      id,
+      settings: readNodeSettings(directory),
+      authority: existsSync(authorityFile) ? readAuthorityKey(authorityFile) : undefined,
+      usedInvitation: readUsedInvitation(directory),
+      pending: id === undefined ? readPendingJoin(directory) : undefined,
+    };
+  });
+
+export const isUsed = ({ usedInvitation }: NodeState, { invitation }: InvitationToken): boolean =>
+  usedInvitation !== undefined && sameDocument(usedInvitation, invitation);
+
+/** @param id the name of the node that has joined, or else the value of SECAGG_ID */
+export function selectInvitation(file: string, id: string | undefined): InvitationToken {
+  const tokens = readInvitationFile(file);
+  // A shared file can also have a single line, for another node.
+  if (tokens.size === 1 && !basename(file).startsWith(basename(INVITATION_FILE, '.txt')))
+    return [...tokens.values()][0];
+  const host = hostname().toLowerCase();
+  const token = id ? tokens.get(id) : (tokens.get(host) ?? tokens.get(host.split('.')[0]));
+  if (token) return token;
+  throw new CommandError(
+    `${file} has no invitation for ${id || host}${listInvitees(tokens)}; pass this node's own file, or set SECAGG_ID to the name of a new node`,
+  );
+}
+
+/** Makes the checks that need no coordinator. */
+export function checkInvitation(state: NodeState, token: InvitationToken): void {
+  const id = getInvitedId(token);
+  if (state.id !== undefined && state.id !== id)
+    throw new CommandError(`the invitation is for ${id}, but this machine has the node ${state.id}; ${REPLACE_NODE}`);
+  const { not_after_ms: expiresAtMs } = invitationMessage.decode(token.invitation.body);
+  if (!isUsed(state, token) && expiresAtMs < Date.now())
+    throw new CommandError(
+      `the invitation expired at ${new Date(expiresAtMs).toISOString()}; ask the fleet's operator to run secagg routers invite ${id} --preapprove`,
+    );
+}

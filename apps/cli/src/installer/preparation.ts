@@ -1,0 +1,49 @@
+/** The steps that every role needs, and that work without a fleet. */
+import { existsSync, lstatSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { planAccount } from './accounts';
+import { EXECUTABLE, LINK, listUnits, type Role, SETTINGS_DIRECTORY } from './layout';
+import { type Plan } from './plan';
+import { planPrivateCa } from './private-ca';
+import { checkAccess } from './requirements';
+import { makePublicDirectory } from './system/system-files';
+import { readUnitVariables } from './system/systemd';
+import { planUnits } from './units';
+
+export interface CommonRequest {
+  /** If false, no service is started, restarted or enabled. */
+  readonly start: boolean;
+  /** The certificates of a private authority, in the PEM format. */
+  readonly ca?: string;
+}
+
+export function planPreparation(plan: Plan, role: Role, { ca }: CommonRequest): void {
+  const { machine } = plan;
+  checkAccess(machine, role);
+  planAccount(plan, role);
+  planLink(plan);
+  if (!plan.exists(SETTINGS_DIRECTORY))
+    plan.add([`create ${SETTINGS_DIRECTORY} (mode 0755)`], () => makePublicDirectory(machine.at(SETTINGS_DIRECTORY)));
+  const { NODE_EXTRA_CA_CERTS: trustedFile } = readUnitVariables(machine, role.service);
+  if (ca !== undefined) planPrivateCa(plan, ca, trustedFile);
+  else if (machine.variables.NODE_EXTRA_CA_CERTS && !trustedFile)
+    plan.warnings.push(
+      "the service does not inherit this shell's NODE_EXTRA_CA_CERTS; if it needs that file, pass --ca",
+    );
+  planUnits(plan, listUnits(role));
+}
+
+/** Puts the command on the `PATH`. */
+export function planLink(plan: Plan): void {
+  const [link, target] = [LINK, EXECUTABLE].map((path) => plan.machine.at(path));
+  if (existsSync(link) && realpathSync(link) === realpathSync(target)) return;
+  if (existsSync(link) && !lstatSync(link).isSymbolicLink()) {
+    plan.warnings.push(`${LINK} is not a link, so it stays; make sure that it runs ${EXECUTABLE}`);
+    return;
+  }
+  plan.add([`link ${LINK} to ${EXECUTABLE}`], () => {
+    makePublicDirectory(dirname(link));
+    rmSync(link, { force: true });
+    symlinkSync(target, link);
+  });
+}

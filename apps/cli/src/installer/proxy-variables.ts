@@ -1,0 +1,34 @@
+/** Gives a service the proxy of the shell that installs it. Only root can read the file, because it may have a password. */
+import { type Environment } from '@secagg/host';
+import { type Role, SETTINGS_DIRECTORY } from './layout';
+import { type Plan } from './plan';
+import { parseVariables, setVariables } from './system/environment-file';
+
+const NAMES = ['HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY'];
+
+export const locateProxyFile = ({ name }: Role): string => `${SETTINGS_DIRECTORY}/${name}-proxy.env`;
+
+/** As in the clients, the name in lower case has precedence. */
+const readVariable = (variables: Environment, name: string): string | undefined =>
+  (variables[name.toLowerCase()] ?? variables[name])?.trim();
+
+/**
+ * Stores the variables that the shell has, and retains the others. Returns the variables that the file will set.
+ * @param configured the variables that the operator has given the service in other files
+ */
+export function planProxy(plan: Plan, role: Role, configured: Environment): Environment {
+  const changes: Record<string, string> = {};
+  for (const name of NAMES) {
+    const [value, own] = [readVariable(plan.machine.variables, name), readVariable(configured, name)];
+    if (value && own === undefined) changes[name] = value;
+    else if (value && value !== own)
+      plan.warnings.push(`the service retains its own ${name}, which differs from this shell's`);
+  }
+  const file = locateProxyFile(role);
+  const text = setVariables(plan.read(file) ?? '', changes);
+  if (text !== '') {
+    plan.write(file, text, 0o600);
+    plan.paths.proxy_variables = file;
+  }
+  return parseVariables(text);
+}

@@ -1,0 +1,85 @@
+/** The machine on which this process runs. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { connect } from 'node:tls';
+import { pause } from '@secagg/client';
+import { type Account, type Machine, NOT_FOUND, type Outcome, type RunOptions, SYSTEM_PATH } from './machine';
+
+const COMMAND_TIMEOUT_MS = 300_000;
+const MAX_OUTPUT_BYTES = 2 ** 28;
+const HANDSHAKE_TIMEOUT_MS = 1000;
+/** The state of a listening socket in /proc/net/tcp. */
+const LISTEN = '0A';
+
+const isRoot = (): boolean => process.getuid?.() === 0;
+
+function run([program, ...args]: readonly string[], { account, variables, input }: RunOptions = {}): Outcome {
+  // In a session of its own, another user's process has no access to root's terminal.
+  const user = account && isRoot() && { uid: account.uid, gid: account.gid, detached: true };
+  const { status, signal, stdout, stderr, error } = spawnSync(program, args, {
+    ...user,
+    cwd: '/',
+    env: { PATH: SYSTEM_PATH, ...variables },
+    input,
+    encoding: 'utf8',
+    timeout: COMMAND_TIMEOUT_MS,
+    maxBuffer: MAX_OUTPUT_BYTES,
+  });
+  if (status !== null) return { status, stdout, stderr };
+  return { status: signal ? 1 : NOT_FOUND, stdout: '', stderr: error?.message ?? `it was killed by ${signal}` };
+}
+
+function actAs<Result>({ uid, gid }: Account, act: () => Result): Result {
+  if (!isRoot()) return act();
+  const [ownGid, groups] = [process.getegid?.() ?? 0, process.getgroups?.() ?? []];
+  try {
+    process.setgroups?.([gid]);
+    process.setegid?.(gid);
+    process.seteuid?.(uid);
+    return act();
+  } finally {
+    process.seteuid?.(0);
+    process.setegid?.(ownGid);
+    process.setgroups?.(groups);
+  }
+}
+
+/** A request would not be enough, because another process, such as a rehearsal's, may be responding on the port. */
+function isListening(pid: number): boolean {
+  try {
+    const descriptors = readdirSync(`/proc/${pid}/fd`).map((name) => `/proc/${pid}/fd/${name}`);
+    const open = new Set(descriptors.filter((path) => existsSync(path)).map((path) => readlinkSync(path)));
+    return [`/proc/${pid}/net/tcp`, `/proc/${pid}/net/tcp6`]
+      .flatMap((table) => (existsSync(table) ? readFileSync(table, 'utf8').split('\n') : []))
+      .map((line) => line.trim().split(/\s+/))
+      .some(({ 3: state, 9: inode }) => state === LISTEN && open.has(`socket:[${inode}]`));
+  } catch {
+    // The process has exited or closed a file in the meantime.
+    return false;
+  }
+}
+
+const fetchFingerprint = (host: string): Promise<string | undefined> =>
+  new Promise((resolve) => {
+    const servername = isIP(host) ? undefined : host;
+    // The caller compares the certificate itself, and the connection carries no data.
+    const socket = connect({ host: '127.0.0.1', port: 443, servername, rejectUnauthorized: false }, () => {
+      resolve(socket.getPeerCertificate().fingerprint256);
+      socket.destroy();
+    });
+    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => socket.destroy());
+    for (const event of ['error', 'close']) socket.on(event, () => resolve(undefined));
+  });
+
+export const getLocalMachine = (): Machine => ({
+  variables: process.env,
+  isRoot: isRoot(),
+  script: process.argv[1],
+  at: (path) => path,
+  run,
+  actAs,
+  isListening,
+  fetchFingerprint,
+  pause,
+});

@@ -1,0 +1,145 @@
+/** Runs the timer's job against a real coordinator, and checks what `doctor` reports about the timer. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { TestPostgres } from '@secagg/fixtures/postgres';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+import { needsLinux } from '@secagg/test-support/platform';
+import { addBackup, listBackups } from '../../src/backup/backup-series';
+import { checkBackupTimer } from '../../src/doctor/backup-timer';
+import { readShipped } from '../../src/installer/layout';
+import { secagg } from '../support/secagg';
+import { createDirectory, createFleet, TestMachine, UNITS } from './test-machine';
+
+const onLinux = needsLinux(describe, 'systemd');
+
+jest.setTimeout(120_000);
+
+describe('the series of backups', () => {
+  function fill(): string {
+    const directory = createDirectory();
+    for (let serial = 1; serial <= 7; serial++)
+      writeFileSync(join(directory, `coordinator-0000${serial}-2099-01-01.backup`), '');
+    writeFileSync(join(directory, 'manual.backup'), '');
+    return directory;
+  }
+
+  it('retains the latest seven and other files, whatever the dates are', () => {
+    const directory = fill();
+    addBackup(directory, (file) => writeFileSync(file, ''));
+    expect(
+      readdirSync(directory)
+        .map((name) => /0000(\d)/.exec(name)?.[1] ?? name)
+        .sort(),
+    ).toEqual([...'2345678'.split(''), 'manual.backup']);
+  });
+
+  it('deletes only the partial file after a failure', () => {
+    const directory = fill();
+    const before = readdirSync(directory);
+    const fail = (file: string): never => {
+      writeFileSync(`${file}.new`, '');
+      throw new Error('killed');
+    };
+    expect(() => addBackup(directory, fail)).toThrow('killed');
+    expect(readdirSync(directory)).toEqual(before);
+  });
+});
+
+onLinux("the timer's job", () => {
+  const postgres = TestPostgres.start();
+  const root = createDirectory();
+  const backups = join(root, 'var/lib/secagg-backup');
+  const readUnit = (name: string, key: string): string =>
+    String(new RegExp(`^${key}=(.*)`, 'm').exec(readShipped(`systemd/secagg-${name}.service`))?.[1]);
+  const runtime = join(root, 'run', readUnit('coordinator', 'RuntimeDirectory'));
+  let config: string;
+
+  function runJob() {
+    const args = readUnit('backup', 'ExecStart')
+      .split(' ')
+      .slice(1)
+      .map((word) => (word.startsWith('/') ? root + word : word));
+    return spawnSync(process.execPath, [findShippedProgram('cli'), ...args], {
+      encoding: 'utf8',
+      env: { PATH: process.env.PATH },
+    });
+  }
+
+  /** Returns the path of a backup of a coordinator that has these variables. */
+  async function backUp(variables: Record<string, string>): Promise<string> {
+    mkdirSync(runtime, { recursive: true });
+    const environment = { ...variables, SECAGG_CONFIG: config, SECAGG_PORT: '0', RUNTIME_DIRECTORY: runtime };
+    const service = new ServiceProcess({ name: 'coordinator', script: findShippedProgram('coordinator'), environment });
+    try {
+      await service.port;
+      expect(runJob()).toMatchObject({ status: 0, stderr: '' });
+      return join(backups, listBackups(backups)[0]);
+    } finally {
+      await service.stop();
+      rmSync(runtime, { recursive: true });
+    }
+  }
+
+  beforeAll(async () => {
+    mkdirSync(backups, { recursive: true });
+    config = join(await createFleet(), 'parties/coordinator/coordinator.json');
+  });
+  afterAll(() => postgres?.stop());
+
+  it('writes a backup of the embedded database that restores', async () => {
+    const { status, out } = await secagg('restore', await backUp({}), createDirectory());
+    expect([status, JSON.parse(out)]).toEqual([0, { service: 'coordinator', file: expect.any(String) }]);
+  });
+
+  (postgres ? it : it.skip)("follows a database that only the service's environment names", async () => {
+    const file = await backUp({ DATABASE_URL: String(postgres?.createDatabase()) });
+    expect(readFileSync(file, 'latin1').slice(0, 5)).toBe('PGDMP');
+  });
+
+  it('fails if the coordinator is stopped', () =>
+    expect(runJob()).toMatchObject({ status: 1, stderr: expect.stringContaining('no running coordinator') }));
+});
+
+onLinux('doctor', () => {
+  const LINK = `${UNITS}/timers.target.wants/secagg-backup.timer`;
+  const BACKUP = '/var/lib/secagg-backup/coordinator-00001-2027-01-01.backup';
+  let machine: TestMachine;
+  const diagnose = (): string[] => checkBackupTimer(machine).map(({ state, check }) => `${state} ${check}`);
+
+  function writeAged(path: string, hours: number): void {
+    const time = new Date(Date.now() - hours * 3_600_000);
+    machine.write(path, '');
+    utimesSync(machine.at(path), time, time);
+  }
+
+  beforeEach(() => {
+    machine = new TestMachine();
+    machine.write(`${UNITS}/secagg-backup.timer`, '');
+    machine.running.add('secagg-backup.timer');
+    writeAged(LINK, 1);
+  });
+
+  it('ignores a machine without the timer', () => expect(checkBackupTimer(new TestMachine())).toEqual([]));
+
+  it.each([
+    ['a new timer', () => undefined, 'ok backup'],
+    ["yesterday's backup", () => writeAged(BACKUP, 25), 'ok backup'],
+    ['an older backup', () => writeAged(BACKUP, 28), 'fault backup_overdue'],
+    ['a timer that has never succeeded', () => writeAged(LINK, 28), 'fault backup_overdue'],
+    ['a stopped timer', () => machine.running.clear(), 'fault backup_failed'],
+    [
+      'a failed job',
+      () =>
+        machine.outcomes.set('systemctl show --property=ActiveState --value secagg-backup.service', {
+          stdout: 'failed',
+        }),
+      'fault backup_failed',
+    ],
+    ['a disabled timer', () => rmSync(machine.at(LINK)), 'ok backup_unchecked'],
+  ])('reports %s', (_, change, expected) => {
+    change();
+    expect(diagnose()[0]).toBe(expected);
+  });
+});

@@ -1,0 +1,144 @@
+import { execFileSync } from 'node:child_process';
+import { chmodSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { needsLinux } from '@secagg/test-support/platform';
+import { createCertificate, createDirectory, createFleet, SITE, TestMachine } from './test-machine';
+
+const SETTINGS = '/etc/secagg/coordinator.json';
+
+needsLinux(describe, 'systemd')('installing the coordinator', () => {
+  let fleet: string;
+  let source: string;
+  let site: ReturnType<typeof createCertificate>;
+  let machine: TestMachine;
+  beforeAll(async () => {
+    fleet = await createFleet();
+    site = createCertificate();
+  });
+  beforeEach(() => {
+    machine = new TestMachine();
+    source = createDirectory();
+    cpSync(join(fleet, 'parties/coordinator'), source, { recursive: true });
+  });
+
+  it('starts the service and its timer with private files', async () => {
+    chmodSync(join(source, 'identity.key'), 0o644);
+    await machine.install('coordinator', [source]);
+    const units = ['secagg-coordinator.service', 'secagg-backup.timer'];
+    expect([[...machine.running], [...machine.enabled]]).toEqual([units, units]);
+    expect(machine.readJson(SETTINGS)).toMatchObject({
+      dataDir: '/var/lib/secagg-coordinator',
+      monitorHost: '127.0.0.1',
+    });
+    expect(machine.readJson(SETTINGS)).not.toHaveProperty('limits');
+    expect(machine.getMode('/etc/secagg/identity.key')).toBe('600');
+    expect(machine.listFiles()['/etc/secagg/monitor.key']).toMatch(/^600 [\da-f]{64}\n$/);
+  });
+
+  it('rejects the whole fleet directory', () => machine.expectRejected('has authority.key', 'coordinator', [fleet]));
+
+  it('rejects a key that the roster does not have', async () => {
+    writeFileSync(join(source, 'identity.key'), 'a'.repeat(64));
+    await machine.expectRejected('does not match the certificate', 'coordinator', [source], site);
+  });
+
+  it('does not abandon the database of a coordinator from a terminal', async () => {
+    mkdirSync(join(source, 'data'));
+    writeFileSync(join(source, 'data/coordinator.db'), '');
+    await machine.expectRejected('would not use the database', 'coordinator', [source]);
+  });
+
+  it("accepts a lost server's files only with --no-start", async () => {
+    rmSync(join(source, 'identity.key'));
+    await machine.expectRejected('identity.key', 'coordinator', [source]);
+    await machine.install('coordinator', [source], { start: false });
+    expect([machine.has(SETTINGS), machine.enabled.size]).toEqual([true, 0]);
+  });
+
+  it('rejects a certificate that clients would reject', async () => {
+    const reject = (text: string, change: object) =>
+      machine.expectRejected(text, 'coordinator', [source], { ...site, ...change });
+    await reject('is not valid for other.test', { host: 'other.test' });
+    await reject('is not the key of', { key: createCertificate().key });
+    await reject('--host must be a name', { host: 'a; include /etc/passwd' });
+    await reject('needs all of', { key: undefined });
+    const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 3 * 86_400_000);
+    await reject('is valid only from', {}).finally(() => clock.mockRestore());
+  });
+
+  it('trusts a site that was prepared earlier', async () => {
+    await machine.install('coordinator', [], { ...site, start: false });
+    await machine.install('coordinator', [source]);
+    expect(machine.readJson(SETTINGS)).toMatchObject({ limits: { trustedProxies: 1 } });
+  });
+
+  it('rejects an nginx that does not load the site', async () => {
+    machine.outcomes.set('nginx -T', {});
+    await machine.expectRejected('nginx would ignore', 'coordinator', [source], site);
+  });
+
+  it.each([
+    ['events {\n\tworker_connections 768;\n}\n', '16384', '16000'],
+    ['worker_rlimit_nofile 99999;\nevents {\n# worker_connections 99999;\n}\n', '99999', '16000'],
+    ['worker_rlimit_nofile 2048;\nevents { worker_connections 50000; }\n', '16384', '50000'],
+  ])('prints a command that raises only the low limits of %j', async (text, files, connections) => {
+    const main = '/etc/nginx/nginx.conf';
+    const findRemedy = async () =>
+      /^sed .*conf/m.exec(
+        String((await machine.install('coordinator', [], { ...site, start: false })).warnings?.join('\n')),
+      )?.[0];
+    machine.write(main, text);
+    const remedy = await findRemedy();
+    expect(machine.read(main)).toBe(text);
+    execFileSync('sh', ['-c', String(remedy).replace(main, machine.at(main))]);
+    expect(machine.read(main).match(/\d+/g)?.slice(0, 2)).toEqual([files, connections]);
+    expect(await findRemedy()).toBeUndefined();
+  });
+
+  describe('again', () => {
+    beforeEach(() => machine.install('coordinator', [source], site));
+
+    it("retains a rotated key, the token and the operator's settings", async () => {
+      machine.write('/etc/secagg/identity.key', 'rotated');
+      machine.write(
+        SETTINGS,
+        JSON.stringify({ ...machine.readJson(SETTINGS), monitorHost: undefined, limits: { trustedProxies: 0 } }),
+      );
+      const before = machine.listFiles();
+      const { warnings } = await machine.install('coordinator', [source], site);
+      expect(machine.listFiles()).toEqual(before);
+      expect(warnings).toContainEqual(expect.stringContaining('/etc/secagg/identity.key stays'));
+    });
+
+    it('completes an interrupted installation', async () => {
+      const before = machine.listFiles();
+      for (const path of [SETTINGS, '/etc/secagg/roster.cbor', SITE]) rmSync(machine.at(path));
+      await machine.install('coordinator', [source], site);
+      expect(machine.listFiles()).toEqual(before);
+    });
+
+    it("rejects another fleet's files", async () =>
+      machine.expectRejected('another fleet', 'coordinator', [join(await createFleet(), 'parties/coordinator')]));
+
+    it('renews the certificate of an edited site', async () => {
+      const [renewed, edited] = [createCertificate(), `${machine.read(SITE)}# A note\n`];
+      machine.write(SITE, edited);
+      await machine.install('coordinator', [], renewed);
+      expect(machine.read('/etc/nginx/tls/fleet.test.pem')).toBe(readFileSync(renewed.cert, 'utf8'));
+      expect(machine.read(SITE)).toBe(edited);
+    });
+
+    it.each(['fleet.test', 'other.test'])('puts the previous files back if nginx rejects %s', async (host) => {
+      machine.outcomes.set('nginx -T', { status: 1, stderr: 'ee key too small' });
+      await machine.expectRejected('ee key too small', 'coordinator', [], createCertificate(host));
+    });
+
+    it('continues with the files that a removal retains', async () => {
+      const before = machine.listFiles();
+      await machine.remove('coordinator');
+      expect([machine.has(SITE), machine.running.size, machine.enabled.size]).toEqual([false, 0, 0]);
+      await machine.install('coordinator', [], site);
+      expect(machine.listFiles()).toEqual(before);
+    });
+  });
+});

@@ -1,0 +1,89 @@
+/** Tests the installer's parsers of environment files, units and nginx sites. */
+import fc from 'fast-check';
+import { parseUneditedSite, renderSite } from '../../src/installer/coordinator/site-template';
+import { readShipped } from '../../src/installer/layout';
+import { parseVariableList, parseVariables, setVariables } from '../../src/installer/system/environment-file';
+import { extractEdits } from '../../src/installer/unit-edits';
+import { readReleased } from './test-machine';
+
+describe('an environment file', () => {
+  const value = fc.string({ unit: fc.constantFrom(...' a=#;$`"\'\\é'.split('')) });
+
+  it('follows the quoting of systemd', () => {
+    const text = '# A=0\n; A=0\n A = one two \r\nB="x \\" \\n"\nC=\'a\nD=b\'\nE=a\\\nb\nexport F=1\nG=';
+    expect(parseVariables(text)).toEqual({ A: 'one two', B: 'x " \\n', C: 'a\nD=b', E: 'ab', G: '' });
+  });
+
+  it('returns any value that was set, and retains the others', () => {
+    const variables = fc.dictionary(fc.constantFrom('A', 'B', 'C'), value);
+    fc.assert(
+      fc.property(variables, variables, (first, second) => {
+        const text = setVariables(setVariables("# It's a note", first), second);
+        expect(parseVariables(text)).toEqual({ ...first, ...second });
+        expect(text.split('\n')[0]).toBe("# It's a note");
+      }),
+    );
+  });
+
+  it('replaces every assignment of a variable', () => expect(setVariables('A=1\nA=2', { A: '3' })).toBe('A=3\nA=3'));
+
+  it('rejects a value that would add a line', () =>
+    expect(() => setVariables('', { A: '1\nB=2' })).toThrow('line break'));
+});
+
+it('parses the variables that systemctl shows', () =>
+  expect(parseVariableList('A=1 "B=two \\"words\\"" C=x=y')).toEqual({ A: '1', B: 'two "words"', C: 'x=y' }));
+
+describe.each(['0.14.0', '0.15.0'])('the files of %s', (version) => {
+  it.each(['coordinator', 'join', 'maintainer'])('include an unedited unit of the %s', (name) => {
+    const unit = `secagg-${name}.service`;
+    expect(extractEdits(readReleased(version, unit), readShipped(`systemd/${unit}`))).toBe('');
+  });
+
+  it('include an unedited site', () => {
+    const text = readReleased(version, 'secagg.conf').replaceAll('secagg.example', 'fleet.test');
+    expect(parseUneditedSite(text)).toEqual({ host: 'fleet.test', port: 8400 });
+  });
+});
+
+describe('an edited unit', () => {
+  const shipped = readShipped('systemd/secagg-coordinator.service');
+
+  it('replaces a changed command instead of adding a second', () => {
+    const edited = shipped
+      .replace('ExecStart=', 'ExecStart=/bin/wrap\\\n')
+      .replace('Wants=', 'Requires=db.service\nWants=');
+    expect(extractEdits(edited, shipped)).toBe(
+      '[Unit]\nRequires=db.service\n[Service]\nExecStart=\nExecStart=/bin/wrap /opt/secagg/bin/secagg coordinator\n',
+    );
+  });
+
+  it('retains a line at any position, with either line ending', () => {
+    const lines = shipped.split('\n');
+    const position = fc.integer({ min: lines.indexOf('[Service]') + 1, max: lines.indexOf('[Install]') });
+    fc.assert(
+      fc.property(position, fc.constantFrom('\n', '\r\n'), (at, ending) => {
+        const edited = [...lines.slice(0, at), '# A note', ' Nice=5', ...lines.slice(at)].join(ending);
+        expect(extractEdits(edited, shipped)).toBe('[Service]\nNice=5\n');
+      }),
+    );
+  });
+});
+
+describe('the current site', () => {
+  const site = fc.record({
+    host: fc.oneof(fc.domain(), fc.constantFrom('server', 'secagg', 's')),
+    port: fc.integer({ min: 1, max: 65_535 }),
+  });
+
+  it('is recognised with any host and port', () =>
+    fc.assert(fc.property(site, (given) => void expect(parseUneditedSite(renderSite(given))).toEqual(given))));
+
+  it('counts as edited after any insertion', () =>
+    fc.assert(
+      fc.property(site, fc.nat(2500), (given, at) => {
+        const text = renderSite(given);
+        expect(parseUneditedSite(`${text.slice(0, at)}x${text.slice(at)}`)).toBeUndefined();
+      }),
+    ));
+});

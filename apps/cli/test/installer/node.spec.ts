@@ -1,0 +1,151 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+import { needsLinux } from '@secagg/test-support/platform';
+import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
+import { CommandResult } from '../../src/output';
+import { SERVICE_FORMS } from '../../src/terminal/forms/service';
+import { formatSummary } from '../../src/terminal/summary';
+import { secagg } from '../support/secagg';
+import { createFleet, TestMachine } from './test-machine';
+
+const DIRECTORY = '/var/lib/secagg-join';
+const SETTINGS = `${DIRECTORY}/router-node.json`;
+const VARIABLES = '/etc/secagg/join.env';
+
+jest.setTimeout(120_000);
+
+needsLinux(describe, 'systemd')('installing a node', () => {
+  const services: ServiceProcess[] = [];
+  let url: string;
+  let unreachable: string;
+  let fleet: string;
+  let otherFleet: string;
+  const getFile = (id: string, directory = fleet): string => join(directory, `invitations/${id}.txt`);
+
+  async function start(args: string[], environment: Record<string, string> = {}): Promise<number> {
+    const service = new ServiceProcess({
+      name: args[0],
+      script: findShippedProgram('cli'),
+      environment,
+      wrap: (cli) => [...cli, ...args],
+    });
+    services.push(service);
+    return service.port;
+  }
+
+  beforeAll(async () => {
+    [url, unreachable] = [`http://127.0.0.1:${await freePort()}`, await claimUnreachableUrl()];
+    [fleet, otherFleet] = [await createFleet(url), await createFleet(url)];
+    await start(['coordinator'], { SECAGG_CONFIG: join(fleet, 'parties/coordinator/coordinator.json') });
+  });
+  afterAll(() => Promise.all(services.map((service) => service.stop())));
+
+  it('joins, and prints the guarantee and one next step', async () => {
+    const machine = new TestMachine();
+    const report = await machine.install('node', [url, `@${getFile('lagos')}`], { port: 8600 });
+    const invocation = { args: ['node'], options: { start: true } };
+    const text = formatSummary(SERVICE_FORMS['service install'], new CommandResult(report), invocation, 120);
+    expect(text).toMatch(/^The node lagos of the fleet acme runs as secagg-join[^]*^privacy .*\b[^]*epsilon/m);
+    expect(text.match(/^Next, .*/gm)).toEqual(['Next, check the node:']);
+    expect(machine.readJson(SETTINGS)).toMatchObject({ id: 'lagos', port: 8600 });
+    expect(machine.read(VARIABLES)).toBe(`COORDINATOR_URL=${url}\nSECAGG_MONITOR_HOST=127.0.0.1\n`);
+    expect(machine.read('/etc/secagg/monitor.key')).toBe(machine.read(`${DIRECTORY}/monitor.key`));
+    expect([...machine.enabled]).toEqual(['secagg-join.service']);
+  });
+
+  it("omits the invitation and the URL's password from a dry run", async () => {
+    const machine = new TestMachine();
+    for (const target of [url, unreachable]) {
+      const report = await machine.install('node', [target.replace('//', '//user:the-password@'), getFile('lima')], {
+        dryRun: true,
+      });
+      expect(JSON.stringify(report)).not.toMatch(/the-password|secagg[12]-/);
+    }
+    expect([machine.has(DIRECTORY), machine.commands]).toEqual([false, []]);
+  });
+
+  it('rejects an option that the policy forbids', () =>
+    new TestMachine().expectRejected('omit --unit', 'node', [url, getFile('lima')], { unit: 'example' }));
+
+  it("rejects another fleet's coordinator", () =>
+    new TestMachine().expectRejected('fleet', 'node', [url, getFile('lima', otherFleet)]));
+
+  it('rejects an expired invitation without the coordinator', async () => {
+    const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 4 * 86_400_000);
+    await new TestMachine()
+      .expectRejected('expired', 'node', [unreachable, getFile('lima')])
+      .finally(() => clock.mockRestore());
+  });
+
+  it('selects its invitation from a provisioned file', async () => {
+    const machine = new TestMachine();
+    machine.write(
+      '/etc/secagg/invitations.txt',
+      ['oslo', 'pune'].map((id) => readFileSync(getFile(id), 'utf8')).join(''),
+    );
+    machine.write(VARIABLES, `COORDINATOR_URL=${url}\nSECAGG_ID=pune\n`);
+    expect((await machine.install('node')).node?.id).toBe('pune');
+  });
+
+  it('lets the service join later, with options that apply once', async () => {
+    const [machine, port] = [new TestMachine(), await freePort()];
+    const { warnings } = await machine.install('node', [unreachable, getFile('osaka')], { port });
+    expect(warnings?.[0]).toContain('has not joined yet');
+    expect([machine.getMode(`${DIRECTORY}/pending-join.json`), machine.running.size]).toEqual(['600', 1]);
+    const file = machine.at('/etc/secagg/invitations.txt');
+    expect(await start(['join', url, `@${file}`, '--dir', machine.at(DIRECTORY), '--start'])).toBe(port);
+    expect([machine.has(`${DIRECTORY}/pending-join.json`), machine.has(`${DIRECTORY}/privacy.txt`)]).toEqual([
+      false,
+      true,
+    ]);
+  });
+
+  describe('that has joined', () => {
+    let machine: TestMachine;
+    const OWN_LINES = '# A note\r\nJOIN_OPTIONS="--port 8700"\r\n';
+    beforeAll(async () => {
+      machine = new TestMachine();
+      await machine.install('node', [url, getFile('berlin')]);
+    });
+    beforeEach(() => machine.write(VARIABLES, `${OWN_LINES}COORDINATOR_URL=${url}\r\n`));
+
+    it('retains its keys, tokens and settings', async () => {
+      const listOwnFiles = () =>
+        Object.entries(machine.listFiles()).filter(([path]) => /\.key$|\.env$|node\.json$/.test(path));
+      const before = listOwnFiles();
+      for (const args of [[url, getFile('berlin')], [url, '@deleted.txt'], []]) await machine.install('node', args);
+      expect(listOwnFiles()).toEqual(before);
+    });
+
+    it('moves to a new URL, and retains the other lines of join.env', async () => {
+      await machine.install('node', [unreachable]);
+      expect(machine.read(VARIABLES)).toBe(`${OWN_LINES}COORDINATOR_URL=${unreachable}\r\n`);
+      expect(machine.readJson(SETTINGS)).toMatchObject({ coordinatorUrl: unreachable });
+    });
+
+    it('rejects an option that join.env would undo', () =>
+      machine.expectRejected('JOIN_OPTIONS would override --port', 'node', [], { port: 8800 }));
+
+    it("rejects another node's invitation", () =>
+      machine.expectRejected('is for lima', 'node', [url, getFile('lima')]));
+
+    it("rejects another fleet's invitation, with or without the coordinator", async () => {
+      for (const target of [url, unreachable])
+        await machine.expectRejected('another fleet', 'node', [target, getFile('berlin', otherFleet)]);
+    });
+
+    it('stops for a new invitation, and deletes the provisioned one', async () => {
+      machine.write('/etc/secagg/invitations.txt', readFileSync(getFile('berlin'), 'utf8'));
+      for (const line of ['fleet maintain --once', 'routers revoke berlin', 'routers invite berlin --preapprove'])
+        expect(await secagg(...line.split(' '), '--dir', fleet)).toMatchObject({ status: 0 });
+      await machine.install('node', [url, getFile('berlin')]);
+      expect(machine.commands).toContain('systemctl stop secagg-join.service');
+      expect([machine.has(`${DIRECTORY}/identity.key.next`), machine.has('/etc/secagg/invitations.txt')]).toEqual([
+        true,
+        false,
+      ]);
+    });
+  });
+});
