@@ -210,10 +210,9 @@ it("lets a member audit with only its node's key", async () => {
 
 it('verifies the regressions, and backs up both services', async () => {
   expect(await runAll(readGuideCommands(REGRESSIONS_GUIDE, 'Verify the report'))).toMatch(/^VERIFIED/);
-  const [ofCoordinator] = readGuideCommands('run-a-fleet', 'Back up the fleet');
   const [ofNode] = readGuideCommands('join-a-fleet', 'Keep it running');
   const data = 'fleet/parties/coordinator/data';
-  expect(await run(ofCoordinator.replace('/var/lib/secagg-coordinator', data))).toContain('"coordinator"');
+  expect(await run(`secagg backup ${data} coordinator.backup`)).toContain('"coordinator"');
   expect(await run(ofNode.replace('/var/lib/secagg-join', 'router-0'))).toContain('"router-node"');
 });
 
@@ -229,7 +228,9 @@ it.each([
   ['use-the-libraries', 'Compute a private histogram', { vector: { length: 10, l2Bound: 1, maxExamples: 100_000 } }],
 ])('creates the fleet of %s', async (page, heading, cluster) => {
   const init = readGuideCommands(page, heading).find((command) => command.includes('fleet init'));
-  const { coordinator } = JSON.parse(await run(`${init} --dir ${basename(page)}`)) as { coordinator: string };
+  const { coordinator } = JSON.parse(await run(`${init?.replace('/opt/secagg/bin/', '')} --dir ${basename(page)}`)) as {
+    coordinator: string;
+  };
   expect(JSON.parse(readFileSync(join(folder, coordinator), 'utf8'))).toMatchObject({ clusters: [cluster] });
 });
 

@@ -46,6 +46,11 @@ if (!server) console.error('PostgreSQL is not installed: skipping the tests of a
 
   it('serves its earlier result and ledger', async () => expect(await readHistory()).toEqual(before));
 
+  it('cannot back up the abandoned database', () =>
+    expect(rehearsal.run('server', 'secagg backup /var/lib/secagg-coordinator stale.backup')).rejects.toThrow(
+      'contains neither',
+    ));
+
   it("aborts the interrupted round, and returns the node's observations", async () => {
     const { fleet } = rehearsal;
     expect(await fleet.client.roundStatus(fleet.cluster, interrupted)).toMatchObject({ phase: 'aborted' });

@@ -108,7 +108,9 @@ export class Rehearsal {
   async run(machine: Machine, printed: string): Promise<string> {
     const directory = machine === 'server' ? this.onServer() : this.fleet.root;
     const [, action, unit] = /^systemctl (.+) secagg-(coordinator|join|maintainer)$/.exec(printed) ?? [];
-    if (action) return this.controlService(action, unit);
+    if (action) return this.controlService(action.replace('disable --now', 'stop'), unit);
+    const [, role, args] = /^secagg service install (\w+) ?(.*)$/.exec(printed) ?? [];
+    if (role) return this.install(role, args);
     if (/^SECAGG_REPAIR_JOURNAL=true .* secagg coordinator$/.test(printed))
       return this.startCoordinator({ SECAGG_REPAIR_JOURNAL: 'true' });
     // The specs copy the files themselves, and one user owns them all.
@@ -116,6 +118,7 @@ export class Rehearsal {
     const line = printed
       .replaceAll('/var/lib/secagg-coordinator', 'data')
       .replaceAll('/var/lib/secagg-join', NODE)
+      .replaceAll('/root/', '')
       .replaceAll('/etc/secagg/', '');
     if (!line.startsWith('secagg ')) return execFileSync('sh', ['-c', line], { cwd: directory, encoding: 'utf8' });
     const output = await this.runCli(directory, line.split(' ').slice(1));
@@ -155,6 +158,15 @@ export class Rehearsal {
 
   close(): Promise<void> {
     return this.fleet.close();
+  }
+
+  private async install(role: string, args: string): Promise<string> {
+    if (args.endsWith('--no-start'))
+      return role === 'maintainer' ? this.run('maintainer', `mv ${args.split(' ')[0]} fleet`) : '';
+    const unit = role === 'node' ? 'join' : role;
+    await this.controlService('stop', unit);
+    if (role === 'node' && args !== '') await this.run('node', `secagg join ${args} --dir ${NODE}`);
+    return this.controlService('start', unit);
   }
 
   private async controlService(action: string, unit: string): Promise<string> {

@@ -21,11 +21,11 @@ export function readExamples(heading: string): Step[][] {
   return blocks.map(([, block]) => parseExample(block));
 }
 
-/** Each command runs on the machine that the latest comment names. */
+/** Each command runs on the machine that the latest comment names. Commands that `&&` joins become separate steps. */
 function parseExample(block: string): Step[] {
   const steps: Step[] = [];
   let machine: Machine | undefined;
-  for (const line of block.split('\n')) {
+  for (const line of block.replace(/\\\n */g, '').split(/\n| && /)) {
     if (line.startsWith('#')) machine = /^# On the (server|maintainer|node)/.exec(line)?.[1] as Machine | undefined;
     else if (machine) steps.push({ machine, line });
     else throw new Error(`no comment names the machine for: ${line}`);

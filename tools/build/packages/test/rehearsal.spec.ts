@@ -33,7 +33,9 @@ const TRAFFIC = {
   'reasoning:general': { success: 0.95, quality: 0.9 },
 };
 
-const readSection = (heading: string): string[] => readGuideCommands('run-a-fleet', heading);
+/** Omits the preparation of the machines, which systemd.scheduled.spec.ts runs. */
+const readSection = (heading: string): string[] =>
+  readGuideCommands('run-a-fleet', heading).filter((line) => !/^#| service install /.test(line));
 const [ENTER, INIT, MAINTAIN, SERVE, JOIN, STATUS, SEND, RESULT, NEXT_RESULT, SCRAPE, CLEAN_UP, ...UNTESTED] =
   readSection('Rehearse the deployment');
 
@@ -63,6 +65,7 @@ function start(machine: string, command: string, settings: Record<string, string
     .replace('secagg.example', `127.0.0.1:${ports.proxy}`)
     .replace(/--every-s \d+/, `--every-s ${PERIOD_S}`)
     .replace('@berlin', `@${machine}`)
+    .replace('/opt/secagg/bin/', '')
     .replace('/opt/secagg/lib', project.directory);
   const env = {
     ...clock.environment,

@@ -8,7 +8,7 @@ const systemd = findExecutable('systemd-analyze');
 /** On a scale of 0 to 10. A lower score is impractical for a service that needs the network and V8's JIT compiler. */
 const MAX_EXPOSURE = 1.5;
 
-(systemd === undefined ? describe.skip : describe).each(['coordinator', 'router-node', 'join', 'maintainer'])(
+(systemd === undefined ? describe.skip : describe).each(['coordinator', 'router-node', 'join', 'maintainer', 'backup'])(
   'the systemd unit for the %s',
   (name) => {
     const text = readDeployText(`systemd/secagg-${name}.service`);

@@ -17,6 +17,7 @@ import {
 } from './support/systemd-deployment';
 
 const [RUN, JOIN, RECOVER] = ['guide/run-a-fleet', 'guide/join-a-fleet', 'guide/recover'];
+const BACKUPS = '/var/lib/secagg-backup';
 
 jest.setTimeout(2_700_000);
 
@@ -25,10 +26,32 @@ describeWithSystemd()('the production deployment', () => {
   let first: PublishedSignal;
   const run = (machine: string, script: string): Promise<string> => fleet.machines.run(machine, script);
 
-  async function install(machine: string): Promise<void> {
-    await fleet.followSection(machine, RUN, 'Install the package');
-    await fleet.followSection(machine, RUN, 'Trust a private certificate authority');
+  const [prepareServer, prepareNode, prepareMaintainer] = readBlocks(RECOVER, 'Prepare a new machine');
+  const [installCoordinator] = readBlocks(RUN, 'Start the coordinator')[0].split('\nrm ');
+  const [startNode] = readBlocks(JOIN, 'Start the node');
+  const installNode = startNode.split('\n')[1];
+  const install = (machine: string): Promise<string> => fleet.followSection(machine, RUN, 'Install the package');
+  const runDoctor = (): Promise<string> =>
+    run('server', 'cd /etc/secagg; SECAGG_CONFIG=coordinator.json runuser -u secagg -- secagg doctor || true');
+  const copyLatestBackup = (): Promise<string> =>
+    run('server', `cp "$(ls ${BACKUPS}/* | tail -n 1)" coordinator.backup`);
+
+  /** Gives the coordinator a new PostgreSQL database that only its unit names. Returns the command that exports it. */
+  async function usePostgres(name: string): Promise<string> {
+    const url = `postgres://${name}:the-password@127.0.0.1/${name}`;
+    await run(
+      'server',
+      `systemctl enable --now postgresql && cd /
+      runuser -u postgres -- psql -c "CREATE USER ${name} PASSWORD 'the-password'" -c 'CREATE DATABASE ${name} OWNER ${name}'
+      mkdir -p /etc/systemd/system/secagg-coordinator.service.d
+      printf '[Service]\\nEnvironment=DATABASE_URL=${url}\\n' > /etc/systemd/system/secagg-coordinator.service.d/database.conf
+      systemctl daemon-reload`,
+    );
+    return `export DATABASE_URL=${url}`;
   }
+
+  const followWith = (variable: string, heading: string): Promise<string> =>
+    fleet.follow('server', readBlocks(RECOVER, heading)[0].replace('\n', `\n${variable}\n`));
 
   /** Replaces a machine with a new one, which has only the package and the named files of root's home directory. */
   async function loseDisk(machine: string, saved: readonly string[]): Promise<void> {
@@ -43,19 +66,38 @@ describeWithSystemd()('the production deployment', () => {
   const waitForAdmission = (member: string): Promise<string> =>
     waitFor(`${member} to be ready`, () => run(member, 'curl -fsS 127.0.0.1:9500/readyz'));
 
-  step('is well before any traffic arrives', async () => {
-    for (const machine of MACHINES) await install(machine);
-    const create = ["Prepare the maintainer's machine", 'Choose the policy'].flatMap((part) => readBlocks(RUN, part));
-    await fleet.follow('maintainer', create.join('\n'));
-    fleet.copy('maintainer', `${FLEET_DIRECTORY}/parties/coordinator`, 'server');
-    await fleet.followSection('server', RUN, 'Start the coordinator');
-    await fleet.followSection('server', RUN, 'Put nginx in front');
+  step('explains a package that the service cannot read', async () => {
+    await install('lima');
+    await run('lima', 'chmod -R o-rwx /opt/secagg');
+    const error = await fleet.follow('lima', prepareNode).catch(String);
+    expect(await run('lima', 'getent passwd secagg || ls /etc/secagg || echo unchanged')).toBe('unchanged');
+    await run('lima', String(/chmod -R .*/.exec(error)?.[0]));
+    await fleet.follow('lima', prepareNode);
+    expect(await run('lima', 'systemctl is-enabled secagg-join || systemctl is-active secagg-join || true')).toBe(
+      'disabled\ninactive',
+    );
+  });
+
+  step('installs the maintainer and a node before the coordinator', async () => {
+    await install('maintainer');
+    await fleet.followSection('maintainer', RUN, 'Choose the policy');
     await fleet.followSection('maintainer', RUN, 'Start the maintainer');
-    await waitFor('the coordinator', () => run('server', 'curl -fsS 127.0.0.1:9400/healthz'));
-    for (const member of MEMBERS) {
-      fleet.copy('maintainer', `${FLEET_DIRECTORY}/invitations/${member}.txt`, member);
-      await fleet.follow(member, readBlocks(JOIN, 'Start the node')[0]);
-    }
+    expect(await run('maintainer', 'ls')).toBe('ca.pem');
+    for (const member of MEMBERS) fleet.copy('maintainer', `${FLEET_DIRECTORY}/invitations/${member}.txt`, member);
+    expect(await fleet.follow('osaka', startNode)).toContain('has not joined yet');
+  });
+
+  step('is well before any traffic arrives', async () => {
+    await install('server');
+    fleet.copy('maintainer', `${FLEET_DIRECTORY}/parties/coordinator`, 'server');
+    await fleet.followSection('server', RUN, 'Put nginx in front');
+    const { warnings } = JSON.parse(await fleet.followSection('server', RUN, 'Start the coordinator')) as {
+      warnings: string[];
+    };
+    expect(warnings).toEqual([expect.stringContaining('backups stay on this machine')]);
+    await expect(fleet.follow('berlin', startNode.replace(' --ca ca.pem', ''))).rejects.toThrow('certificate to --ca');
+    for (const member of MEMBERS.slice(0, -1))
+      expect(await fleet.follow(member, `umask 077\n${startNode}`)).toContain('"privacy"');
     for (const member of MEMBERS) await waitForAdmission(member);
     await fleet.waitUntilWell();
     const checks = await fleet.followSection('server', RUN, 'Check the fleet');
@@ -75,8 +117,64 @@ describeWithSystemd()('the production deployment', () => {
     expect(await run('berlin', `${/SECAGG_CONFIG=\S+ secagg status/.exec(error)?.[0]}`)).toContain('node berlin');
   });
 
-  step('publishes a round after a reboot of the server', async () => {
+  step('accepts the monitor tokens, and reloads without /bin/kill', async () => {
+    expect(await fleet.scrapeWithToken('server', 9400, '/etc/secagg/monitor.key')).toBe('200');
+    expect(await fleet.scrapeWithToken('server', 9400, '/etc/secagg/authority.pub')).toBe('401');
+    for (const member of MEMBERS)
+      expect(await fleet.scrapeWithToken(member, 9500, '/var/lib/secagg-join/monitor.key')).toBe('200');
+    await expect(run('berlin', `curl -sS ${HOST}:9400/healthz`)).rejects.toThrow('Failed to connect');
+    await run('server', 'rm -f /bin/kill && systemctl reload secagg-coordinator');
+  });
+
+  step('repeats each installation, and renews the certificate', async () => {
+    const hashAll = (): Promise<string[]> => Promise.all(MACHINES.map((machine) => fleet.hashOwnFiles(machine)));
+    const before = await hashAll();
+    await run('maintainer', readBlocks(RUN, 'Start the maintainer')[0]);
+    await run('server', `cp /mnt/tls/renewed.pem ${HOST}.pem && cp /mnt/tls/renewed.key ${HOST}.key`);
+    await fleet.follow('server', installCoordinator);
+    for (const member of MEMBERS) await fleet.follow(member, installNode);
+    expect(await hashAll()).toEqual(before);
+    expect(await run('berlin', `openssl s_client -connect ${HOST}:443 < /dev/null`)).toContain(
+      await run('server', 'cat /mnt/tls/renewed.pem'),
+    );
+  });
+
+  step("retains the coordinator's new URL after a restart", async () => {
+    await run('berlin', `secagg service install node https://${HOST}:443 && systemctl restart secagg-join`);
+    await waitForAdmission('berlin');
+    expect(await run('berlin', 'cat /var/lib/secagg-join/router-node.json')).toContain(`https://${HOST}:443`);
+  });
+
+  step('reports a backup that has no space, and retains the earlier one', async () => {
+    await run('server', `mkdir -p ${BACKUPS} && mount -t tmpfs -o size=20m backups ${BACKUPS}`);
+    await run('server', 'systemctl start secagg-backup');
+    const before = await run('server', `ls ${BACKUPS}`);
+    // This leaves 8 kB more than a tenth of the disk.
+    await run(
+      'server',
+      `head -c $(($(df --output=avail ${BACKUPS} | tail -n 1) - 2056))K /dev/zero > ${BACKUPS}/.other`,
+    );
+    await expect(run('server', 'systemctl start secagg-backup')).rejects.toThrow('failed');
+    expect(await run('server', `ls ${BACKUPS}`)).toBe(before);
+    const diagnosis = await runDoctor();
+    expect(diagnosis).toMatch(/FAULT +backup_failed/);
+    await run('server', `umount ${BACKUPS} && ${/systemctl start [^`]+/.exec(diagnosis)?.[0]}`);
+    expect(await runDoctor()).not.toContain('FAULT');
+  });
+
+  step('makes a missed backup after a reboot', async () => {
+    await run('server', `rm ${BACKUPS}/* && systemctl stop secagg-backup.timer`);
+    await run(
+      'server',
+      `touch -d '3 days ago' /var/lib/systemd/timers/stamp-secagg-backup.timer
+      mkdir /etc/systemd/system/secagg-backup.timer.d
+      printf '[Timer]\\nRandomizedDelaySec=0\\n' > /etc/systemd/system/secagg-backup.timer.d/now.conf`,
+    );
     await fleet.machines.reboot('server');
+    expect(await waitFor('the backup', () => run('server', `ls ${BACKUPS}/*.backup`))).toContain('coordinator-00001-');
+  });
+
+  step('publishes a round after that reboot', async () => {
     await fleet.expectNewRound();
     await fleet.expectHealthy(first);
   });
@@ -91,9 +189,12 @@ describeWithSystemd()('the production deployment', () => {
 
   step("publishes a round after the server's disk is restored", async () => {
     await fleet.followSection('server', RUN, 'Back up the fleet');
+    await copyLatestBackup();
     await fleet.followSection('server', RECOVER, 'Test a backup');
     await loseDisk('server', ['coordinator.backup', 'coordinator-files.tgz']);
-    await fleet.follow('server', readBlocks(RUN, 'Put nginx in front')[0]);
+    const { warnings } = JSON.parse(await fleet.follow('server', prepareServer)) as { warnings: string[] };
+    await run('server', warnings[0].split('\n')[1]);
+    expect(await fleet.follow('server', prepareServer)).not.toContain('warnings');
     await fleet.followSection('server', RECOVER, 'The disk');
     await fleet.followSection('server', RECOVER, 'Restore the embedded database');
     await fleet.expectNewRound();
@@ -108,9 +209,43 @@ describeWithSystemd()('the production deployment', () => {
   step("publishes a round after a node's disk is restored", async () => {
     await fleet.followSection('lima', JOIN, 'Keep it running');
     await loseDisk('lima', ['node.backup', 'node-files.tgz']);
+    await fleet.follow('lima', prepareNode);
     await fleet.follow('lima', readBlocks(RECOVER, 'Restore a node')[0].replace('RHO', '0.034'));
     await fleet.expectNewRound();
     await fleet.expectHealthy(first);
+  });
+
+  step('restores the maintainer from a copy that belongs to root', async () => {
+    await run('maintainer', `tar -czf fleet.tgz -C ${FLEET_DIRECTORY} .`);
+    await loseDisk('maintainer', ['fleet.tgz']);
+    await run('maintainer', 'mkdir backup && tar --no-same-owner -xzf fleet.tgz -C backup');
+    await fleet.follow('maintainer', prepareMaintainer);
+    const [restore, resume] = readBlocks(RECOVER, 'Restore the fleet directory');
+    await fleet.follow('maintainer', restore.replace(/^mv .*\n/m, '').replace('BACKUP', '/root/backup'));
+    expect(await run('maintainer', 'systemctl is-active secagg-maintainer || ls backup/*.key')).toBe(
+      'inactive\nbackup/authority.key',
+    );
+    // The replacement of a node below shows that this maintainer admits nodes.
+    await fleet.follow('maintainer', resume.replace(/^.* NAMES\n/m, ''));
+  });
+
+  step('explains a fleet directory that root has copied into place', async () => {
+    await fleet.operate('systemctl stop secagg-maintainer && mv fleet /root/moved && cp -r /root/moved fleet');
+    const error = await fleet.operate('secagg service install maintainer').catch(String);
+    await fleet.operate(`${/chown -R .*/.exec(error)?.[0]} && secagg service install maintainer`);
+    expect(await fleet.operate('systemctl is-active secagg-maintainer')).toBe('active');
+  });
+
+  step("restores the timer's backup after a move to PostgreSQL", async () => {
+    await followWith(await usePostgres('moved'), 'Move to PostgreSQL');
+    const afterMove = await fleet.expectNewRound();
+    await expect(run('server', 'secagg backup /var/lib/secagg-coordinator stale.backup')).rejects.toThrow('neither');
+    await run('server', 'systemctl start secagg-backup');
+    await copyLatestBackup();
+    await followWith(await usePostgres('restored'), 'Restore PostgreSQL');
+    await fleet.expectNewRound();
+    await fleet.expectHealthy(afterMove);
+    expect(await run('server', "journalctl -u 'secagg-*'")).not.toContain('the-password');
   });
 
   step("replaces the coordinator's key", async () => {
@@ -152,5 +287,16 @@ describeWithSystemd()('the production deployment', () => {
   step('gives each client of the proxy its own rate limit', async () => {
     expect(await requestAfterOtherClient()).not.toContain('429');
     expect(await requestAfterOtherClient('SECAGG_LIMITS_TRUSTED_PROXIES=0')).toContain('429');
+  });
+
+  step('removes each service, and retains its keys', async () => {
+    for (const [machine, role] of Object.entries({ berlin: 'node', server: 'coordinator', maintainer: 'maintainer' })) {
+      const before = await fleet.hashOwnFiles(machine);
+      await run(machine, `secagg service remove ${role} && secagg service remove ${role}`);
+      expect(await run(machine, "systemctl list-units --all --no-legend 'secagg-*'")).toBe('');
+      expect(await run(machine, "find /etc/systemd /etc/nginx -name 'secagg*' ! -type d")).toBe('');
+      expect(await fleet.hashOwnFiles(machine)).toBe(before);
+      await run(machine, `secagg service install ${role}`);
+    }
   });
 });

@@ -38,8 +38,10 @@ case $1 in
   build)
     # If apt has no Debian mirror, debootstrap uses its default.
     mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
-    debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,curl,jq,libatomic1,libstdc++6,nginx-light \
+    # Only the recipe of 0.15.0 needs jq.
+    debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,curl,jq,libatomic1,libstdc++6,nginx-light,postgresql \
       bookworm "$directory" ${mirror:+"$mirror"} >/dev/null
+    systemctl --root "$directory" disable postgresql
     ;;
   create)
     mkdir "$directory"

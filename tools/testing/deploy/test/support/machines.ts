@@ -7,8 +7,8 @@ import { findExecutable, run } from '../../src/files';
 import { exec } from './buildah';
 
 const SCRIPT = join(__dirname, 'machine.sh');
-/** Delete this directory after you change the packages in machine.sh. */
-const CACHED_ROOT = join(homedir(), '.cache/secagg-systemd-bookworm');
+/** Rename this directory if you change the packages in machine.sh. */
+const CACHED_ROOT = join(homedir(), '.cache/secagg-systemd-bookworm-2');
 
 /** Describes what this machine lacks. Root is not enough, because a container usually denies namespaces and mounts. */
 function findMissingRequirement(): string | undefined {

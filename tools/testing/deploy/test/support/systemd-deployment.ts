@@ -17,7 +17,8 @@ import { Machines } from './machines';
 export const MEMBERS = ['berlin', 'lagos', 'lima', 'osaka'];
 export const MACHINES = ['maintainer', 'server', ...MEMBERS];
 export const HOST = 'fleet.test';
-export const FLEET_DIRECTORY = '/var/lib/secagg-maintainer/fleet';
+const MAINTAINER_HOME = '/var/lib/secagg-maintainer';
+export const FLEET_DIRECTORY = `${MAINTAINER_HOME}/fleet`;
 export const SHORT_PERIOD = '--every-s 120 --budget-epsilon 250';
 /** A round is due every two minutes, and a busy host can miss several. */
 const WAIT_MS = 1_200_000;
@@ -120,9 +121,9 @@ class SystemdDeployment {
     return this.follow(machine, readBlocks(page, heading).join('\n'));
   }
 
-  /** Runs a script in the maintainer's directory. */
+  /** Runs a script in the maintainer's directory, or in root's until that exists. */
   operate(script: string): Promise<string> {
-    return this.machines.run('maintainer', `cd ${FLEET_DIRECTORY}/..\n${script}`);
+    return this.machines.run('maintainer', `[ ! -d ${MAINTAINER_HOME} ] || cd ${MAINTAINER_HOME}\n${script}`);
   }
 
   /** Copies a file or directory from one machine to root's home directory on another. */
@@ -166,6 +167,18 @@ class SystemdDeployment {
     await this.waitUntilWell();
   }
 
+  /** Returns the digests of a machine's keys, tokens and settings. */
+  hashOwnFiles(machine: string): Promise<string> {
+    const names = "-name '*.key' -o -name '*.env' -o -name coordinator.json -o -name router-node.json";
+    return this.machines.run(machine, `find /etc/secagg /var/lib/secagg-* ${names} | sort | xargs sha256sum`);
+  }
+
+  /** Returns the status with which a monitor port answers a token. The Host header makes the caller count as remote. */
+  scrapeWithToken(machine: string, port: number, file: string): Promise<string> {
+    const headers = `-H 'Host: ${machine}' -H "Authorization: Bearer $(cat ${file})"`;
+    return this.machines.run(machine, `curl -s -o /dev/null -w '%{http_code}' ${headers} 127.0.0.1:${port}/metrics`);
+  }
+
   async waitUntilWell(): Promise<void> {
     await waitFor('the status to be well', async () => {
       const status = await this.operate('/opt/secagg/bin/secagg status');
@@ -194,8 +207,10 @@ class SystemdDeployment {
       '-ec',
       `cd "${directory}"
       ${request} -subj /CN=authority -keyout ca.key -out ca.pem
-      ${request} -subj /CN=${HOST} -keyout ${HOST}.key -out ${HOST}.pem -CA ca.pem -CAkey ca.key \\
-        -addext subjectAltName=DNS:${HOST} -addext basicConstraints=CA:FALSE`,
+      for name in ${HOST} renewed; do
+        ${request} -subj /CN=${HOST} -keyout $name.key -out $name.pem -CA ca.pem -CAkey ca.key \\
+          -addext subjectAltName=DNS:${HOST} -addext basicConstraints=CA:FALSE
+      done`,
     ]);
   }
 }
