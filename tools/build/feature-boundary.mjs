@@ -39,7 +39,7 @@ export const exceptions = [
   },
   {
     reason: '`secagg join` accepts the options of `watch`, and writes the initial spending ceiling of routing.',
-    files: ['apps/cli/src/{commands/join,joining/join,node/node-directory}.ts'],
+    files: ['apps/cli/src/{joining/join,joining/join-options,node/node-directory}.ts'],
   },
   {
     reason: "`secagg status` shows a node's recommendations.",
