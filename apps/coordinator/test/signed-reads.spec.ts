@@ -103,6 +103,30 @@ describe('if only members can read', () => {
     expect([await check(signWith(keys)), await check(former)]).toEqual(['admitted', 'bad_token']);
   });
 
+  describe('the log', () => {
+    const listFailures = (): object[] =>
+      running.log
+        .filter(({ msg }) => msg === 'authentication failed')
+        .map(({ code, party, claimed_party }) => ({ code, party, claimed_party }));
+
+    it('names a revoked party once', async () => {
+      await revoke();
+      for (const target of [getPoll(), getPoll(), '/v1/fleet']) await check(signWith(keys), target);
+      expect(listFailures()).toEqual([{ code: 'revoked', party: 'router-0' }]);
+    });
+
+    it('names the holder of an expired invitation', async () => {
+      await check(inviteRouter(fleet, 'new', { issuedAtMs: Date.now() - 11 * DAY_MS }).invitee);
+      expect(listFailures()).toEqual([{ code: 'expired', party: 'new' }]);
+    });
+
+    it('shows the name of an unknown key only as a claim', async () => {
+      await revoke();
+      await check(signWith({ ...keys, secretKeys: [systemRandom(32)] }));
+      expect(listFailures()).toEqual([{ code: 'bad_token', claimed_party: 'router-0' }]);
+    });
+  });
+
   it('rejects expired and forged invitations', async () => {
     const expired = inviteRouter(fleet, 'new', { issuedAtMs: Date.now() - 11 * DAY_MS });
     const forged = inviteRouter(fleet, 'new', { operator: { ...fleet.operator, secretKey: systemRandom(32) } });

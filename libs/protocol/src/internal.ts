@@ -22,7 +22,7 @@ export {
   type RecommendedTerms,
   recommendTerms,
 } from './core/fleet/recommended-terms';
-export { type ReaderKeys, signRead } from './core/fleet/signed-read';
+export { parseReadProof, type ReaderKeys, signRead } from './core/fleet/signed-read';
 export { MAX_FIRST_NUMBER, minCommitteeSize } from './core/epoch/verified-epoch';
 export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';

@@ -1,6 +1,8 @@
 /** Creates the coordinator's HTTP servers, with their logins and operations. */
 import { createLoginReader } from '@secagg/host';
 import { type HttpServers, httpServers, Logins } from '@secagg/http';
+import { type PartyId } from '@secagg/schema';
+import { AuthenticationLog } from '../access/authentication-log';
 import { ReadAccess } from '../access/read-access';
 import { ReplayCutoff } from '../access/replay-cutoff';
 import { formatSetting } from '../config';
@@ -44,6 +46,8 @@ export function createServers(
     replayCutoff: createReplayCutoff(shared),
     page: new URL('./dashboard/', import.meta.url),
   });
+  const isOnRoster = (party: string): boolean => runtime.journal.state.view.certificates.has(party as PartyId);
+  const authenticationLog = new AuthenticationLog(logger, isOnRoster);
   return httpServers(operations, config, {
     // A request sees the latest state, and is answered only once the state that it has read is durable.
     fresh: () => runtime.journal.fresh(),
@@ -55,7 +59,10 @@ export function createServers(
     graceMs: config.shutdownGraceMs,
     log: logger,
     metrics,
-    onRejected: (cause) => rounds.misbehaviour.recordRejection(cause),
+    onRejected: (cause, operation, headers) => {
+      rounds.misbehaviour.recordRejection(cause);
+      authenticationLog.recordRejection(cause, operation, headers);
+    },
     largestBodyBytes: HARD_CAP_BYTES,
   });
 }

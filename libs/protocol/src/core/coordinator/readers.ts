@@ -19,7 +19,12 @@ import { type CoordinatorState } from './state';
 /** What a key may read: everything, only the fleet's documents, or nothing. `code` and `reason` explain a limit. */
 type Rights =
   | { readonly reads: 'everything'; readonly party?: PartyId }
-  | { readonly reads: 'documents' | 'nothing'; readonly code: ProblemCode; readonly reason: string };
+  | {
+      readonly reads: 'documents' | 'nothing';
+      readonly party: PartyId;
+      readonly code: ProblemCode;
+      readonly reason: string;
+    };
 
 export type VerifiedReader = Rights & {
   readonly signedAtMs: number;
@@ -100,15 +105,15 @@ function findInvitedKey(
 function getCertifiedRights(view: FleetView, certificate: Certificate, nowMs: number): Rights {
   const { id, serial, not_before_ms: fromMs, not_after_ms: untilMs } = certificate;
   if (view.revoked.has(serial))
-    return { reads: 'nothing', code: 'revoked', reason: `the certificate of ${id} was revoked` };
+    return { reads: 'nothing', party: id, code: 'revoked', reason: `the certificate of ${id} was revoked` };
   if (nowMs >= fromMs && nowMs <= untilMs) return { reads: 'everything', party: id };
   const reason = `the certificate of ${id} has expired or is not valid yet; the authority can run secagg fleet renew ${id}`;
-  return { reads: 'documents', code: 'expired', reason };
+  return { reads: 'documents', party: id, code: 'expired', reason };
 }
 
 function getInvitedRights(view: FleetView, invitation: Invitation, nowMs: number): Rights {
   const { id, issued_at_ms: issuedMs, not_after_ms: untilMs } = invitation;
-  const deny = (code: ProblemCode, reason: string): Rights => ({ reads: 'nothing', code, reason });
+  const deny = (code: ProblemCode, reason: string): Rights => ({ reads: 'nothing', party: id, code, reason });
   const inviteAgain = `secagg routers invite ${id} --preapprove`;
   const certificate = view.certificates.get(id);
   // A revoked node still has the invitation with which it joined.
@@ -123,5 +128,10 @@ function getInvitedRights(view: FleetView, invitation: Invitation, nowMs: number
   if (nowMs > untilMs) return deny('expired', `the invitation has expired; the operator must run ${inviteAgain}`);
   if (untilMs - issuedMs > LONGEST_INVITATION_MS || issuedMs > nowMs + view.policy.clock_tolerance_ms)
     return deny('policy', 'the invitation is valid for too long or is dated in the future');
-  return { reads: 'documents', code: 'unknown_party', reason: `${id} is invited, but has not been admitted yet` };
+  return {
+    reads: 'documents',
+    party: id,
+    code: 'unknown_party',
+    reason: `${id} is invited, but has not been admitted yet`,
+  };
 }
