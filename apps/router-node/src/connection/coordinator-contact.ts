@@ -4,6 +4,7 @@ import { failpoint, Polls } from '@secagg/host';
 import { isReadDenied } from '@secagg/schema/internal';
 import { type NetworkWarnings } from './network-warnings';
 import { ContactTracker } from './contact-tracker';
+import { DenialBreaker } from './denial-breaker';
 
 const TRANSIENT = new Set<ProblemCode>(['unavailable', 'overloaded', 'too_slow', 'internal', 'stale_documents']);
 
@@ -26,10 +27,13 @@ export function assertSecaggError(error: unknown, signal: AbortSignal): asserts 
 
 export class CoordinatorContact extends ContactTracker {
   readonly polls: Polls<Poll>;
+  /** Every read must pass through the breaker, either directly or through {@link ask}. */
+  readonly breaker: DenialBreaker;
 
   constructor(now: () => number, retryMaxMs: number, network?: NetworkWarnings) {
     super(now, retryMaxMs, network);
     this.polls = new Polls(PAUSES_UNTIL_FAILED * retryMaxMs);
+    this.breaker = new DenialBreaker(retryMaxMs);
   }
 
   /** Like {@link ask}, but for recurring polls, whose outcome affects readiness. */
@@ -44,10 +48,10 @@ export class CoordinatorContact extends ContactTracker {
     }
   }
 
-  /** Like {@link track}, with failpoints before and after the call. */
+  /** Like {@link track}, with the breaker, and with failpoints before and after the call. */
   async ask<T>(what: string, call: () => Promise<T>): Promise<T> {
     failpoint(`before-send:${what}`);
-    const reply = await this.track(call(), what);
+    const reply = await this.breaker.send(() => this.track(call(), what));
     failpoint(`after-send:${what}`);
     return reply;
   }

@@ -175,6 +175,7 @@ export class FleetTracker {
    * @param onDenied called if the coordinator does not let this node read them
    */
   async untilKnown(signal: AbortSignal, onDenied?: () => Promise<void>): Promise<FleetView> {
+    let lastError: unknown;
     for (let attempt = 1; ; attempt++) {
       const { view } = this;
       if (view) return view;
@@ -184,7 +185,9 @@ export class FleetTracker {
         signal.throwIfAborted();
         const level = attempt === 1 ? 'warn' : 'debug';
         this.log[level]({ detail: describe(error) }, 'cannot fetch the fleet documents yet');
-        if (error instanceof SecaggError && isReadDenied(error)) await onDenied?.();
+        // During a pause, the breaker repeats its last error without contacting the coordinator.
+        if (error !== lastError && error instanceof SecaggError && isReadDenied(error)) await onDenied?.();
+        lastError = error;
         await this.contact.backOff(attempt, signal);
       }
     }

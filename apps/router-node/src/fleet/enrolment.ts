@@ -4,7 +4,14 @@ import { pause } from '@secagg/client';
 import { identityPublicKey } from '@secagg/crypto';
 import { JOINING_MS } from '@secagg/host';
 import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol';
-import { type EnrolmentRequest, enrolmentRequestMessage, type NotReady, SecaggError } from '@secagg/schema';
+import {
+  type EnrolmentRequest,
+  enrolmentRequestMessage,
+  invitationMessage,
+  type NotReady,
+  SecaggError,
+  unlessRefused,
+} from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
@@ -17,6 +24,8 @@ type Parts = Pick<Node, 'config' | 'identity' | 'client' | 'contact' | 'fleet' |
 
 export class Enrolment {
   private lastMessage: string | undefined;
+  /** A rejection that defers the next request until a time on the monotonic clock. */
+  private rejection: { readonly error: SecaggError; readonly untilMs: number } | undefined;
 
   constructor(private readonly node: Parts) {}
 
@@ -68,8 +77,14 @@ export class Enrolment {
   }
 
   private async ask(request: EnrolmentRequest, signal: AbortSignal): Promise<boolean> {
-    const { client, contact, tasks } = this.node;
+    const { client, contact, tasks, now } = this.node;
+    if (this.rejection && performance.now() < this.rejection.untilMs) {
+      // Without a recent failure, the status would stop reporting the task.
+      tasks.recordFailure(TASKS.enrolment, this.rejection.error);
+      return false;
+    }
     try {
+      // This request bypasses the breaker, because it is how an unknown key gains access.
       await contact.track(client.enrol(request, { signal }), 'enrolment');
       tasks.recordSuccess(TASKS.enrolment);
       const what = request.invitation ? 'a certificate' : 'a certificate renewal';
@@ -77,6 +92,8 @@ export class Enrolment {
       return true;
     } catch (error) {
       assertSecaggError(error, signal);
+      if (needsNewInvitation(request, error, now()))
+        this.rejection = { error, untilMs: performance.now() + RESEND_INTERVAL_MS };
       tasks.recordFailure(TASKS.enrolment, error);
       this.logOnce('warn', `failed to request a certificate: ${describe(error)}`);
       return false;
@@ -88,6 +105,13 @@ export class Enrolment {
     if (what !== this.lastMessage) this.node.log[level](what);
     this.lastMessage = what;
   }
+}
+
+/** Checks an expiry on the node's own clock, because a restored coordinator can also respond with `expired`. */
+function needsNewInvitation({ invitation }: EnrolmentRequest, { code }: SecaggError, nowMs: number): boolean {
+  if (code === 'revoked') return true;
+  const terms = code === 'expired' && invitation && unlessRefused(() => invitationMessage.decode(invitation.body));
+  return terms ? nowMs > terms.not_after_ms : false;
 }
 
 /** Returns true for the problem that a node has between `secagg join` and the approval of its request. */

@@ -128,7 +128,7 @@ export class BudgetForecast {
 
   /** Polls the report hourly, and after a change of the policy. Neither time depends on the node's data. */
   async poll(signal: AbortSignal): Promise<void> {
-    const { client, config, context, store, tasks, now } = this.router;
+    const { client, config, contact, context, store, tasks, now } = this.router;
     let last: { atMs: number; waitMs: number; policyVersion: number } | undefined;
     while (!signal.aborted) {
       const view = store.journal.hasBegun ? getRouterState(this.router).view : undefined;
@@ -137,7 +137,9 @@ export class BudgetForecast {
       if (isMember && isDue) {
         last = { atMs: now(), waitMs: REFRESH_MS, policyVersion: view.policy.version };
         try {
-          this.plan = this.readPlan(await client.budget(config.cluster, { signal, attempts: 1 }));
+          this.plan = this.readPlan(
+            await contact.breaker.send(() => client.budget(config.cluster, { signal, attempts: 1 })),
+          );
           tasks.recordSuccess(TASKS.budgetForecast);
         } catch (error) {
           if (signal.aborted) return;

@@ -67,7 +67,10 @@ export async function observeRound(
 /** Learns the size of a round from its decision. Returns undefined if the round's documents require the transcript. */
 async function fetchSize(router: RouterParts, key: string, signal: AbortSignal): Promise<RoundSize | undefined> {
   const { cluster, round } = ofRoundKey(key);
-  const proof = await router.contact.track(router.client.decision(cluster, round, { signal }), 'decision');
+  const { client, contact } = router;
+  const proof = await contact.breaker.send(() =>
+    contact.track(client.decision(cluster, round, { signal }), 'decision'),
+  );
   await refreshFor(router, proof.announcement, signal);
   const { view } = getRouterState(router);
   const { policy_version: policyVersion, roster_version: rosterVersion } = roundConfigMessage.decode(

@@ -19,7 +19,7 @@ export async function pollPlan(router: RouterParts, signal: AbortSignal): Promis
     let everyMs = config.privacyUnit === 'request' ? PLAN_EVERY_MS : VECTOR_PLAN_EVERY_MS;
     try {
       const requestedAtMs = performance.now();
-      const plan = await client.catalogue(config.cluster, { signal, attempts: 1 });
+      const plan = await contact.breaker.send(() => client.catalogue(config.cluster, { signal, attempts: 1 }));
       // The next poll must not wait for the store, whose speed depends on the node's traffic.
       if (plan) void tasks.runUntilDone(TASKS.plannedPairs, () => observations.plan(plan.keys));
       if (plan && !plan.vector) values.learn(plan, 'planned');
@@ -27,7 +27,8 @@ export async function pollPlan(router: RouterParts, signal: AbortSignal): Promis
       vectors.learnPlan(plan?.vector, requestedAtMs);
       if (plan?.vector) everyMs = SHAPE_EVERY_MS;
       if (requestedAtMs >= budgetDueAtMs) {
-        vectors.budgetReport = plan?.vector && (await client.budget(config.cluster, { signal, attempts: 1 }));
+        vectors.budgetReport =
+          plan?.vector && (await contact.breaker.send(() => client.budget(config.cluster, { signal, attempts: 1 })));
         budgetDueAtMs = requestedAtMs + VECTOR_PLAN_EVERY_MS;
       }
       failures = 0;

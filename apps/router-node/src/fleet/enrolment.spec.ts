@@ -1,0 +1,65 @@
+import { generateIdentityKey } from '@secagg/crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
+import { systemRandom } from '@secagg/host';
+import { invite } from '@secagg/protocol';
+import { createClusterHash, partyId, SecaggError, type Signed } from '@secagg/schema';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { pino } from 'pino';
+import { CoordinatorContact } from '../connection/coordinator-contact';
+import { FleetTracker } from '../connection/fleet-tracker';
+import { Enrolment } from './enrolment';
+
+const log = pino({ level: 'silent' });
+
+beforeEach(() => void jest.useFakeTimers());
+afterEach(() => void jest.useRealTimers());
+
+function createInvitation(remainingMs: number): Signed {
+  const { secretKey, publicKey: authorityKey } = generateIdentityKey(systemRandom);
+  const id = partyId.parse('berlin');
+  const terms = { fleet: 'acme', authorityKey, id, organisation: 'acme', cluster: createClusterHash('eu', 'salt') };
+  const times = { issuedAtMs: Date.now() - 2 * HOUR_MS, notAfterMs: Date.now() + remainingMs };
+  return invite({ id, secretKey }, { ...terms, ...times, roles: ['router'] } as never, systemRandom).invitation;
+}
+
+/** Returns the number of requests for a certificate in just over an hour. */
+async function countRequests(fleet: object, rejection?: SecaggError, invitation?: Signed): Promise<number> {
+  const enrol = jest.fn(() => (rejection ? Promise.reject(rejection) : Promise.resolve()));
+  const contact = new CoordinatorContact(Date.now, 5000);
+  const enrolment = new Enrolment({
+    fleet,
+    client: { enrol },
+    contact,
+    log,
+    tasks: createTasks(),
+    now: Date.now,
+  } as never);
+  Object.assign(enrolment, { due: () => ({ invitation }), readStoredRequest: () => ({ invitation }) });
+  const stop = new AbortController();
+  enrolment.run(stop.signal).catch(() => undefined);
+  await jest.advanceTimersByTimeAsync(HOUR_MS + MINUTE_MS / 2);
+  stop.abort();
+  return enrol.mock.calls.length;
+}
+
+describe('if the coordinator rejects the request', () => {
+  const fleet = { untilKnown: async () => ({}), view: {} };
+
+  it('repeats a revoked renewal hourly', async () =>
+    expect(await countRequests(fleet, new SecaggError('revoked', 'no'))).toBe(2));
+
+  it('repeats an expired invitation hourly', async () =>
+    expect(await countRequests(fleet, new SecaggError('expired', 'no'), createInvitation(-HOUR_MS))).toBe(2));
+
+  it.each(['expired', 'unknown_party'] as const)('repeats a valid invitation every minute after %s', async (code) =>
+    expect(await countRequests(fleet, new SecaggError(code, 'no'), createInvitation(2 * HOUR_MS))).toBe(61),
+  );
+});
+
+it('sends one request for each denied read of the first documents', async () => {
+  const read = jest.fn(() => Promise.reject(new SecaggError('revoked', 'no', { read_denied: true })));
+  const contact = new CoordinatorContact(Date.now, 5000);
+  const fleet = new FleetTracker(new Uint8Array(32), { fleet: read } as never, contact, log, Date.now);
+  expect(await countRequests(fleet)).toBe(13);
+  expect(read).toHaveBeenCalledTimes(13);
+});
