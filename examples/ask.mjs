@@ -3,7 +3,7 @@
  *
  *     npm install openai@6 @arizeai/openinference-instrumentation-openai
  *     npm install @opentelemetry/api @opentelemetry/sdk-trace-node @opentelemetry/exporter-trace-otlp-proto
- *     npx secagg check-source -- node ask.mjs
+ *     secagg check-source -- node ask.mjs
  */
 import { setImmediate } from 'node:timers/promises';
 import { OpenAIInstrumentation } from '@arizeai/openinference-instrumentation-openai';

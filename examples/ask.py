@@ -1,7 +1,7 @@
 """Makes one instrumented model call. Replace the client and the instrumentation with your own.
 
 pip install openai opentelemetry-sdk opentelemetry-exporter-otlp-proto-http opentelemetry-instrumentation-genai-openai
-npx secagg check-source -- python ask.py
+secagg check-source -- python ask.py
 """
 
 import os

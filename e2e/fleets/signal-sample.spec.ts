@@ -53,7 +53,7 @@ const createDay = (getChange = (_hour: number): object => ({})) =>
 
 function runCheck(signals: readonly object[], ...options: string[]): Promise<{ status: unknown; out: string }> {
   const commands = readGuideCommands('reward-signals', 'Connect your own router');
-  const [, , ...args] = String(commands.find((command) => command.includes('check-source'))).split(' ');
+  const [, ...args] = String(commands.find((command) => command.includes('check-source'))).split(' ');
   writeFileSync(fleet.at('signals.jsonl'), signals.map((signal) => `${JSON.stringify(signal)}\n`).join(''));
   return new Promise((resolve) => {
     execFile(

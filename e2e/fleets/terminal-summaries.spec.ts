@@ -79,7 +79,7 @@ it.each([
   const out = await show(line);
   expect(out).toMatch(summary);
   // The user may have set the variable only for the first command.
-  const [variable, next] = readNextCommand(out).split(/ (?:npx )?secagg /);
+  const [variable, next] = readNextCommand(out).split(' secagg ');
   expect(variable).toBe(`SECAGG_FLEET_DIR=${fleet.directory.path}`);
   expect(await onTerminal(...next.split(' '))).toMatchObject({ err: '', out: expect.stringMatching(/^\w/) });
 });

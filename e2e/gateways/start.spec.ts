@@ -292,7 +292,7 @@ it.each([
 describe('routers invite on a terminal', () => {
   /** Runs the printed command in the directory that has the file, without starting the node. */
   function runPrintedJoin(out: string, directory: string) {
-    const [, before, after] = /^ {2}npx secagg (join \S+ \S+) --start(.*)$/m.exec(out) ?? [];
+    const [, before, after] = /^ {2}secagg (join \S+ \S+) --start(.*)$/m.exec(out) ?? [];
     const home = process.cwd();
     process.chdir(directory);
     const args = `${before}${after}`.replaceAll("'", '').split(' ');

@@ -73,7 +73,7 @@ describe('the example of a fleet that detects regressions', () => {
   const SECTION = ['docs/features/detect-regressions', 'Check that your fleet is large enough'] as const;
 
   async function estimateDetection(command: string): Promise<string> {
-    const { out } = await secagg(...command.replace(/^(npx |\/opt\/secagg\/bin\/)?secagg /, '').split(/ +/));
+    const { out } = await secagg(...command.replace(/^(\/opt\/secagg\/bin\/)?secagg /, '').split(/ +/));
     return (JSON.parse(out) as { detection: string[] }).detection.join('\n');
   }
 

@@ -3,7 +3,7 @@
  * fleet and run in order.
  */
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { type CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
@@ -41,6 +41,8 @@ beforeAll(async () => {
   checkPackagedPrograms();
   folder = mkdtempSync(join(tmpdir(), 'secagg-fleet-page-'));
   execFileSync(process.execPath, ['tools/build/packages/src/install.mjs', folder, 'secagg'], { cwd: root });
+  mkdirSync(join(folder, 'node_modules/.bin'));
+  symlinkSync('../secagg/dist/tools/cli/main.js', join(folder, 'node_modules/.bin/secagg'));
   const documented = [8400, 8500, 8501, 8502, 8503, 8504, 8505, 8506];
   const first = await findFreePorts(documented.length);
   for (const [index, port] of documented.entries()) ports.set(String(port), first + index);
@@ -63,14 +65,15 @@ function adaptCommand(command: string): string {
     .replace('traffic.mjs --local', `$& ${NODE_PORTS.join(' ')}`)
     .replace('round start --wait', `$& ${HELD_ROUND_OPTIONS}`);
   return useFreePorts(explicit).replace(
-    /\bnpx secagg |^secagg /,
+    /(?<=^| )(?:npx )?secagg /,
     `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `,
   );
 }
 
 /** Types a command into an interactive shell, which then exits with the command's status. */
 function paste(command: string, shell: readonly string[] = SHELL): Terminal {
-  const terminal = new Terminal([...shell, '-i'], { cwd: folder, env: { HOME: folder, ...clock.environment } });
+  const env = { HOME: folder, npm_lifecycle_event: command.includes('npx ') ? 'npx' : '', ...clock.environment };
+  const terminal = new Terminal([...shell, '-i'], { cwd: folder, env });
   terminal.type(`${adaptCommand(command)}; exit\n`);
   return terminal;
 }
@@ -196,7 +199,7 @@ it("prints the guide's lines for a gateway when a node joins", async () => {
     ...readGuideCommands('connect-a-gateway', 'OpenTelemetry'),
   ];
   const printed = await run('npx secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir router-0');
-  for (const line of lines) expect(printed).toContain(useFreePorts(line.replace('npx ', '')));
+  for (const line of lines) expect(printed).toContain(useFreePorts(line));
 });
 
 it("lets a member audit with only its node's key", async () => {

@@ -25,7 +25,7 @@ const text = [
   readSection('docs/design/audit.md', "Check the design's goals"),
 ].join('\n');
 const commands = [
-  ...text.matchAll(/^((?:\w+=\S+ )*(?:npm|npx|node) (?:.*\\\n)*.*)$/gm),
+  ...text.matchAll(/^((?:\w+=\S+ )*(?:npm|npx|node|secagg) (?:.*\\\n)*.*)$/gm),
   ...text.matchAll(/`((?:npm|npx|node) [^`]+)`/g),
 ].map(([, command]) => command.replace('/PATH/TO', '.'));
 const hasZsh = !spawnSync('zsh', ['--version']).error;
@@ -38,7 +38,7 @@ async function recordCalls(shell: readonly string[]): Promise<string[]> {
   writeFileSync(join(cwd, 'dist/tarballs/secagg.tgz'), '');
   const terminal = new Terminal(shell, { cwd, env: { HOME: cwd } });
   try {
-    const standIns = ['npm', 'npx', 'node'].map((name) => `${name}() { echo ${name} "$@" >>calls; }`);
+    const standIns = ['npm', 'npx', 'node', 'secagg'].map((name) => `${name}() { echo ${name} "$@" >>calls; }`);
     terminal.type([...standIns, ...commands, 'exit\n'].join('\n'));
     await terminal.exited;
     return readFileSync(join(cwd, 'calls'), 'utf8').trimEnd().split('\n');

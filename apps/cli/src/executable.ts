@@ -1,5 +1,9 @@
-/** Returns the command with which the user runs the CLI, because only a global installation puts it on the PATH. */
+import { getInstalledCommand } from '@secagg/host';
+
+/**
+ * Returns the command with which the user runs the CLI, because only a global installation puts it on the PATH. It is
+ * valid only in the current shell, so text for a file or for another machine must use plain `secagg`.
+ */
 export function getExecutable(): string {
-  if (process.env.npm_lifecycle_event === 'secagg') return 'npm run --silent secagg --';
-  return process.env.npm_lifecycle_event === 'npx' ? 'npx secagg' : 'secagg';
+  return process.env.npm_lifecycle_event === 'secagg' ? 'npm run --silent secagg --' : getInstalledCommand();
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type Due, type Overview, type RouterNodeStatus } from '@secagg/client';
 import { formatAction } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
+import { mockNpx } from '../test/support/npx';
 import { json } from '../test/support/secagg';
 import { listFleetProblems, listNodeProblems } from './problems';
 import { formatProblems } from './status/report';
@@ -52,8 +53,16 @@ it("repeats the node's URL and token file in a command that queries it", () =>
     `list them (secagg names http://node:8500 --token-file ${shellQuote('my token')})`,
   ));
 
+it('omits npx from a command that the reader passes on', () => {
+  mockNpx(directory);
+  const due = [createProblem([...RENEW.remedies!, ...NAMES.remedies!])];
+  expect(formatProblems('To do', listNodeProblems({ fleet: 'other', due } as RouterNodeStatus)).at(-1)).toContain(
+    'to renew it (secagg fleet renew); list them (npx secagg names)',
+  );
+});
+
 it('starts a command with npx if the reader used npx', () => {
-  process.env.npm_lifecycle_event = 'npx';
+  mockNpx(directory);
   expect(formatProblems('To do', [RENEW]).at(-1)).toContain('(npx secagg example)');
 });
 

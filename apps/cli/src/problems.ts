@@ -66,8 +66,15 @@ export function listFleetProblems({ fleet, due, clusters, contacts }: Overview):
     );
 }
 
-/** Starts each command in parentheses as the reader started this one, such as with `npx`. */
-export const withExecutable = (action: string): string => action.replaceAll('(secagg ', `(${getExecutable()} `);
+/** Matches the start of a command, together with any request to another party that precedes it. */
+const COMMAND_START = /(\bask the .*?)?\(secagg /g;
+
+/**
+ * Starts each command in parentheses as the reader started this one, such as with `npx`. The first command after a
+ * request is unchanged, because another party may run it on another machine.
+ */
+export const withExecutable = (action: string): string =>
+  action.replace(COMMAND_START, (text, request?: string) => (request ? text : `(${getExecutable()} `));
 
 export function formatCluster(cluster: string): string {
   const name = clusterName(cluster);

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { computePairSignal } from '@secagg/fixtures/recommended';
-import { getErrorMessage, shellQuote } from '@secagg/host';
+import { getErrorMessage, getInstalledCommand, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
@@ -247,7 +247,7 @@ function buildJsonResult(fleet: DemoFleet, reports: readonly RoundReport[], timi
 }
 
 /** The CLI invocation to use in suggested commands. `npm run demo` implies a checkout. */
-const SECAGG = process.env.npm_lifecycle_event === 'demo' ? 'npm run secagg --' : 'npx secagg';
+const SECAGG = process.env.npm_lifecycle_event === 'demo' ? 'npm run secagg --' : getInstalledCommand();
 
 /** Lists the processes that `--keep` leaves running. */
 async function listRunningProcesses({ launcher, cluster }: DemoFleet) {

@@ -1,6 +1,6 @@
 import { tolerance } from '@secagg/crypto';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { getErrorMessage } from '@secagg/host';
+import { getErrorMessage, getInstalledCommand } from '@secagg/host';
 import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
 export type DemoOptions = ReturnType<typeof parseOptions>;
@@ -12,7 +12,7 @@ const command = () =>
       'of secure aggregation over HTTP. Without --input, it then simulates a recommendation and ' +
       'a fleet that detects a degraded model.',
   )
-    .addHelpText('after', '\nExample:\n  npx secagg demo')
+    .addHelpText('after', `\nExample:\n  ${getInstalledCommand()} demo`)
     .option('--routers <n>', 'number of router-nodes', wholeNumber(1, 200), 7)
     .option('--committee <m>', 'number of committee members, chosen from the first routers', wholeNumber(1, 30), 4)
     .option('--threshold <t>', 'number of members needed to decrypt a vector', wholeNumber(1, 30), 2)

@@ -17,10 +17,10 @@ const ROUTING_CONFIG = `${REPORTING_CONFIG}
 router_settings:
   model_group_alias: { best: gpt-4o-mini } # your default model`;
 
-const ROUTING_STEPS = [
+const listRoutingSteps = (): string[] => [
   'Set ROUTER_NODE_URL if the node is not at http://127.0.0.1:8500, and ROUTER_NODE_TOKEN if it has a token.',
   'To move traffic, the node needs scores: set ROUTER_NODE_JUDGE to a model that grades some of the answers.',
-  'Then start a node with `npx secagg start`, unless you have one. Restart the proxy and request the model "best".',
+  `Then start a node with \`${getExecutable()} start\`, unless you have one. Restart the proxy and request the model "best".`,
   '',
   'To contribute to a fleet without rerouting any calls, omit router_settings and follow the gateway.txt of your node.',
 ];
@@ -65,7 +65,7 @@ const initCommand = () =>
         '',
         config,
         '',
-        ...(node ? listMemberSteps(node) : ROUTING_STEPS),
+        ...(node ? listMemberSteps(node) : listRoutingSteps()),
       ];
       return new CommandResult({ path, written, config }, text.join('\n'));
     });

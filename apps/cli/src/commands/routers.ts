@@ -115,6 +115,6 @@ function describeInvitation(token: InvitationToken, join: string, directory: Fle
   const source = path ? `send ${path}` : `save this line as ${file}\n  ${formatShortInvitation(token)}`;
   // The name of the directory selects a line of the shared file.
   const selection = file === INVITATION_FILE ? ` --dir ${id}` : '';
-  const line = `npx ${join} ${shellQuote(`@${file}`)} --start${selection}`;
+  const line = `${join} ${shellQuote(`@${file}`)} --start${selection}`;
   return `${id}: ${source}\nNext to the file, its owner runs:\n  ${line}`;
 }

@@ -8,7 +8,7 @@ import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
 export type GatewayLines = Record<string, string[]>;
 
 const HEADINGS: Readonly<Record<string, string>> = {
-  litellm_shell: 'To connect LiteLLM, install Secagg in the directory of its config.yaml, and run there:',
+  litellm_shell: 'To connect LiteLLM, run these commands in the directory of its config.yaml:',
   litellm_config_yaml: 'Then add this to config.yaml:',
   or_opentelemetry: 'Or, to connect a gateway with OpenTelemetry:',
   then_check: 'To check that requests arrive:',
@@ -36,7 +36,7 @@ function buildLines({ port }: NodeSettings): GatewayLines {
 export const locateGatewayLines = (directory: string): string => join(directory, 'gateway.txt');
 
 /** Drops comments, which an interactive zsh would pass as arguments. */
-const formatLine = (line: string): string => `  ${line.replace(/ # .*/, '').replace(/^secagg/, 'npx secagg')}`;
+const formatLine = (line: string): string => `  ${line.replace(/ # .*/, '')}`;
 
 export function saveGatewayLines(directory: string, settings: NodeSettings): void {
   const blocks = Object.entries(buildLines(settings)).map(([name, lines]) =>

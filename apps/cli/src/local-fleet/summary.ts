@@ -5,6 +5,7 @@ import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { createLoginLink } from '../authority/signing/login-link';
+import { getExecutable } from '../executable';
 import { alignColumns } from '../output';
 import { locateExample } from '../programs';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout, ROWS_PER_LOCAL_NODE } from './options';
@@ -61,7 +62,7 @@ function describeLimit(directory: FleetDirectory): string {
 }
 
 function formatCommand({ path }: FleetDirectory, args: string): string {
-  const command = `npx secagg ${args}`;
+  const command = `${getExecutable()} ${args}`;
   return path === 'fleet' ? command : formatWithVariable('SECAGG_FLEET_DIR', path, command);
 }
 

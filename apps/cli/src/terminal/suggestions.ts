@@ -1,17 +1,25 @@
-/** Builds commands that the user can paste into the same shell. */
+/** Builds commands that the user can paste into a shell. */
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
 import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
 import { getExecutable } from '../executable';
 import { type Invocation } from './form';
 
-/** Formats a command for the invocation's fleet directory. It uses the variable, because some commands lack `--dir`. */
-export function suggest({ options: { dir } }: Invocation, command: string, ...args: readonly unknown[]): string {
+/** Formats a command for the current shell. */
+export const suggest = (invocation: Invocation, command: string, ...args: readonly unknown[]): string =>
+  formatFleetCommand(invocation, `${getExecutable()} ${command}`, args);
+
+/** Formats a command for another machine, on which npx might not find an installation. */
+export const suggestElsewhere = (invocation: Invocation, command: string, ...args: readonly unknown[]): string =>
+  formatFleetCommand(invocation, `secagg ${command}`, args);
+
+/** Selects the invocation's fleet directory with the variable, because some commands lack `--dir`. */
+function formatFleetCommand({ options: { dir } }: Invocation, command: string, args: readonly unknown[]): string {
   const defaultPath = getDefaultFleet().path;
   const path = typeof dir === 'object' ? dir.path : defaultPath;
   // The user may have set the variable only for the current command.
   const needsVariable = path !== 'fleet' || defaultPath !== 'fleet';
-  const line = [getExecutable(), command, ...args.map((value) => shellQuote(String(value)))].join(' ');
+  const line = [command, ...args.map((value) => shellQuote(String(value)))].join(' ');
   return needsVariable ? formatWithVariable('SECAGG_FLEET_DIR', path, line) : line;
 }
 

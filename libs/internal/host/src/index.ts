@@ -89,6 +89,7 @@ export {
   rejectLongDashes,
   splitList,
 } from './settings/text-value';
+export { getInstalledCommand } from './installed-command';
 export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, shellQuote } from './shell-quote';
 export { BackgroundTasks } from './tasks/background-tasks';
 export type { Task } from './tasks/task-conditions';

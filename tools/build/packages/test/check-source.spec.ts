@@ -38,8 +38,8 @@ const listDifferences = (out: string): string[] =>
   const [copy, check] = readGuideCommands(...GUIDE).map((line) => line.split(' '));
   let first: Awaited<ReturnType<typeof secagg>>;
   beforeAll(async () => {
-    copyFileSync(join(project.directory, copy[1]), join(project.directory, copy[2]));
-    first = await secagg(check.slice(2));
+    copyFileSync(join(project.directory, copy[1].replace('/opt/secagg/lib/', '')), join(project.directory, copy[2]));
+    first = await secagg(check.slice(1));
   });
 
   it('prints the table that the guide shows', () => {
@@ -51,7 +51,7 @@ const listDifferences = (out: string): string[] =>
   it("advises the example's own setting if content capture is off", async () => {
     const script = readFileSync(join(project.directory, copy[2]), 'utf8');
     const [, name, value] = /"(OTEL_\w+)", "(\w+)"/.exec(script) ?? [];
-    const { status, out } = await secagg(check.slice(2), { [name]: 'NO_CONTENT' });
+    const { status, out } = await secagg(check.slice(1), { [name]: 'NO_CONTENT' });
     expect({ status, out }).toEqual({ status: 1, out: expect.stringContaining(`${name}=${value}`) });
   });
 });

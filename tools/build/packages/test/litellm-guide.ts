@@ -1,7 +1,7 @@
 /** Follows the guide's pages for LiteLLM in a project that has `secagg` installed. Only ports and keys are changed. */
 import { exec, spawn } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { callLitellm, deployment, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
 import { freePort } from '@secagg/test-support/ports';
@@ -16,7 +16,8 @@ import { environment } from './installed-package';
 const MOCK_BY_NAME = { 'claude-3-haiku': 'usual', 'gpt-4o-mini': 'better', 'gemini-flash': 'worse', 'gpt-4o': 'judge' };
 
 function openShell(cwd: string) {
-  const options = { cwd, env: environment };
+  const PATH = join(cwd, 'node_modules/.bin') + delimiter + process.env.PATH;
+  const options = { cwd, env: { ...environment, PATH } };
   const groups: number[] = [];
   return {
     run: async (command: string) => (await promisify(exec)(command, options)).stdout,

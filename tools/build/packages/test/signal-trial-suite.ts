@@ -45,8 +45,9 @@ function createSignal(hour: number, worker = 0, workers = 1) {
 }
 
 function start(command: string) {
+  const PATH = `${join(project.directory, 'node_modules/.bin')}:${process.env.PATH}`;
   // Offline, npx cannot fetch another package of the same name.
-  const env = { ...process.env, ...clock.environment, npm_config_offline: 'true' };
+  const env = { ...process.env, ...clock.environment, PATH, npm_config_offline: 'true' };
   const child = spawn('sh', ['-c', command], { cwd, env, detached: true });
   running.add(child.once('close', () => running.delete(child)));
   const output = { out: '', err: '' };
@@ -105,15 +106,18 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
     );
     writeFileSync(join(cwd, 'signals.jsonl'), day.map((signal) => JSON.stringify(signal)).join('\n'));
     if (hasOtherFleet) await run('npx secagg fleet init trial --nodes a,b,c --models small');
-    report = await run(`${CHECK} --owners ${owners}`);
+    report = await run(`npx ${CHECK} --owners ${owners}`);
     firstPort = await findFreePorts(1 + NODES);
     // A test must own its ports.
-    commands = [...report.matchAll(/^ {2}((?:npx|node|SECAGG_\w+=)\b.*[^.\n])$/gm)].map(([, command]) =>
+    commands = [...report.matchAll(/^ {2}((?:npx|secagg|node|SECAGG_\w+=)\b.*[^.\n])$/gm)].map(([, command]) =>
       command.replace(/\b8[46]0(\d)\b/g, (_, offset: string) => String(firstPort + Number(offset))),
     );
   });
 
   it('prints seven commands', () => expect(commands).toHaveLength(7));
+
+  it("omits npx from the server's and the members' commands", () =>
+    expect(report).not.toMatch(/npx secagg (coordinator|join)/));
 
   it('publishes the predicted result in a local round', async () => {
     const [up, send, round] = commands;

@@ -19,7 +19,7 @@ const TRIAL_PORT = 8600;
 export type FleetCommands = Readonly<Record<'init' | 'coordinator' | 'maintain' | 'up' | 'join', string>>;
 export type TrialCommands = Readonly<Record<'up' | 'send' | 'round', string>>;
 
-/** @param executable the command that runs the CLI */
+/** @param executable the command that runs the CLI on this machine. The server and the members use `secagg`. */
 export function formatFleetCommands({ options, declarations }: Proposal, executable: string): FleetCommands {
   const { owners, coordinator, nodes } = options;
   const defaultFleet = getDefaultFleet();
@@ -34,10 +34,10 @@ export function formatFleetCommands({ options, declarations }: Proposal, executa
   const config = join(path, 'parties', 'coordinator', 'coordinator.json');
   return {
     init: formatCommand(executable, ['fleet', 'init', FLEET_NAME], { ...options, dir }),
-    coordinator: formatWithVariable('SECAGG_CONFIG', config, `${executable} coordinator`),
+    coordinator: formatWithVariable('SECAGG_CONFIG', config, 'secagg coordinator'),
     maintain: formatCommand(executable, ['fleet', 'maintain'], { dir }),
     up: formatCommand(executable, ['fleet', 'up', FLEET_NAME], { dir }),
-    join: formatCommand(executable, ['join', coordinator, ...invitation], { start: true, ...declarations }),
+    join: formatCommand('secagg', ['join', coordinator, ...invitation], { start: true, ...declarations }),
   };
 }
 

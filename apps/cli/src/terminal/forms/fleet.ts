@@ -13,7 +13,7 @@ import { type RouterList } from '../../authority/membership/router-list';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { type Publication } from '../../authority/publishing/publish';
 import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
-import { repeatLocation, suggest, suggestService } from '../suggestions';
+import { repeatLocation, suggest, suggestElsewhere, suggestService } from '../suggestions';
 
 /** The result of any command that changes the fleet. The form shows all other fields as they are. */
 type FleetChange = object &
@@ -79,11 +79,11 @@ const changed =
 
 const publishFile = (invocation: Invocation): Step => [
   'copy the file to the online machine, and publish it there',
-  suggest(invocation, 'fleet publish --signed', invocation.options.out),
+  suggestElsewhere(invocation, 'fleet publish --signed', invocation.options.out),
 ];
 
 /** Only an https URL implies a proxy. Without a proxy, trusting one would let clients forge their addresses. */
-function suggestServerCommand(config: string, invocation: Invocation): string {
+function suggestServerCommand(config: string, invocation: Invocation, { isCopied = false } = {}): string {
   const { protocol, hostname } = new URL(String(getDirectory(invocation).record().coordinator));
   const hasProxy = protocol === 'https:';
   const isLocal = !hasProxy && LOOPBACK_HOSTS.includes(hostname);
@@ -93,7 +93,9 @@ function suggestServerCommand(config: string, invocation: Invocation): string {
   };
   return Object.entries(variables).reduceRight(
     (command, [name, value]) => formatWithVariable(name, value, command),
-    suggestService('coordinator', config),
+    isLocal && !isCopied
+      ? suggestService('coordinator', config)
+      : formatWithVariable('SECAGG_CONFIG', config, 'secagg coordinator'),
   );
 }
 
@@ -104,7 +106,7 @@ function startFleet({ invitations, coordinator }: InitialisedFleet, invocation: 
     return [
       `copy only ${dirname(coordinator)} to a server, keep \`secagg fleet maintain\` running on this ` +
         'machine, and start the coordinator on the server, either as a service (docs/guide/run-a-fleet.md) or in a terminal',
-      suggestServerCommand(coordinator, invocation),
+      suggestServerCommand(coordinator, invocation, { isCopied: true }),
     ];
   if (coordinator) return ['start the coordinator', suggestServerCommand(coordinator, invocation)];
   return ['issue a certificate to each party', suggest(invocation, 'fleet issue coordinator --roles coordinator')];
@@ -177,7 +179,7 @@ export const FLEET_FORMS = {
   'fleet freshness sign': changed('Signed a freshness statement.'),
   'fleet freshness lend': changed('Authorised the online key.', (invocation) => [
     'copy these files to the online machine, and sign a statement there',
-    suggest(invocation, 'fleet freshness renew'),
+    suggestElsewhere(invocation, 'fleet freshness renew'),
   ]),
   'fleet freshness renew': (result: FleetChange, invocation) => ({
     ...changed('Signed a freshness statement with the online key.')(result, invocation),
@@ -208,7 +210,7 @@ export const FLEET_FORMS = {
           fields: { ...hide<OfflineApproval>('approved', 'next'), requests: result.approved },
           next: [
             "copy the file to the authority's machine, and sign it there",
-            suggest(invocation, 'fleet sign', result.file, '--all'),
+            suggestElsewhere(invocation, 'fleet sign', result.file, '--all'),
           ],
         },
   'routers revoke': changed('Revoked the certificates and unused invitations.'),
