@@ -23,7 +23,7 @@ const createInstallCommand = () =>
     .argument(
       '[source]',
       "for a node, the coordinator's URL; for the coordinator, a copy of fleet/parties/coordinator; for the " +
-        'maintainer, the fleet directory, which is moved (default: what is installed)',
+        'maintainer, the fleet directory, which is moved (default: the installed files)',
       asIs,
     )
     .argument('[invitation]', 'for a node, its invitation file, as @FILE', asIs)
