@@ -7,7 +7,7 @@ import { featureBoundary } from './tools/build/feature-boundary.mjs';
 import { libraries as publishedLibraries, locateLibrary } from './tools/build/published-libraries.cjs';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
-/** The libraries that every feature of the node may import. */
+/** The libraries that most features of the node may import. */
 const nodeFeatureBase = [
   'client',
   'conditions',
@@ -72,6 +72,11 @@ const boundaries = [
   {
     sourceTag: 'lib:node-regressions',
     onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:node-feature', 'lib:host', 'lib:regressions'],
+  },
+  // The comparison with other members must work without routing and its priors, so this list omits `nodeFeatureBase`.
+  {
+    sourceTag: 'lib:node-own-comparison',
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:http', 'lib:node-feature'],
   },
   {
     sourceTag: 'lib:dashboard',

@@ -2,6 +2,7 @@
 import { startComparison } from '@secagg/node-comparison/main';
 import { startSharing } from '@secagg/node-comparison/sharing/main';
 import { type Feature } from '@secagg/node-feature/main';
+import { startOwnComparison } from '@secagg/node-own-comparison/main';
 import { startRegressions } from '@secagg/node-regressions/main';
 import { startRouting } from '@secagg/node-routing/main';
 import { createFeatureHost } from './feature-host';
@@ -14,6 +15,7 @@ export function startFeatures(router: RouterParts): Record<string, Feature> {
   const sharing = startSharing(createFeatureHost(router, 'sharing'));
   return {
     sharing,
+    ownComparison: startOwnComparison(createFeatureHost(router, 'ownComparison')),
     routing: startRouting(createFeatureHost(router, 'routing'), comparison.findRecommended),
     comparison,
     regressions,

@@ -140,6 +140,7 @@ it('bundles no code that reads observations into the main thread', async () => {
     'libs/internal/gateway-formats/src/otlp/decode-protobuf.ts',
     'libs/internal/gateway-formats/src/otlp/gen-ai.ts',
     'worker/diagnostics/waiting-names.ts',
+    'libs/features/node-own-comparison/src/worker.ts',
     'libs/features/node-routing/src/worker.ts',
   ];
   const [main, worker] = await Promise.all([listInputs('main.ts'), listInputs('observations-worker.ts')]);

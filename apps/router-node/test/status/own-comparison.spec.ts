@@ -6,9 +6,9 @@ import {
   type Traffic,
   type Workload,
 } from '@secagg/fixtures/uneven-rounds';
-import { compareWithOthers } from '@secagg/node-routing/own-values/compare-with-others';
-import { listLowerModels } from '@secagg/node-routing/own-values/lower-models';
-import { listSlowerPairs } from '@secagg/node-routing/own-values/slower-pairs';
+import { compareWithOthers } from '@secagg/node-own-comparison/compare-with-others';
+import { listLowerModels } from '@secagg/node-own-comparison/lower-models';
+import { listSlowerPairs } from '@secagg/node-own-comparison/slower-pairs';
 import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
 
 const TASKS = [

@@ -5,11 +5,10 @@ import { PriorCache } from './beliefs/prior-cache';
 import { describeTotals, followTotals } from './beliefs/totals';
 import { RoutingGauges } from './gauges';
 import { type RoutingHost } from './host';
-import { belowFleet } from './own-values/conditions';
 import { checkModels, checkScores } from './problems';
 import { ModelsInUse } from './ranking/models-in-use';
 import { type FindRecommended, RoutingService } from './ranking/routing-service';
-import { ownValueRoutes } from './routes/own-values';
+import { getOwnValues } from './routes/own-values';
 import { priorRoutes } from './routes/priors';
 import { getRankDecisions, getRankUsage, postRank } from './routes/rank';
 import { type RoutingSummary } from './worker';
@@ -29,13 +28,7 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
     return [...modelsInUse.check(), ...routing.coverage.listWarnings(), ...advice];
   });
   return {
-    routes: [
-      ...priorRoutes(parts),
-      ...ownValueRoutes(parts),
-      postRank(parts),
-      getRankDecisions(parts),
-      getRankUsage(parts),
-    ],
+    routes: [...priorRoutes(parts), getOwnValues(parts), postRank(parts), getRankDecisions(parts), getRankUsage(parts)],
     loops: [
       (signal) => priors.run(signal),
       (signal) => usage.run(signal),
@@ -51,19 +44,14 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
       priors.changed();
     },
     onRound: () => priors.changed(),
-    getStatus: async () => ({
-      below_fleet: await jobs.listLowerModels(),
-      slower_than_fleet: await jobs.listSlowerPairs(),
+    getStatus: () => ({
       routing: pipeline.getStatus(now()),
       fleet_advice: getAdvice(),
       scores: usage.getScoreStatus(),
       totals: describeTotals(host),
     }),
     listAlarms: checkModels,
-    listConditions: (status) => [
-      ...(status.below_fleet?.length ? [belowFleet(status.below_fleet)] : []),
-      ...checkScores(status),
-    ],
+    listConditions: checkScores,
     refreshGauges: () => gauges.refresh(),
   };
 }
