@@ -5,7 +5,8 @@ import { type RewardObservation } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
-import { findChromium, launchBrowser, openPage, openWindow } from './support/browser';
+import { findChromium, findPageProblems, launchBrowser, openPage, openWindow } from './support/browser';
+import { expectText } from './support/page-actions';
 import { finishScheduledRound, ROUTERS, setUpDashboards, startRouter } from './support/setup';
 
 const chromium = findChromium();
@@ -172,6 +173,53 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     // This fleet has only one task.
     expect(await page.locator('.models .group, .heat-map').count()).toBe(0);
     await page.close();
+  });
+
+  describe.each(['coordinator', 'node'] as const)("without a current regression report on the %s's page", (service) => {
+    const UNKNOWN = 'Regression alarms are unknown';
+    const VERDICT = 'Collecting a baseline';
+    const problem = { code: 'unavailable', detail: 'the regression report is not up to date; retry, or check the log' };
+    const failReports = async (opened: Page): Promise<void> =>
+      void (await opened.route('**/regressions', (route) => route.fulfill({ status: 503, json: problem })));
+    let page: Page;
+    afterEach(() => page.close());
+
+    it('shows the table if the request fails', async () => {
+      page = await logIn(urls[service], failReports);
+      await expectText(page, problem.detail);
+      expect(await page.getByText(UNKNOWN).count()).toBe(1);
+      const button = page.getByRole('button', { name: MODELS[0] });
+      await button.waitFor();
+      const cells = page.getByRole('row').filter({ has: button }).locator(`td:not(${OWN_SUCCESS})`);
+      expectRow(await cells.allTextContents(), MODELS[0]);
+      expect(await findPageProblems(page, `${service}-failed-report`)).toEqual([]);
+    });
+
+    it('retains the selected row when a slow report arrives', async () => {
+      let release = (): void => undefined;
+      const released = new Promise<void>((resolve) => (release = resolve));
+      page = await logIn(urls[service], async (opened) => {
+        await opened.route('**/regressions', (route) => released.then(() => route.continue()));
+      });
+      await page.getByRole('button', { name: MODELS[0] }).click();
+      await expectText(page, UNKNOWN, 'The history appears when the regression report has loaded.');
+      if (service === 'node') await page.getByRole('group', { name: 'Your values next to' }).waitFor();
+      expect(await findPageProblems(page, `${service}-slow-report`)).toEqual([]);
+      release();
+      await expectText(page, VERDICT);
+      expect(await page.getByText(UNKNOWN).count()).toBe(0);
+      expect(await page.getByRole('button', { name: MODELS[0], expanded: true }).count()).toBe(1);
+    });
+
+    it('withdraws its verdict if a later request fails', async () => {
+      page = await logIn(urls[service]);
+      await expectText(page, VERDICT);
+      await failReports(page);
+      // This event makes the page poll immediately.
+      await page.evaluate("document.dispatchEvent(new Event('visibilitychange'))");
+      await expectText(page, UNKNOWN);
+      expect(await page.getByText(VERDICT).count()).toBe(0);
+    });
   });
 
   it("shows the member's own success in every row, from one private route", async () => {

@@ -37,8 +37,12 @@ export interface FleetRow extends TaskRow {
   readonly coverage: string | undefined;
 }
 
+type Findings = Pick<RegressionReport, 'models' | 'pairs' | 'regressions'>;
+
+const NO_FINDINGS: Findings = { models: [], regressions: [] };
+
 interface Sources {
-  readonly report: RegressionReport;
+  readonly report: Findings;
   readonly result?: PublishedSignal | undefined;
   readonly own?: OwnSuccess | undefined;
 }
@@ -48,7 +52,8 @@ const WATCH_KEY = /:secagg\.(watch|judge)$/;
 
 const hasValues = ({ cells }: Row): boolean => Object.values(cells).some((cell) => cell?.sortValue !== undefined);
 
-export function listFleetRows(sources: Sources): FleetRow[] {
+export function listFleetRows(loaded: Omit<Sources, 'report'> & { report: Findings | undefined }): FleetRow[] {
+  const sources: Sources = { ...loaded, report: loaded.report ?? NO_FINDINGS };
   const pairs = listPairRows(sources);
   // A total that consists of one pair replaces that pair's empty row.
   const byKey = new Map([...pairs, ...listTotalRows(sources, pairs)].map((row) => [getRowKey(row), row]));
@@ -58,7 +63,7 @@ export function listFleetRows(sources: Sources): FleetRow[] {
   return rows.map((row) => completeRow(row, sources, isGrouped));
 }
 
-const findPairSeries = ({ pairs }: RegressionReport, model: string, task: string | undefined): PairSeries[] =>
+const findPairSeries = ({ pairs }: Findings, model: string, task: string | undefined): PairSeries[] =>
   pairs?.find((pair) => pair.model === model && pair.task === task)?.measures ?? [];
 
 const readSeries = (series: readonly PairSeries[], column: ColumnName): Cell | undefined =>
@@ -130,7 +135,7 @@ export function listMissingTasks(result: PublishedSignal, model: string): string
 }
 
 /** Lists the models that have only comparisons or a regression. They add no heading to a table that has none. */
-function listUnmeasuredRows({ models, regressions }: RegressionReport, measured: readonly TaskRow[]): TaskRow[] {
+function listUnmeasuredRows({ models, regressions }: Findings, measured: readonly TaskRow[]): TaskRow[] {
   const compared = models.filter(({ measures }) => measures.some(({ measure }) => measure === 'comparison'));
   const names = new Set([...compared, ...regressions].map(({ model }) => model));
   for (const { name } of measured) names.delete(name);

@@ -21,11 +21,13 @@ interface Props {
   readonly row: FleetRow;
   /** Whether the table has headings for its tasks. */
   readonly isGrouped: boolean;
+  /** Whether the regression report, which contains the history, has loaded. */
+  readonly hasReport: boolean;
   readonly result: PublishedSignal | undefined;
   readonly ownValues: OwnValuesView | undefined;
 }
 
-export function ModelDetails({ row, isGrouped, result, ownValues }: Props): JSX.Element {
+export function ModelDetails({ row, isGrouped, hasReport, result, ownValues }: Props): JSX.Element {
   const findStart = (measure: PairSeries['measure']): string | undefined =>
     row.regressions.find((entry) => entry.measure === measure)?.start.time;
   const profiles = result?.pooled?.pairs ?? {};
@@ -57,7 +59,7 @@ export function ModelDetails({ row, isGrouped, result, ownValues }: Props): JSX.
         ) : null}
       </div>
       <p class="note">
-        {describeHistory(row, isGrouped)}
+        {describeHistory(row, isGrouped, hasReport)}
         {withheld.length > 0 ? ` These tasks of ${row.name} are withheld: ${withheld.join(', ')}.` : ''}
       </p>
       {isGrouped && comparison ? (
@@ -70,8 +72,9 @@ export function ModelDetails({ row, isGrouped, result, ownValues }: Props): JSX.
   );
 }
 
-function describeHistory({ task, series }: FleetRow, isGrouped: boolean): string {
+function describeHistory({ task, series }: FleetRow, isGrouped: boolean, hasReport: boolean): string {
   if (task === undefined) return 'Success, quality and latency have a history only for single tasks.';
+  if (!hasReport) return 'The history appears when the regression report has loaded.';
   const charts = series.filter(({ history }) => history);
   if (charts.length === 0) return `There is no history for this model${isGrouped ? ' and task' : ''} yet.`;
   const exception = charts.some(({ measure }) => measure === 'comparison') ? ', except for the net win rate' : '';

@@ -27,7 +27,8 @@ const MAX_MODELS_PER_TASK = 50;
 const SCREEN_ROWS = 8;
 
 export interface ModelsProps {
-  readonly report: RegressionReport;
+  /** Undefined until the report has loaded. The rows then have no alarms, histories or win rates. */
+  readonly report: RegressionReport | undefined;
   /** The service's signal route, or undefined if it has no result yet. */
   readonly signalPath: string | undefined;
   /** The values are fetched again when this round changes. */
@@ -49,7 +50,8 @@ export function ModelsTable({
   const [period, setPeriod] = useState<Period>('week');
   const [order, setOrder] = useState(BUSIEST_FIRST);
   const [selected, setSelected] = useState<string>();
-  const version = `${round} ${report.latest?.round}`;
+  // The first report usually names the same round, so its arrival does not repeat the expensive requests.
+  const version = `${round} ${report?.latest?.round ?? round}`;
   const all = usePolled<PublishedSignal>(signalPath && `${signalPath}?rounds=${MAX_ROUNDS}`, UNTIL_CHANGED, version);
   const available = all.data?.pooled;
   const count = countRounds(available, period);
@@ -96,7 +98,7 @@ function describeRounds(pooled: PublishedSignal['pooled']): string {
 }
 
 interface RowsProps {
-  readonly report: RegressionReport;
+  readonly report: RegressionReport | undefined;
   readonly result?: PublishedSignal;
   readonly own: OwnSuccess | undefined;
   readonly order: Order;
@@ -186,7 +188,13 @@ function Rows({
         groupOf={isGrouped ? getGroupTitle : undefined}
         noteOf={(row) =>
           getRowKey(row) === selected ? (
-            <ModelDetails row={row} isGrouped={isGrouped} result={result} ownValues={ownValues} />
+            <ModelDetails
+              row={row}
+              isGrouped={isGrouped}
+              hasReport={report !== undefined}
+              result={result}
+              ownValues={ownValues}
+            />
           ) : undefined
         }
         columns={[

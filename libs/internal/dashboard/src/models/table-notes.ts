@@ -24,16 +24,16 @@ export const SLOWER_NOTE =
 /** Describes the models and pairs that have no row. The text is empty if there are none. */
 export function describeGaps(
   rows: readonly FleetRow[],
-  report: RegressionReport,
+  report: RegressionReport | undefined,
   result: PublishedSignal | undefined,
 ): string {
   const explained = new Set([...rows.map(({ name }) => name), ...(result ? listClosedModels(result) : [])]);
-  const sparse = report.models.map(({ model }) => model).filter((model) => !explained.has(model));
+  const sparse = (report?.models ?? []).map(({ model }) => model).filter((model) => !explained.has(model));
   const withheld = result ? countWithheldPairs(rows, result) : 0;
   return [
     rows.some(({ task }) => task === undefined) &&
       'A row for all tasks has too little data in any single task. Its values depend on its mix of tasks, so do not compare it with other rows.',
-    sparse.length > 0 && describeSparseModels(sparse, report),
+    report && sparse.length > 0 && describeSparseModels(sparse, report),
     withheld > 0 && `Model–task pairs with too little data for a row: ${formatCount(withheld)}.`,
     // Each row states its own number of rounds.
     result && describeClosedPairs({ ...result, pooled: undefined }),
