@@ -15,6 +15,7 @@ import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-roun
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
+import { splitKey } from '@secagg/schema/internal';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { secagg } from '../../apps/cli/test/support/secagg';
@@ -303,7 +304,7 @@ function fetchCatalogue(): ReturnType<CoordinatorClient['catalogue']> {
 /** Returns the models in the coordinator's catalogue for future rounds. */
 async function catalogued(): Promise<string[]> {
   const found = await fetchCatalogue();
-  return [...new Set(found?.keys.map((key) => key.slice(0, key.lastIndexOf(':'))))];
+  return [...new Set(found?.keys.map((key) => splitKey(key).model))];
 }
 
 /** Checks that status output, logs and errors show the cluster's name. */

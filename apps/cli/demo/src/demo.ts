@@ -10,6 +10,7 @@ import { uniform } from '@secagg/test-support/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
+import { splitKey } from '@secagg/schema/internal';
 import { DemoFleet } from './demo-fleet';
 import { generateTraffic } from './input/generate-traffic';
 import { type DemoOptions } from './options';
@@ -270,8 +271,8 @@ const formatKill = (pids: readonly number[]): string =>
 /** Describes the running fleet and suggests commands to try next. */
 function describeKept({ running, dashboard, cluster }: RunningFleet, fleet: DemoFleet, round: number): string[] {
   const { keys } = fleet.plan;
-  const [task] = keys.map((key) => key.slice(key.lastIndexOf(':') + 1));
-  const candidates = keys.filter((key) => key.endsWith(`:${task}`)).map((key) => key.slice(0, -task.length - 1));
+  const [task] = keys.map((key) => splitKey(key).task);
+  const candidates = keys.filter((key) => key.endsWith(`:${task}`)).map((key) => splitKey(key).model);
   const [coordinator, router] = running.map(({ url }) => url);
   return [
     `the fleet is still running; its configuration, keys and logs are in ${fleet.folder}`,

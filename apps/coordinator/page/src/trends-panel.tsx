@@ -3,18 +3,11 @@ import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/co
 import { UNTIL_CHANGED, usePolled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart';
 import { formatEstimate, formatNumber, isKnown } from '@secagg/dashboard/parts/format';
-import {
-  getBounds,
-  listSeries,
-  qualifyLatency,
-  MEASURE_LABELS,
-  readEstimate,
-  splitPair,
-} from '@secagg/dashboard/parts/measures';
+import { getBounds, listSeries, qualifyLatency, MEASURE_LABELS, readEstimate } from '@secagg/dashboard/parts/measures';
 import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Select } from '@secagg/dashboard/parts/select';
 import { formatTick, TIME_STEPS } from '@secagg/dashboard/parts/time-axis';
-import { LIMITED_NOTE, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
+import { LIMITED_NOTE, LOWER_BOUND_NOTE, splitKey } from '@secagg/schema/internal';
 import { useState } from 'preact/hooks';
 
 /** Maximum number of lines, limited by the distinguishable colours in the style sheet. */
@@ -35,7 +28,7 @@ export function TrendsPanel({ path, latest, signal }: Props) {
     UNTIL_CHANGED,
     latest,
   );
-  const tasks = [...new Set(Object.keys(trends.data?.keys ?? {}).map((key) => splitPair(key).task))].sort();
+  const tasks = [...new Set(Object.keys(trends.data?.keys ?? {}).map((key) => splitKey(key).task))].sort();
   const task = chosen !== undefined && tasks.includes(chosen) ? chosen : tasks[0];
   const isOfSuccesses = trends.data?.latency_of === 'successes';
   const labels = isOfSuccesses ? { ...MEASURE_LABELS, avg_latency: 'Latency of successes' } : MEASURE_LABELS;

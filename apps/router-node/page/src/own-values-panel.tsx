@@ -12,10 +12,9 @@ import {
 } from '@secagg/dashboard/models/task-groups';
 import { buildValueColumns } from '@secagg/dashboard/models/value-column';
 import { formatCount, formatDuration } from '@secagg/dashboard/parts/format';
-import { splitPair } from '@secagg/dashboard/parts/measures';
 import { Empty, Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
-import { COST_NOTE, HOUR_MS, type OwnValues } from '@secagg/schema/internal';
+import { COST_NOTE, HOUR_MS, type OwnValues, splitKey } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 
 const POLL_MS = 5000;
@@ -30,7 +29,7 @@ interface Props {
 export function OwnValuesPanel({ result, sendsSignals }: Props): JSX.Element | null {
   const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
   const period = values.data && `last ${formatDuration(values.data.hours * HOUR_MS)}`;
-  const published = new Set(Object.keys(result?.signal.reward_signals ?? {}).map((key) => splitPair(key).model));
+  const published = new Set(Object.keys(result?.signal.reward_signals ?? {}).map((key) => splitKey(key).model));
   const pairs = values.data?.pairs.filter(({ model }) => !published.has(model)) ?? [];
   if ((result || sendsSignals) && pairs.length === 0) return null;
   return (

@@ -14,7 +14,7 @@ import {
 } from '@secagg/gateway-formats/value-counts';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type RoundLayout } from '@secagg/schema';
-import { formatNames, type SignalLayout, toRecord, isWatchKey } from '@secagg/schema/internal';
+import { formatNames, type SignalLayout, splitKey, toRecord, isWatchKey } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { ClippedMeans } from './clipped-means';
 
@@ -65,7 +65,7 @@ export class ValueLog {
 
   /** Returns the models of the catalogue. */
   listModels(): Set<string> {
-    return new Set([...this.listed].filter((key) => !isWatchKey(key)).map((key) => key.slice(0, key.lastIndexOf(':'))));
+    return new Set([...this.listed].filter((key) => !isWatchKey(key)).map((key) => splitKey(key).model));
   }
 
   /** Records the layout of an announced round, or the layout that the coordinator plans for the next round. */

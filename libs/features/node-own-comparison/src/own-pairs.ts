@@ -1,6 +1,13 @@
 /** Selects and decodes the gateway's part of a round's published sums. */
 import { joinKey, splitSignalKey } from '@secagg/schema';
-import { isClosed, isWatchKey, type ModelProfile, type PoolableRound, profileModels } from '@secagg/schema/internal';
+import {
+  isClosed,
+  isWatchKey,
+  type ModelProfile,
+  type PoolableRound,
+  profileModels,
+  splitKey,
+} from '@secagg/schema/internal';
 
 /** The profiles contain nothing from a signal's header. */
 const HEADER = { aggregation_round: 1, cluster_hash: '', participant_count: 0, timestamp: '' };
@@ -29,7 +36,7 @@ export function listOwnPairs(
   const width = layout.fields.length;
   const samples = layout.fields.findIndex(({ name }) => name === 'samples');
   return layout.keys.flatMap((key, k) => {
-    if (model !== undefined && key.slice(0, key.lastIndexOf(':')) !== model) return [];
+    if (model !== undefined && splitKey(key).model !== model) return [];
     const start = k * width;
     if (part[start + samples] <= 0 || isWatchKey(key) || isClosed(layout, source.sums, k)) return [];
     return { key, ...splitSignalKey(key), own: part.subarray(start, start + width), start };

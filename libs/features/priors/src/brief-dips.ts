@@ -7,7 +7,7 @@
  * outage.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
-import { clamp, HOUR_MS, TOTALS } from '@secagg/schema/internal';
+import { clamp, HOUR_MS, splitKey, TOTALS } from '@secagg/schema/internal';
 import { type NoisyRatio, type RoundEvidence } from './evidence';
 import { getNoiseVariance } from './score-evidence';
 
@@ -72,7 +72,7 @@ function sumPairs(rounds: readonly RoundEvidence[], readSuccesses: SuccessReader
         total.sums = addSums(total.sums, ratio, 1);
         total.rounds += 1;
       } else {
-        totals.set(key, { model: key.slice(0, key.lastIndexOf(':')), sums: ratio, rounds: 1 });
+        totals.set(key, { model: splitKey(key).model, sums: ratio, rounds: 1 });
       }
     }
   }

@@ -6,7 +6,7 @@
  * could delay a policy at all nodes but one, and so isolate that node's requests.
  */
 import { joinKey, type RoundLayout, splitSignalKey } from '@secagg/schema';
-import { GENERAL_TASK, isWatchKey, type SignedPairs } from '@secagg/schema/internal';
+import { GENERAL_TASK, isWatchKey, type SignedPairs, splitKey } from '@secagg/schema/internal';
 import { foldName, parseModelId } from './normalise-name';
 
 const CACHED_KEYS = 10_000;
@@ -54,9 +54,9 @@ export class PairMatcher {
   matchKey(key: string): string {
     const cached = this.cache.get(key);
     if (cached !== undefined) return cached;
-    const colon = key.lastIndexOf(':');
-    const model = isWatchKey(key) ? undefined : this.matchCachedModel(key.slice(0, colon));
-    const matched = model === undefined ? key : joinKey(model, this.matchTask(key.slice(colon + 1)));
+    const reported = splitKey(key);
+    const model = isWatchKey(key) ? undefined : this.matchCachedModel(reported.model);
+    const matched = model === undefined ? key : joinKey(model, this.matchTask(reported.task));
     if (this.cache.size >= this.capacity) this.growOrClearCache();
     this.cache.set(key, matched);
     return matched;

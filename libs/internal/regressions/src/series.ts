@@ -1,5 +1,5 @@
 /** Arranges recent rounds into one time series for each model and measure. */
-import { isWatchKey, parseWatchKeys } from '@secagg/schema/internal';
+import { isWatchKey, parseWatchKeys, splitKey } from '@secagg/schema/internal';
 import { type ColumnSource, parseColumnSource } from './column-settings';
 import { readKnotPoints } from './knot-points';
 import { getThreshold } from './score';
@@ -62,8 +62,8 @@ function groupCells(keys: readonly string[]): Record<'tasks' | 'rivals', Map<str
         addCell(rivals, second, { name: first, index, isReversed: true });
       }
     } else {
-      const colon = key.lastIndexOf(':');
-      addCell(tasks, key.slice(0, colon), { name: key.slice(colon + 1), index });
+      const { model, task } = splitKey(key);
+      addCell(tasks, model, { name: task, index });
     }
   }
   return { tasks, rivals };

@@ -3,6 +3,7 @@
  * this module, so it must not depend on zod.
  */
 import { clamp } from '../clamp';
+import { splitKey } from '../signal/split-key';
 import { type DecodedSums, type KeyDetails, type Measure } from './decode';
 import { GENERAL_TASK } from './general-task';
 import { type ScreenedResult } from './noisy-values';
@@ -130,17 +131,15 @@ export function formatRange({ value, low, high }: DisplayedValue): string {
 
 const MAX_CLOSED_NAMES = 10;
 
-const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
-
 /** Releases before 0.12.0 search `privacy.txt` for this clause, so it must not change. */
 export const describePairMinimum = ({ routers, requests }: PairMinimum): string =>
   `a pair is decrypted only if about ${routers} routers have ${requests} requests each, or more routers have as many in total`;
 
 /** Returns the models whose pairs all remained encrypted. */
 export function listClosedModels({ signal, withheld }: Pick<DecodedSums, 'signal' | 'withheld'>): string[] {
-  const closed = new Set(withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? getModel(key) : [])));
-  for (const key of Object.keys(signal.reward_signals)) closed.delete(getModel(key));
-  for (const { key, reason } of withheld) if (reason !== 'few_routers') closed.delete(getModel(key));
+  const closed = new Set(withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? splitKey(key).model : [])));
+  for (const key of Object.keys(signal.reward_signals)) closed.delete(splitKey(key).model);
+  for (const { key, reason } of withheld) if (reason !== 'few_routers') closed.delete(splitKey(key).model);
   return [...closed];
 }
 
@@ -174,7 +173,7 @@ function listClosedKeys({ signal, withheld }: ClosedPairs): string[] {
  */
 export function describeClosedPairs(result: ClosedPairs): string | undefined {
   const models = listClosedModels(result);
-  const { length: others } = listClosedKeys(result).filter((key) => !models.includes(getModel(key)));
+  const { length: others } = listClosedKeys(result).filter((key) => !models.includes(splitKey(key).model));
   const closed = [
     ...limitNames(models),
     ...(others > 0 ? [`${others} ${others === 1 ? 'task' : 'tasks'} of the published models`] : []),

@@ -1,5 +1,5 @@
 /** Counts the stored requests by their time of arrival and their name. It never reads an observation's values. */
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey, splitKey } from '@secagg/schema/internal';
 import { type AccountPeriod, type OpenClaim } from '../../store/observations/claims/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { LastResult } from '../last-result';
@@ -20,9 +20,6 @@ export interface Arrivals {
   readonly rows: ReadonlyMap<string, number>;
   readonly signals: ReadonlyMap<string, number>;
 }
-
-/** Stored keys are valid, and validating them again would take most of a scrape's time. */
-const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
 
 const addCount = (counts: KeyCounts, key: string, requests: number): unknown =>
   counts.set(key, (counts.get(key) ?? 0) + requests);
@@ -116,7 +113,8 @@ export class StoredRequests {
     const models: KeyCounts = new Map();
     for (const [key, requests] of counts)
       if (requests > 0 && !isWatchKey(key))
-        addCount(models, getModel(matcher?.matchKey(key) ?? key), Math.round(requests));
+        // Stored keys are valid, and validating them again would take most of a scrape's time.
+        addCount(models, splitKey(matcher?.matchKey(key) ?? key).model, Math.round(requests));
     return [...models].sort(([, a], [, b]) => b - a).slice(0, MAX_MODELS);
   }
 

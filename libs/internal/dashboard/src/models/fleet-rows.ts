@@ -10,9 +10,9 @@ import {
   readProfileValue,
   type Regression,
   type RegressionReport,
+  splitKey,
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
-import { splitPair } from '../parts/measures';
 import { addMarks } from './leaders';
 import {
   buildRow,
@@ -96,7 +96,7 @@ function listPairRows({ report, result }: Sources): TaskRow[] {
   const reported = pooled ? [] : (report.pairs ?? []).map(({ model, task }) => `${model}:${task}`);
   const published = Object.keys(pooled ?? result?.signal.reward_signals ?? {}).filter((key) => !WATCH_KEY.test(key));
   return [...new Set([...reported, ...published, ...regressed])].flatMap((key) => {
-    const { model, task } = splitPair(key);
+    const { model, task } = splitKey(key);
     const series = pooled ? [] : findPairSeries(report, model, task);
     const row = buildRow(model, (column) => readSeries(series, column) ?? readResult(result, key, column));
     return listColumns([row]).length > 0 || regressed.includes(key) ? { ...row, task } : [];
@@ -120,8 +120,8 @@ function listTotalRows({ report, result }: Sources, pairs: readonly TaskRow[]): 
 /** Lists the tasks of a model that have no entry in the signal. */
 const listWithheldTasks = ({ withheld }: PublishedSignal, model: string): string[] =>
   withheld
-    .filter(({ key, measure }) => measure === undefined && splitPair(key).model === model)
-    .map(({ key }) => splitPair(key).task);
+    .filter(({ key, measure }) => measure === undefined && splitKey(key).model === model)
+    .map(({ key }) => splitKey(key).task);
 
 /**
  * Lists the withheld tasks that a reader would miss. Every signed catalogue has the task `general`, so it counts only if
@@ -130,7 +130,7 @@ const listWithheldTasks = ({ withheld }: PublishedSignal, model: string): string
 export function listMissingTasks(result: PublishedSignal, model: string): string[] {
   const decrypted = result.pair_minimum ? result.withheld.filter(({ reason }) => reason !== 'few_routers') : [];
   const keys = [...Object.keys(result.signal.reward_signals), ...decrypted.map(({ key }) => key)];
-  const usesGeneral = keys.some((key) => splitPair(key).task === GENERAL_TASK);
+  const usesGeneral = keys.some((key) => splitKey(key).task === GENERAL_TASK);
   return listWithheldTasks(result, model).filter((task) => usesGeneral || task !== GENERAL_TASK);
 }
 

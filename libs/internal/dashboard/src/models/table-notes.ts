@@ -9,10 +9,10 @@ import {
   LOWER_BOUND_NOTE,
   type RegressionReport,
   SPEED_NOTE,
+  splitKey,
   WEIGHT_NOTE,
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
-import { splitPair } from '../parts/measures';
 import { type FleetRow } from './fleet-rows';
 import { type ColumnName, listColumns } from './rows';
 import { getRowKey } from './task-groups';
@@ -48,7 +48,7 @@ function countWithheldPairs(rows: readonly FleetRow[], { withheld }: PublishedSi
   const models = new Set(rows.map(({ name }) => name));
   const tasks = new Set(rows.map(({ task }) => task));
   return withheld.filter(({ key, reason }) => {
-    const { model, task } = splitPair(key);
+    const { model, task } = splitKey(key);
     return reason !== 'few_routers' && !keys.has(key) && models.has(model) && tasks.has(task);
   }).length;
 }

@@ -1,6 +1,6 @@
 /** Converts published measures to the estimates that tables, charts and heat maps show. */
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
-import { type DisplayedValue, rateError, readDisplayedValue } from '@secagg/schema/internal';
+import { type DisplayedValue, rateError, readDisplayedValue, splitKey } from '@secagg/schema/internal';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 type Quantity = TrendMeasure | 'total_samples';
@@ -17,12 +17,6 @@ export const isRate = (measure: Quantity): boolean => measure === 'success_rate'
 
 /** The pages show a success rate in percent. */
 export const SUCCESS_BOUNDS = { max: 100, limit: 100 * RATE_LIMIT };
-
-/** Splits at the last colon, because model names may contain colons but task names may not. */
-export function splitPair(key: string): { model: string; task: string } {
-  const at = key.lastIndexOf(':');
-  return { model: key.slice(0, at), task: key.slice(at + 1) };
-}
 
 /**
  * Returns the largest possible value, and the widest margin that is displayed. For an unbounded quantity, that margin
@@ -42,7 +36,7 @@ export const listSeries = ({ measure, keys, requests, limited }: Trends) =>
     const series = points.map(
       (point, i): Estimate | null => point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...limitFlag },
     );
-    return { ...splitPair(key), series };
+    return { ...splitKey(key), series };
   });
 
 /** Converts a value and its error to the displayed unit. With `requests`, a rate includes sampling error. */

@@ -4,7 +4,7 @@ import { type Database } from '@secagg/journal/sqlite';
 import { type RoundFacts } from '@secagg/node-feature/pair-draw/ledger';
 import { checkMark } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
-import { GENERAL_TASK, type SignedLayout } from '@secagg/schema/internal';
+import { GENERAL_TASK, type SignedLayout, splitKey } from '@secagg/schema/internal';
 import { isRoutineExpiry } from '../../../conditions/period-problems';
 
 /** Signals are dated to this fraction of the shortest period, which limits the number of rows. */
@@ -37,7 +37,7 @@ export function continuesPeriod(before: PeriodTerms, after: PeriodTerms): boolea
  * this, the coordinator could switch off the detection at all nodes but one.
  */
 export const isSignedTask = (terms: Pick<PeriodTerms, 'tasks'> | undefined, key: string): boolean | undefined =>
-  terms && (terms.tasks ?? []).includes(key.slice(key.lastIndexOf(':') + 1));
+  terms && (terms.tasks ?? []).includes(splitKey(key).task);
 
 export interface StoreAge {
   readonly createdAtMs: number;
