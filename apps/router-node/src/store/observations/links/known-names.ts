@@ -1,9 +1,8 @@
 /** Finds the requests that the names of a batch's reports refer to, and links the reports of one call. */
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
-import { isScoreName } from '@secagg/gateway-formats/rows';
-import { hashWholeName, NameHasher } from './name-hasher';
-import { type NameLog } from './name-log';
-import { type RequesterHash } from '../rows/requester-hash';
+import { type NameCache } from './name-cache';
+import { type NameHasher } from './name-hasher';
+import { ObservationMerges } from './observation-merges';
 
 /** A further report of a call that already has an observation. */
 export interface Duplicate {
@@ -16,31 +15,47 @@ export interface Duplicate {
   readonly surplus: readonly number[];
 }
 
-/** A batch of reports. One statement looks up all their names, and another stores them. */
+/**
+ * The names of one batch of reports. Use it within one transaction, in this order:
+ *
+ * 1. Load the names that you need with `lookUp`. A stored name counts as unknown until you have loaded it.
+ * 2. Query them with `first` and `isLinked`, and record changes with `linkIfDuplicate`, `merge`, `put` and `putName`.
+ *    Later queries see those changes immediately, but the store does not.
+ * 3. Insert the new observations, and then call `write`.
+ *
+ * A batch may repeat these steps. Loaded names and merges remain valid after `write`.
+ */
 export class KnownNames {
-  /** Maps each known name to its observation id. */
-  private readonly known = new Map<string, number>();
-  private readonly added = new Map<string, number>();
-  private readonly mergedInto = new Map<number, number>();
-  private readonly duplicates: Duplicate[] = [];
-  readonly hasher: NameHasher;
+  /** A cached name can still refer to a merged observation, so `first` resolves its result here. */
+  private readonly merges = new ObservationMerges();
+  /** The duplicates since the last `write`, in the order in which they were found. */
+  private readonly pendingDuplicates: Duplicate[] = [];
 
+  /** @param absorb applies one duplicate to the store. Only `write` calls it. */
   constructor(
-    private readonly log: NameLog,
-    private readonly hash: RequesterHash,
-    private readonly oldestId: number,
-    names: readonly string[],
+    private readonly cache: NameCache,
     private readonly absorb: (duplicate: Duplicate) => void,
-  ) {
-    this.hasher = new NameHasher(hash);
-    this.lookUp(names);
+  ) {}
+
+  get hasher(): NameHasher {
+    return this.cache.hasher;
+  }
+
+  /** Reads these names from the store, so that {@link first} finds them. */
+  lookUp(names: readonly string[]): void {
+    this.cache.load(names);
   }
 
   /** Returns the observation of the first known name. */
   first(names: readonly string[]): number | undefined {
     let observation: number | undefined;
-    for (const name of names) observation ??= this.known.get(name);
-    return observation === undefined ? undefined : this.followMerges(observation);
+    for (const name of names) observation ??= this.cache.get(name);
+    return observation === undefined ? undefined : this.merges.resolve(observation);
+  }
+
+  /** Returns true if a link connects this report to an earlier one. */
+  isLinked(ids: RequestIds): boolean {
+    return this.linkedObservations(ids).length > 0;
   }
 
   /**
@@ -57,88 +72,48 @@ export class KnownNames {
     const linked = this.linkedObservations(ids);
     if (linked.length === 0) return false;
     const [kept, ...surplus] = linked;
-    for (const observation of surplus) this.mergedInto.set(observation, kept);
+    for (const observation of surplus) this.merges.add(kept, observation);
     this.put(ids, kept);
-    this.duplicates.push({ ids, quality, kept, surplus });
+    this.pendingDuplicates.push({ ids, quality, kept, surplus });
     return true;
   }
 
   /** Makes `write` withdraw `surplus`, which has turned out to be the same call as `kept`. */
   merge(kept: number, surplus: number): void {
-    this.mergedInto.set(surplus, kept);
-    this.duplicates.push({ quality: undefined, kept, surplus: [surplus] });
-  }
-
-  /** Returns true if a link connects this report to an earlier one. */
-  isLinked(ids: RequestIds): boolean {
-    return this.linkedObservations(ids).length > 0;
+    this.merges.add(kept, surplus);
+    this.pendingDuplicates.push({ quality: undefined, kept, surplus: [surplus] });
   }
 
   put({ own, others, links = [] }: RequestIds, observation: number): void {
     // The name of a link stays with the first report that had it.
-    const free = links.map(({ name }) => name).filter((name) => !this.known.has(name));
+    const free = links.map(({ name }) => name).filter((name) => !this.cache.has(name));
     for (const name of [own, ...others, ...free]) this.putName(name, observation);
   }
 
   putName(name: string, observation: number): void {
-    this.known.set(name, observation);
-    this.added.set(name, observation);
+    this.cache.set(name, observation);
   }
 
   /** Must run after the observations are added, in the same transaction. */
   write(nowMs: number): void {
-    if (this.added.size === 0 && this.duplicates.length === 0) return;
-    const entries = new Map<number, { observation: number; atMs: number; names: string[]; scoreNames: number }>();
-    for (const [name, observation] of this.added) {
-      const entry = entries.get(observation) ?? { observation, atMs: nowMs, names: [], scoreNames: 0 };
-      const hashed = this.hasher.hashName(name);
-      if (isScoreName(name)) entry.names.splice(entry.scoreNames++, 0, hashed);
-      else entry.names.push(hashed);
-      entries.set(observation, entry);
-    }
-    this.log.append([...entries.values()]);
-    this.added.clear();
-    for (const duplicate of this.duplicates.splice(0)) {
+    if (!this.cache.hasUnwritten && this.pendingDuplicates.length === 0) return;
+    // The names must be stored first, because `absorb` moves the stored names of each surplus observation.
+    this.cache.flush(nowMs);
+    for (const duplicate of this.pendingDuplicates.splice(0)) {
       // Skipped spans can form a chain of merges, each of which would otherwise move all earlier names again.
-      const kept = duplicate.ids ? duplicate.kept : this.followMerges(duplicate.kept);
+      const kept = duplicate.ids ? duplicate.kept : this.merges.resolve(duplicate.kept);
       this.absorb({ ...duplicate, kept });
     }
   }
 
-  /** Reads these names from the store, so that {@link first} finds them. */
-  lookUp(names: readonly string[]): void {
-    const { log, hasher } = this;
-    if (log.hasLegacyNames) this.find(names, (name) => hashWholeName(this.hash, name));
-    const candidates = names.filter((name) => log.mayContainId(hasher.getIdPrefix(name)));
-    this.find(candidates, (name) => hasher.hashName(name));
-  }
-
-  /** Returns the observation that remains after this batch's merges, and shortens the path for later calls. */
-  private followMerges(observation: number): number {
-    const path: number[] = [];
-    let last = observation;
-    for (let next = this.mergedInto.get(last); next !== undefined; next = this.mergedInto.get(last)) {
-      path.push(last);
-      last = next;
-    }
-    for (const merged of path) this.mergedInto.set(merged, last);
-    return last;
-  }
-
-  private find(names: readonly string[], hashName: (name: string) => string): void {
-    this.log.find(names.map(hashName), this.oldestId).forEach((observation, i) => {
-      if (observation !== undefined) this.known.set(names[i], observation);
-    });
-  }
-
   /** LiteLLM's log and the hook give a call the same id, but only the hook reports the ids that scores refer to. */
   private addMissingNames(ids: RequestIds, kept: number): void {
-    const listMissing = (): string[] => ids.others.filter((name) => !this.known.has(name));
+    const listMissing = (): string[] => ids.others.filter((name) => !this.cache.has(name));
     this.lookUp(listMissing());
     const others = listMissing();
     if (others.length === 0) return;
     this.put({ ...ids, others, links: [] }, kept);
-    this.duplicates.push({ ids, quality: undefined, kept, surplus: [] });
+    this.pendingDuplicates.push({ ids, quality: undefined, kept, surplus: [] });
   }
 
   /** Returns the observations that these links connect to: the preferred one first, then the oldest. */

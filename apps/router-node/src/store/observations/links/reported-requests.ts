@@ -3,6 +3,7 @@ import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type Database } from '@secagg/journal/sqlite';
 import { type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type Duplicate, KnownNames } from './known-names';
+import { NameCache } from './name-cache';
 import { NameHasher } from './name-hasher';
 import { NameLog } from './name-log';
 import { type ObservationTable } from '../rows/observations';
@@ -155,7 +156,9 @@ export class ReportedRequests {
 
   /** Looks up names with one statement. */
   known(names: readonly string[]): KnownNames {
-    return new KnownNames(this.log, this.hash, this.oldestId, names, (duplicate) => this.absorb(duplicate));
+    const cache = new NameCache(this.log, this.hash, this.oldestId);
+    cache.load(names);
+    return new KnownNames(cache, (duplicate) => this.absorb(duplicate));
   }
 
   private getOldestId(nextObservationId: number): number {

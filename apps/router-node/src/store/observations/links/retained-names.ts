@@ -14,7 +14,7 @@
  *    evicted later, are deleted once no entry with a row precedes them.
  */
 import { type Database } from '@secagg/journal/sqlite';
-import { KnownNames } from './known-names';
+import { NameCache } from './name-cache';
 import { type NameEntry, NameLog } from './name-log';
 import { type RequesterHash } from '../rows/requester-hash';
 
@@ -59,8 +59,9 @@ export class RetainedNames {
    * another row receives the score.
    */
   find(names: readonly string[]): number[] {
-    const known = new KnownNames(this.log, this.hash, 0, names, () => undefined);
-    return [...new Set(names.flatMap((name) => known.first([name]) ?? []))];
+    const cache = new NameCache(this.log, this.hash, 0);
+    cache.load(names);
+    return [...new Set(names.flatMap((name) => cache.get(name) ?? []))];
   }
 
   move(from: number, to: number): void {
