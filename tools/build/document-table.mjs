@@ -1,6 +1,6 @@
 /**
- * Updates a generated section of a document. The section lies between two marker comments, and the rest is left
- * unchanged.
+ * Updates generated content that is committed: a section of a document, or a copy of a file. A section lies between
+ * two marker comments, and the rest of its document is left unchanged.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,12 +21,25 @@ export const sections = (titles, entries, render) =>
  *
  * @param pages maps the path of each page to a function that returns its section as Markdown, or an array with
  *   its sections in order
+ * @param {Record<string, string>} copies maps the path of each generated copy to the path of its original
  */
-export async function writeParts(name, pages) {
-  const { check } = scriptCommand(name, `Writes the generated list in ${Object.keys(pages).join(' and ')}.`)
-    .option('--check', 'do not write; exit with status 1 if the list is out of date', false)
+export async function writeParts(name, pages, copies = {}) {
+  const description = [
+    `Writes the generated list in ${Object.keys(pages).join(' and ')}.`,
+    ...Object.entries(copies).map(([copy, original]) => `Copies ${original} to ${copy}.`),
+  ];
+  const { check } = scriptCommand(name, description.join(' '))
+    .option('--check', 'do not write; exit with status 1 if a file is out of date', false)
     .parse()
     .opts();
+  /** @type {(path: string, wanted: string) => void} */
+  const update = (path, wanted) => {
+    if (!check) writeFileSync(join(root, path), wanted);
+    else if (wanted !== readFileSync(join(root, path), 'utf8')) {
+      console.error(`${path} is out of date. Run npm run ${name} to update it.`);
+      process.exitCode = 1;
+    }
+  };
   const begin = `<!-- ${name}: written by npm run ${name} -->`;
   const end = `<!-- end of ${name} -->`;
   for (const [page, text] of Object.entries(pages)) {
@@ -37,11 +50,7 @@ export async function writeParts(name, pages) {
     if (tails.length !== parts.length || !tails.every((tail) => tail.includes(end)))
       throw new Error(`expected ${parts.length} of each of the markers ${begin} and ${end} in ${document}`);
     const updated = tails.map((tail, index) => `\n\n${parts[index]}\n\n${tail.slice(tail.indexOf(end))}`);
-    const wanted = [head, ...updated].join(begin);
-    if (!check) writeFileSync(document, wanted);
-    else if (wanted !== present) {
-      console.error(`The list in ${page} is out of date. Run npm run ${name} to update it.`);
-      process.exitCode = 1;
-    }
+    update(page, [head, ...updated].join(begin));
   }
+  for (const [copy, original] of Object.entries(copies)) update(copy, readFileSync(join(root, original), 'utf8'));
 }

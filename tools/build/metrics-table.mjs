@@ -1,6 +1,6 @@
 /**
- * Generates the list of metrics in docs/reference/monitoring.md from the metrics library. Run it with `npm run
- * metrics`.
+ * Generates the list of metrics in docs/reference/monitoring.md from the metrics library, and the Helm chart's copy of
+ * the alert rules. Run it with `npm run metrics`.
  */
 import { sections, writeParts } from './document-table.mjs';
 import { importSource } from './node-bundle.mjs';
@@ -43,4 +43,7 @@ async function text() {
   );
 }
 
-await writeParts('metrics', { 'docs/reference/monitoring.md': text });
+// Helm reads only files inside the chart, and a symbolic link does not survive every checkout.
+const COPIES = { 'deploy/helm/secagg/files/rules.yml': 'deploy/prometheus/rules.yml' };
+
+await writeParts('metrics', { 'docs/reference/monitoring.md': text }, COPIES);

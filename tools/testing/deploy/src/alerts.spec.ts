@@ -17,12 +17,6 @@ const rules = (readDeployYaml('prometheus/rules.yml') as Rules).groups.flatMap((
 const names = rules.map(({ alert }) => alert);
 const promtool = findExecutable('promtool');
 
-// Helm reads only files inside the chart, and a symbolic link does not survive every checkout.
-it('has an identical copy in the chart', () => {
-  const read = (path: string) => readFileSync(deployPath(path), 'utf8');
-  expect(read('helm/secagg/files/rules.yml')).toBe(read('prometheus/rules.yml'));
-});
-
 (promtool === undefined ? describe.skip : describe)('promtool', () => {
   it.each([
     ['test rules', 'rules.test.yml'],
@@ -83,7 +77,7 @@ it('pages for every abnormal reason that a round can wait for', () => {
   expect([...reasons.split('|'), ...NO_PAGE].sort()).toEqual([...roundWaits].sort());
 });
 
-it('keeps the metrics table in docs/reference/monitoring.md up to date', () => {
+it("keeps the metrics table and the chart's rules up to date", () => {
   expect(run(process.execPath, [join(workspace, 'tools/build/metrics-table.mjs'), '--check'])).toEqual({
     status: 0,
     output: '',
