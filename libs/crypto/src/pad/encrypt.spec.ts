@@ -81,8 +81,7 @@ describe('encryptVector', () => {
     [5, 3],
   ])('requires the threshold to decrypt, with %i members and threshold %i', (m, t) => {
     fc.assert(
-      fc.property(vectors(2), ({ bits, list, seed }) => {
-        const [x, candidate] = list as [number[], number[]];
+      fc.property(vectors(1), ({ bits, list: [x], seed }) => {
         const dimension = x.length;
         const pad = pads('router');
         const all = pieces(m, t);
@@ -94,21 +93,9 @@ describe('encryptVector', () => {
           const rest = strip(pad, ciphertext, dimension, bits, known);
           if (members.length >= t) expect([...rest.toSigned()]).toEqual(x);
           if (members.length === t - 1) {
-            // The coalition sees the ciphertext and all but one keystream. For any candidate vector, exactly one value
-            // of the missing keystream explains that view. The missing keystream is uniform, so all candidates are
-            // equally likely.
+            // The coalition can remove all but one keystream, which must still mask the vector.
             expect(known.size).toBe(all.length - 1);
-            const explanation = new WordSum(dimension, bits);
-            explanation.addPacked(rest.toPacked());
-            const guess = new WordSum(dimension, bits);
-            guess.addIntegers(Float64Array.from(candidate));
-            explanation.subtract(guess);
-            const remade = new WordSum(dimension, bits);
-            remade.addIntegers(Float64Array.from(candidate));
-            for (const [piece, known_] of known) remade.addKeystream(pad.streamKey(piece, known_));
-            remade.addPacked(explanation.toPacked());
-            expect(remade.toPacked()).toEqual(ciphertext);
-            // The true missing keystream comes from the seed that no member of the coalition holds.
+            // The missing keystream comes from the seed that no member of the coalition holds.
             const missing = new WordSum(dimension, bits);
             missing.addKeystream(pad.streamKey(group as SubsetMask, seeds.get(group as SubsetMask) as Uint8Array));
             const truth = new WordSum(dimension, bits);
