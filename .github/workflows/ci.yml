@@ -33,7 +33,18 @@ jobs:
       fail-fast: false
       matrix:
         # Together with `images`, these jobs run every spec of `.ci/run all`. The first also runs lint and the type check.
-        arguments: [all --shard=1/4, all --shard=2/4, all --shard=3/4, all --shard=4/4]
+        # Jest divides the specs by number, not by duration, so an average shard should need a third of the timeout.
+        arguments:
+          - all --shard=1/10
+          - all --shard=2/10
+          - all --shard=3/10
+          - all --shard=4/10
+          - all --shard=5/10
+          - all --shard=6/10
+          - all --shard=7/10
+          - all --shard=8/10
+          - all --shard=9/10
+          - all --shard=10/10
     runs-on: ubuntu-latest
     # .ci/run installs Debian packages as root. It also tests the other versions of Node.js.
     container:
