@@ -12,6 +12,7 @@ import { type CommonRequest } from './preparation';
 import { planRemoval } from './removal';
 import { checkLocation, checkSystem } from './requirements';
 import { type Machine } from './system/machine';
+import { isStarted } from './system/systemd';
 import { planUpgrade } from './upgrade';
 
 const LOCK_DIRECTORY = '/run/secagg-installer';
@@ -39,7 +40,7 @@ export const install = (machine: Machine, request: InstallRequest, isDryRun: boo
     else if (request.role === 'coordinator') planCoordinator(plan, request);
     else if (request.role === 'maintainer') planMaintainer(plan, request);
     else planUpgrade(plan, request);
-    if (request.role && !request.start)
+    if (request.role && !request.start && !isStarted(machine, ROLES[request.role].service))
       plan.next = {
         purpose: 'restore any files and data (docs/guide/recover.md), and then repeat this command without --no-start',
       };

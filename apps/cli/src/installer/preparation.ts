@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { planAccount } from './accounts';
 import { EXECUTABLE, LINK, listUnits, type Role, SETTINGS_DIRECTORY } from './layout';
 import { type Plan } from './plan';
-import { planPrivateCa } from './private-ca';
+import { CA_FILE, planPrivateCa } from './private-ca';
 import { checkAccess } from './requirements';
 import { makePublicDirectory } from './system/system-files';
 import { readUnitVariables } from './system/systemd';
@@ -26,7 +26,7 @@ export function planPreparation(plan: Plan, role: Role, { ca }: CommonRequest): 
     plan.add([`create ${SETTINGS_DIRECTORY} (mode 0755)`], () => makePublicDirectory(machine.at(SETTINGS_DIRECTORY)));
   const { NODE_EXTRA_CA_CERTS: trustedFile } = readUnitVariables(machine, role.service);
   if (ca !== undefined) planPrivateCa(plan, ca, trustedFile);
-  else if (machine.variables.NODE_EXTRA_CA_CERTS && !trustedFile)
+  else if (machine.variables.NODE_EXTRA_CA_CERTS && !trustedFile && !plan.exists(CA_FILE))
     plan.warnings.push(
       "the service does not inherit this shell's NODE_EXTRA_CA_CERTS; if it needs that file, pass --ca",
     );

@@ -1,5 +1,6 @@
 /** Gives a service the proxy of the shell that installs it. Only root can read the file, because it may have a password. */
 import { type Environment } from '@secagg/host';
+import { CommandError } from '../output';
 import { type Role, SETTINGS_DIRECTORY } from './layout';
 import { type Plan } from './plan';
 import { parseVariables, setVariables } from './system/environment-file';
@@ -12,6 +13,15 @@ export const locateProxyFile = ({ name }: Role): string => `${SETTINGS_DIRECTORY
 const readVariable = (variables: Environment, name: string): string | undefined =>
   (variables[name.toLowerCase()] ?? variables[name])?.trim();
 
+/** The error omits the value, which may contain a password. */
+function checkProxy(name: string, value: string): string {
+  const url = value.includes('://') ? value : `http://${value}`;
+  if (/^https?:/i.test(url) && URL.canParse(url)) return value;
+  throw new CommandError(
+    `this shell's ${name} must be a URL such as http://proxy.example:3128; correct it, or unset it`,
+  );
+}
+
 /**
  * Stores the variables that the shell has, and retains the others. Returns the variables that the file will set.
  * @param configured the variables that the operator has given the service in other files
@@ -20,7 +30,7 @@ export function planProxy(plan: Plan, role: Role, configured: Environment): Envi
   const changes: Record<string, string> = {};
   for (const name of NAMES) {
     const [value, own] = [readVariable(plan.machine.variables, name), readVariable(configured, name)];
-    if (value && own === undefined) changes[name] = value;
+    if (value && own === undefined) changes[name] = name === 'NO_PROXY' ? value : checkProxy(name, value);
     else if (value && value !== own)
       plan.warnings.push(`the service retains its own ${name}, which differs from this shell's`);
   }

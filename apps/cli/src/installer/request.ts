@@ -1,7 +1,7 @@
 /** Turns the arguments of `secagg service install` into the request of one role. */
 import { type JoinOptions } from '../joining/join';
 import { UsageError } from '../output';
-import { parseText, serviceUrl } from '../parse';
+import { parseText, serviceUrl, toFlag } from '../parse';
 import { readCertificateChain, readServerIdentity, type ServerIdentity, toPem } from './certificates';
 import { type InstallRequest } from './install';
 import { type RoleName } from './layout';
@@ -28,6 +28,8 @@ export function parseRequest(
   if (role !== 'coordinator') rejectOptions({ host, cert, key }, 'coordinator');
   const common = { start, ca: ca === undefined ? undefined : toPem(readCertificateChain(ca)) };
   if (role === 'node') {
+    if (source?.startsWith('@') && invitation === undefined)
+      return { role, ...common, invitationFile: parseInvitationPath(source), options };
     const url = source === undefined ? undefined : serviceUrl(source.trim());
     return { role, ...common, url, invitationFile: parseInvitationPath(invitation), options };
   }
@@ -41,7 +43,7 @@ export function parseRequest(
 
 function rejectOptions(options: object, role: RoleName): void {
   const [name] = Object.entries(options).find(([, value]) => value !== undefined) ?? [];
-  if (name) throw new UsageError(`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()} applies only to the role ${role}`);
+  if (name) throw new UsageError(`${toFlag(name)} applies only to the role ${role}`);
 }
 
 function parseInvitationPath(argument: string | undefined): string | undefined {

@@ -54,6 +54,10 @@ interface JoinOutcome {
   readonly warnings: string[];
 }
 
+/** Makes the checks of the options that need no coordinator. */
+export const checkJoinOptions = (directory: string, options: JoinOptions): void =>
+  void planOptIn(directory, options, undefined);
+
 /** These steps only read, so a rejected option leaves no files behind. */
 export async function prepareJoin(
   client: CoordinatorClient,

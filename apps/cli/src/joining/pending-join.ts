@@ -3,9 +3,9 @@
  * once it has succeeded. Options in join.env would instead apply at every start, and undo the owner's later changes.
  */
 import { existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { jsonText, readJson, replaceSecret } from '../files';
 import { parseAnyInvitation } from '../invitation-format/short-invitation';
+import { locatePendingJoin } from '../node/node-directory';
 import { type Joined, type JoinOptions, joinToStart } from './join';
 import { readMemberId } from './join-source';
 
@@ -15,8 +15,6 @@ export interface PendingJoin {
   /** The value of SECAGG_GATEWAY_KEY, for `--watch`. */
   readonly gatewayKey?: string;
 }
-
-export const locatePendingJoin = (directory: string): string => join(directory, 'pending-join.json');
 
 export const writePendingJoin = (directory: string, pending: PendingJoin): void =>
   replaceSecret(locatePendingJoin(directory), jsonText(pending));

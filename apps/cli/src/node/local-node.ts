@@ -6,7 +6,7 @@ import { formatWithVariable } from '@secagg/host';
 import { getExecutable } from '../executable';
 import { UsageError } from '../output';
 import { isConfigured, isNode, type SetUp } from '../service-set-up';
-import { getConfigPath, isOwnNode, readLocalSetUp, readNodeSettings } from './node-directory';
+import { getConfigPath, isOwnNode, locatePendingJoin, readLocalSetUp, readNodeSettings } from './node-directory';
 
 /**
  * Returns the advice for a command that has found no node.
@@ -14,6 +14,8 @@ import { getConfigPath, isOwnNode, readLocalSetUp, readNodeSettings } from './no
  */
 export function adviseOnMissingNode(...others: readonly string[]): string {
   const cwd = process.cwd();
+  if (existsSync(locatePendingJoin(cwd)) && !existsSync(getConfigPath(cwd)))
+    return 'wait until the node in this directory has joined its fleet; journalctl -u secagg-join shows why it has not';
   const foreign = [cwd, ...listEntries(cwd)].find((path) => existsSync(getConfigPath(path)) && !isOwnNode(path));
   if (foreign === undefined)
     return `run the command in the directory where you ran ${['secagg join', ...others].join(' or ')}`;

@@ -29,6 +29,9 @@ export type NodeSettings = { readonly [Name in NodeSettingName]?: unknown };
 
 export const getConfigPath = (directory: string): string => resolve(directory, 'router-node.json');
 
+/** See joining/pending-join.ts. */
+export const locatePendingJoin = (directory: string): string => join(directory, 'pending-join.json');
+
 /** Returns undefined if the directory has no configuration yet. */
 export function readNodeSettings(directory: string): NodeSettings | undefined {
   const path = getConfigPath(directory);

@@ -3,6 +3,7 @@ import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
 import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
 import { getExecutable } from '../executable';
+import { toFlag } from '../parse';
 import { type Invocation } from './form';
 
 /** Formats a command for the current shell. */
@@ -25,9 +26,7 @@ function formatFleetCommand({ options: { dir } }: Invocation, command: string, a
 
 /** Returns the flags and values of the named options, if the invocation has them. */
 export const repeatOptions = ({ options }: Invocation, ...names: readonly string[]): unknown[] =>
-  names
-    .filter((name) => options[name] !== undefined)
-    .flatMap((name) => [`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`, options[name]]);
+  names.filter((name) => options[name] !== undefined).flatMap((name) => [toFlag(name), options[name]]);
 
 /** Returns an optional URL or path as a list of arguments, without any password. */
 export function repeatLocation(location: unknown): string[] {

@@ -89,6 +89,11 @@ onLinux("the shell's proxy", () => {
     expect(machine.read(`${UNITS}/${ROLES[role].service}`)).toContain(`EnvironmentFile=-${file}\n`);
   });
 
+  it('must be valid', async () => {
+    machine.variables.HTTPS_PROXY = 'http://proxy:port';
+    await machine.expectRejected('HTTPS_PROXY must be a URL', 'maintainer', [], PREPARE);
+  });
+
   it("does not replace that of the operator's drop-in", async () => {
     machine.variables.HTTPS_PROXY = 'http://shell.test';
     machine.outcomes.set('systemctl show --property=Environment ', { stdout: 'HTTPS_PROXY=http://own.test' });

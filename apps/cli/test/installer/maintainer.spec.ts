@@ -45,6 +45,11 @@ needsLinux(describe, 'systemd')('installing the maintainer', () => {
     expect([readFleet(source), machine.has(FLEET)]).toEqual([readFleet(original), false]);
   });
 
+  it('warns if the running maintainer cannot use the coordinator', async () => {
+    machine.outcomes.set('journalctl', { stdout: 'warning: maintenance failed, retrying every 5 s: unknown CA\n' });
+    expect((await machine.install('maintainer', [source])).warnings).toEqual([expect.stringContaining('unknown CA')]);
+  });
+
   it('stops a failing maintainer before a restore', async () => {
     machine.running.add('secagg-maintainer.service');
     await machine.install('maintainer', [source], { start: false });

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/fixtures/processes';
@@ -8,7 +9,7 @@ import { CommandResult } from '../../src/output';
 import { SERVICE_FORMS } from '../../src/terminal/forms/service';
 import { formatSummary } from '../../src/terminal/summary';
 import { secagg } from '../support/secagg';
-import { createFleet, TestMachine } from './test-machine';
+import { createCertificate, createFleet, TestMachine } from './test-machine';
 
 const DIRECTORY = '/var/lib/secagg-join';
 const SETTINGS = `${DIRECTORY}/router-node.json`;
@@ -102,6 +103,31 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     ]);
   });
 
+  it('checks the options of --watch without the coordinator', () =>
+    new TestMachine().expectRejected('also need --gateway', 'node', [unreachable, getFile('lima')], {
+      watch: ['a', 'b'],
+    }));
+
+  it("withdraws a pending join's options, but not its charge", async () => {
+    const machine = new TestMachine();
+    await machine.install('node', [unreachable, getFile('oslo')], { unit: 'example', assumeSpentRho: 0.25 });
+    const { stderr } = spawnSync(process.execPath, [findShippedProgram('cli'), 'status'], {
+      cwd: machine.at(DIRECTORY),
+    });
+    expect(String(stderr)).toContain('journalctl -u secagg-join');
+    const { warnings } = await machine.install('node', [url, getFile('oslo')]);
+    expect(warnings).toContain('this command withdraws the earlier --unit');
+    expect(machine.read(`${DIRECTORY}/identity.key.ledger`)).toContain('0.25');
+  });
+
+  it('retains the open monitor port of a node that it replaces', async () => {
+    const machine = new TestMachine();
+    machine.write(VARIABLES, `COORDINATOR_URL=${unreachable}\n`);
+    machine.enabled.add('secagg-join.service');
+    await machine.install('node', [`@${getFile('lima')}`]);
+    expect(machine.read(VARIABLES)).toBe(`COORDINATOR_URL=${unreachable}\n`);
+  });
+
   describe('that has joined', () => {
     let machine: TestMachine;
     const OWN_LINES = '# A note\r\nJOIN_OPTIONS="--port 8700"\r\n';
@@ -123,6 +149,14 @@ needsLinux(describe, 'systemd')('installing a node', () => {
       await machine.install('node', [unreachable]);
       expect(machine.read(VARIABLES)).toBe(`${OWN_LINES}COORDINATOR_URL=${unreachable}\r\n`);
       expect(machine.readJson(SETTINGS)).toMatchObject({ coordinatorUrl: unreachable });
+    });
+
+    it('checks a new certificate authority, even without an invitation', async () => {
+      const failure = { cause: 'tls', code: 'unavailable', message: 'unable to verify the first certificate' };
+      machine.outcomes.set('/opt/secagg/bin/secagg --join', { stdout: JSON.stringify({ failure }) });
+      await machine
+        .expectRejected('to --ca', 'node', [], { ca: createCertificate().cert })
+        .finally(() => machine.outcomes.clear());
     });
 
     it('rejects an option that join.env would undo', () =>

@@ -14,7 +14,7 @@ import {
   setUpToken,
 } from '../compare/node-set-up';
 import { dollars, parseGatewayUrl } from '../compare/options';
-import { groupedCount, oneModel } from '../../parse';
+import { groupedCount, oneModel, toFlag } from '../../parse';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { readJson, replaceSecret } from '../../files';
 import { CommandError, UsageError, type Command } from '../../output';
@@ -52,8 +52,6 @@ const SETTING_BY_OPTION = {
 type Option = keyof typeof SETTING_BY_OPTION;
 const REQUIRED_OPTIONS = ['gateway', 'judge', 'traffic', 'dailyRequests'] as const;
 
-const toFlag = (option: Option): string => `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
-
 export const listSharingOptions = (options: SharingOptions): Option[] =>
   (Object.keys(SETTING_BY_OPTION) as Option[]).filter((option) => options[option] !== undefined);
 
@@ -65,9 +63,10 @@ export interface OptIn {
 
 /**
  * Validates the options, and writes nothing.
+ * @param fleet undefined to skip the checks that need the coordinator
  * @returns undefined if the owner does not opt in
  */
-export function planOptIn(directory: string, options: SharingOptions, fleet: WatchList): OptIn | undefined {
+export function planOptIn(directory: string, options: SharingOptions, fleet: WatchList | undefined): OptIn | undefined {
   const { watch: models, prices } = options;
   const given = listSharingOptions(options);
   if (!models && given.length > 0) throw new UsageError(`${toFlag(given[0])} requires --watch`);
@@ -75,10 +74,11 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
   const configFile = getConfigPath(directory);
   const before = readComparisonSetUp(existsSync(configFile) ? configFile : undefined);
   const aliases = createAliases(parseAliases(before.aliasesFile === undefined ? {} : readJson(before.aliasesFile)));
-  checkModels(
-    models.map((model) => aliases.model(model)),
-    fleet,
-  );
+  if (fleet)
+    checkModels(
+      models.map((model) => aliases.model(model)),
+      fleet,
+    );
   if (before.compareCandidates && !before.compareTraffic)
     throw new UsageError(
       `--traffic would also restart the node's private tests; remove compareCandidates from ${configFile}, or ` +
@@ -88,7 +88,7 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
   const missing = REQUIRED_OPTIONS.filter(
     (option) => (options[option] ?? before[SETTING_BY_OPTION[option]]) === undefined,
   );
-  const hint = missing.includes('judge') && fleet.judge ? `; the fleet's judge is ${fleet.judge}` : '';
+  const hint = missing.includes('judge') && fleet?.judge ? `; the fleet's judge is ${fleet.judge}` : '';
   if (missing.length > 0) throw new UsageError(`shared comparisons also need ${missing.map(toFlag).join(', ')}${hint}`);
   const changes = parseChanges(given, { ...options, prices: prices && resolve(prices) });
   const judge = String(options.judge ?? before.compareJudge);
@@ -100,7 +100,7 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
     setting in changes &&
     String(changes[setting]) !== String(before[setting]);
   const warnings = [
-    fleet.judge !== undefined &&
+    fleet?.judge !== undefined &&
       aliases.model(judge) !== fleet.judge &&
       `the fleet's judge is ${fleet.judge}, but yours is ${judge}, which can cause false alarms; change it with --judge`,
     isChangedForTests('compareJudge') && "the node's private tests also use the new judge, and discard their verdicts",

@@ -106,6 +106,7 @@ export function planSourceRemoval(plan: Plan, source: string): void {
       `${FLEET_PATH} already has another fleet, or another state of this one (${name} differs); omit ${source} to ` +
         `use the installed directory, or stop ${ROLE.service} and move that directory away`,
     );
+  plan.warnings.push(`${source} has nothing that the installed fleet lacks, so the command only deletes it`);
   plan.add([`delete ${resolve(source)}, whose files are all in ${FLEET_PATH}`], () => deleteSource(plan, source));
 }
 

@@ -12,7 +12,7 @@ import { type Plan } from '../plan';
 import { type CommonRequest, planPreparation } from '../preparation';
 import { CA_FILE, CA_PROFILE } from '../private-ca';
 import { locateProxyFile, planProxy } from '../proxy-variables';
-import { isStarted, readUnitVariables } from '../system/systemd';
+import { isStarted, readLog, readProperty, readUnitVariables } from '../system/systemd';
 import { planStart } from '../units';
 import { checkSource, FLEET_PATH, planMove, planSourceRemoval } from './fleet-move';
 
@@ -36,13 +36,23 @@ export function planMaintainer(plan: Plan, request: MaintainerRequest): void {
   planFleet(plan, request.source);
   if (plan.exists(COORDINATOR_SETTINGS))
     plan.warnings.push('this machine also has a coordinator, so an attacker who controls it can admit nodes');
-  if (request.start) planStart(plan, ROLE.service, 'log');
+  if (request.start) {
+    planStart(plan, ROLE.service, 'log');
+    plan.add([], () => reportFailedPass(plan));
+  }
   const lacksCa =
     (request.ca !== undefined || plan.exists(CA_PROFILE)) && machine.variables.NODE_EXTRA_CA_CERTS !== CA_FILE;
   plan.next = {
     purpose: 'check the fleet when its coordinator runs',
     command: `${lacksCa ? `. ${CA_PROFILE} && ` : ''}cd ${ROLE.directory} && secagg status`,
   };
+}
+
+/** The maintainer keeps running if it cannot use the coordinator, for example without the right certificate authority. */
+function reportFailedPass({ machine, warnings }: Plan): void {
+  const lines = readLog(machine, readProperty(machine, ROLE.service, 'InvocationID'));
+  const cause = /maintenance failed, [^:]*: (.*)/.exec(lines.at(-1) ?? '')?.[1];
+  if (cause) warnings.push(`the maintainer is retrying, which is expected only until the coordinator runs: ${cause}`);
 }
 
 function planFleet(plan: Plan, source: string | undefined): void {

@@ -11,7 +11,7 @@ import { SecaggError, unlessRefused } from '@secagg/schema';
 import { readAuthorityKey } from '../../authority/directory/fleet-directory';
 import { describeFailure, isOutcomeUnknown } from '../../failure';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
-import { type Joined, joinOnce, type JoinOptions, prepareJoin } from '../../joining/join';
+import { checkJoinOptions, type Joined, joinOnce, type JoinOptions, prepareJoin } from '../../joining/join';
 import { checkNameIsFree } from '../../joining/rejoin';
 import { CommandError } from '../../output';
 import { JOIN_FOR_INSTALLER } from '../../programs';
@@ -31,6 +31,7 @@ export interface JoinTask {
 
 export interface JoinFailure {
   readonly cause: 'unreachable' | 'tls' | 'rejected';
+  readonly code: string;
   readonly message: string;
 }
 
@@ -58,6 +59,7 @@ async function perform({ action, url, directory, invitation, options: given }: J
   const token = invitation === undefined ? undefined : parseAnyInvitation(invitation);
   const options = { ...given, dir: directory };
   if (action === 'join') return { joined: await joinOnce(url, token ? { token } : { joined: directory }, options) };
+  checkJoinOptions(directory, options);
   await withCoordinator(url, { node: directory, invitation: token }, async (client) => {
     if (token) {
       const { plan } = await prepareJoin(client, { url, token, directory, options });
@@ -72,7 +74,7 @@ async function perform({ action, url, directory, invitation, options: given }: J
 }
 
 function toFailure(error: unknown): JoinFailure {
-  const { message } = describeFailure(error);
-  if (!(error instanceof SecaggError) || !isOutcomeUnknown(error.code)) return { cause: 'rejected', message };
-  return { cause: isTlsCode(String(error.details.network)) ? 'tls' : 'unreachable', message };
+  const { code, message } = describeFailure(error);
+  if (!(error instanceof SecaggError) || !isOutcomeUnknown(error.code)) return { cause: 'rejected', code, message };
+  return { cause: isTlsCode(String(error.details.network)) ? 'tls' : 'unreachable', code, message };
 }

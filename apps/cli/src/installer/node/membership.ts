@@ -7,7 +7,8 @@ import { type InvitationToken } from '@secagg/schema';
 import { isWritten, writeSecret } from '../../files';
 import { getInvitedId, INVITATION_FILE, readInvitationFile } from '../../invitation-format/invitation-file';
 import { type JoinOptions } from '../../joining/join';
-import { locatePendingJoin, removePendingJoin, writePendingJoin } from '../../joining/pending-join';
+import { removePendingJoin, writePendingJoin } from '../../joining/pending-join';
+import { locatePendingJoin } from '../../node/node-directory';
 import { CommandError } from '../../output';
 import { changeDirectory, findOwner } from '../accounts';
 import { ROLES, SETTINGS_DIRECTORY } from '../layout';
@@ -32,6 +33,7 @@ interface Membership {
   readonly options: JoinOptions;
   /** The service's variables. */
   readonly variables: Environment;
+  /** The certificate authority, if it differs from the service's. */
   readonly ca?: string;
 }
 
@@ -41,7 +43,7 @@ export function planMembership(plan: Plan, membership: Membership): boolean {
   const outage = findOutage(plan, membership);
   const monitorToken = planMonitorToken(plan);
   if (state.id !== undefined) {
-    if (outage) plan.warnings.push(`the node retains its membership, but ${outage}`);
+    if (outage) plan.warnings.push(`the node retains its keys and data, but ${outage}`);
     if (outage && token && !isUsed(state, token))
       plan.warnings.push('the new invitation is not used yet; repeat the command when the coordinator is reachable');
     planJoin(plan, { ...membership, token: outage ? undefined : token });
@@ -89,8 +91,9 @@ function runTask(plan: Plan, membership: Membership, action: JoinTask['action'],
  */
 function findOutage(plan: Plan, membership: Membership): string | undefined {
   const { machine } = plan;
-  const { state, token, isMoved } = membership;
-  if (!token && !isMoved) return undefined;
+  const { state, token, isMoved, ca, options } = membership;
+  const isChanged = isMoved || ca !== undefined || Object.keys(options).length > 0;
+  if (!token && !isChanged) return undefined;
   const account = findOwner(machine, ROLE) ?? findAccount(machine, ROLE.user) ?? NOBODY;
   const { failure } = runTask(plan, membership, 'check', account);
   if (!failure) return undefined;
@@ -102,18 +105,18 @@ function findOutage(plan: Plan, membership: Membership): string | undefined {
         `${REPLACE_NODE} (${explain(failure)})`,
     );
   // A repetition must work whatever the coordinator's state is.
-  if (
-    failure.cause !== 'unreachable' &&
-    (isMoved || !isKnownInvitation || membership.ca !== undefined || Object.keys(membership.options).length > 0)
-  )
-    throw new CommandError(explain(failure));
+  if (failure.cause !== 'unreachable' && (isChanged || !isKnownInvitation)) throw new CommandError(explain(failure));
   return `it cannot use the coordinator now: ${explain(failure)}`;
 }
 
 /** Adapts the advice of `join`, whose directory and certificate authority are selected differently here. */
-function explain({ cause, message }: JoinFailure): string {
+function explain({ cause, code, message }: JoinFailure): string {
   if (cause === 'tls')
-    return `${message}; if the fleet has a private certificate authority, pass its certificate to --ca`;
+    return `TLS failed; if the fleet has a private certificate authority, pass its certificate to --ca (${message})`;
+  if (code === 'revoked') return `${message}; to rejoin, repeat this command with a new invitation`;
+  if (code === 'bad_token') return `check that the URL belongs to the invitation's fleet (${message})`;
+  if (code === 'duplicate')
+    return `${message}; if that node is yours and runs in a terminal, stop it, move its directory to ${ROLE.directory}, and repeat this command instead`;
   return message.replace(/choose (a different|an empty) directory with --dir/, `move ${ROLE.directory} away`);
 }
 

@@ -43,7 +43,9 @@ export const isUsed = ({ usedInvitation }: NodeState, { invitation }: Invitation
 
 /** @param id the name of the node that has joined, or else the value of SECAGG_ID */
 export function selectInvitation(file: string, id: string | undefined): InvitationToken {
+  if (!existsSync(file)) throw new CommandError(`the invitation file ${file} does not exist`);
   const tokens = readInvitationFile(file);
+  if (tokens.size === 0) throw new CommandError(`${file} contains no invitation`);
   // A shared file can also have a single line, for another node.
   if (tokens.size === 1 && !basename(file).startsWith(basename(INVITATION_FILE, '.txt')))
     return [...tokens.values()][0];

@@ -6,11 +6,11 @@ import { type InvitationToken } from '@secagg/schema';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { type JoinOptions } from '../../joining/join';
 import { CommandError, UsageError } from '../../output';
-import { serviceUrl } from '../../parse';
+import { serviceUrl, toFlag } from '../../parse';
 import { isHiddenFromServices, JOIN_VARIABLES, ROLES, ROUTER_NODE_UNIT, SETTINGS_DIRECTORY } from '../layout';
 import { type Plan } from '../plan';
 import { type CommonRequest, planPreparation } from '../preparation';
-import { CA_FILE } from '../private-ca';
+import { CA_FILE, hasCa } from '../private-ca';
 import { locateProxyFile, planProxy } from '../proxy-variables';
 import { parseVariables, setVariables } from '../system/environment-file';
 import { isEnabled, isStarted, readUnitVariables } from '../system/systemd';
@@ -38,7 +38,12 @@ export function planNode(plan: Plan, request: NodeRequest): void {
   planPreparation(plan, ROLE, request);
   const proxy = planProxy(plan, ROLE, configured);
   // A restore never overwrites files, so a machine without a fleet must not receive a token or settings.
-  if (!request.start && request.url === undefined && Object.keys(request.options).length === 0) return;
+  if (
+    !request.start &&
+    (request.url ?? request.invitationFile) === undefined &&
+    Object.keys(request.options).length === 0
+  )
+    return;
   if (isStarted(machine, ROUTER_NODE_UNIT) || isEnabled(machine, ROUTER_NODE_UNIT))
     throw new CommandError(`${ROUTER_NODE_UNIT} already runs this machine's node; to upgrade it, omit the role`);
 
@@ -51,10 +56,11 @@ export function planNode(plan: Plan, request: NodeRequest): void {
       "this machine has no node; pass the coordinator's URL and your invitation file, or --no-start",
     );
   if (token) checkInvitation(state, token);
-  const options = { ...state.pending?.options, ...checkOptions(request.options, configured) };
+  const options = { ...findSavedOptions(plan, request, state), ...checkOptions(request.options, configured) };
 
   // An existing monitor port stays open, because a remote Prometheus may rely on it.
-  const isNewPort = text === undefined || (state.id === undefined && !state.pending);
+  const isNewPort =
+    text === undefined || (state.id === undefined && !state.pending && !isEnabled(machine, ROLE.service));
   const hasHost = configured.SECAGG_MONITOR_HOST !== undefined || state.settings?.monitorHost !== undefined;
   const changes = {
     COORDINATOR_URL: serviceUrl(url),
@@ -72,7 +78,7 @@ export function planNode(plan: Plan, request: NodeRequest): void {
     token,
     options,
     variables,
-    ca: request.ca,
+    ca: request.ca !== undefined && !hasCa(plan, request.ca) ? request.ca : undefined,
   });
   if (state.id !== undefined) planVariables();
   Object.assign(plan.paths, { directory: ROLE.directory, variables: JOIN_VARIABLES });
@@ -96,11 +102,23 @@ function findInvitation(
   return isProvisioned ? selectInvitation(plan.machine.at(SHARED_INVITATIONS), name) : undefined;
 }
 
+/**
+ * Returns the options of a pending join that still apply. A complete command replaces them, so that the owner can
+ * withdraw one that the fleet rejects. It retains a charge, because losing that would overspend the budget.
+ */
+function findSavedOptions(plan: Plan, { invitationFile, options }: NodeRequest, { pending }: NodeState): JoinOptions {
+  if (!pending || invitationFile === undefined) return pending?.options ?? {};
+  const { assumeSpentRho, ...others } = pending.options;
+  const dropped = Object.keys(others).filter((name) => !(name in options));
+  if (dropped.length > 0) plan.warnings.push(`this command withdraws the earlier ${dropped.map(toFlag).join(', ')}`);
+  return assumeSpentRho === undefined ? {} : { assumeSpentRho };
+}
+
 /** Rejects an option that would not survive the service's start. Returns the options with absolute paths. */
 function checkOptions(options: JoinOptions, configured: Environment): JoinOptions {
   const words = configured.JOIN_OPTIONS?.split(/[\s=]+/) ?? [];
   for (const [name, value] of Object.entries(options)) {
-    const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
+    const flag = toFlag(name);
     const variable = toVariableName(name);
     const hasOtherOption =
       value !== true && words.includes(flag) && words[words.lastIndexOf(flag) + 1] !== String(value);

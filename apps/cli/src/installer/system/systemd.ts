@@ -60,7 +60,7 @@ export async function waitForStart(machine: Machine, unit: string, sign: StartSi
 }
 
 /** Returns the last messages of one run of a service. */
-function readLog(machine: Machine, invocation: string): string[] {
+export function readLog(machine: Machine, invocation: string): string[] {
   const options = ['--quiet', '--output=cat', `--lines=${LOG_LINES}`];
   const { stdout } = machine.run(['journalctl', ...options, `_SYSTEMD_INVOCATION_ID=${invocation}`]);
   return stdout

@@ -11,8 +11,9 @@ import { suggestForService, suggestService } from '../suggestions';
 type JoinResult = Joined & { readonly start?: string };
 
 const omitIfEmpty = (lines: readonly string[]): readonly string[] | undefined => (lines.length > 0 ? lines : undefined);
+const shortenPath = (file: string): string => (relative('.', file).startsWith('..') ? file : relative('.', file));
 const suggestReading = (purpose: string, file: string): string[] =>
-  existsSync(file) ? [`${purpose}: ${formatPrintFile(relative('.', file))}`] : [];
+  existsSync(file) ? [`${purpose}: ${formatPrintFile(shortenPath(file))}`] : [];
 
 /** Replaces the fields that the summary of the guarantee covers. The owner's own declarations are still shown. */
 const shortenGuarantee = ({ privacySummary = [], signals = [] }: Joined): Fields => ({

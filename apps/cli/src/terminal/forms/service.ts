@@ -27,7 +27,8 @@ const installed: TerminalForm<ServiceReport> = (report, invocation) => {
     report,
     invocation.options.start ? `The ${name} runs as ${service}.` : `Prepared the ${name}, without starting ${service}.`,
   );
-  if (!node) return summary;
+  // Without the coordinator, `join` has no guarantee to show.
+  if (!node?.fleet) return summary;
   const { fields, verbatim } = NODE_FORMS.join(node, invocation);
   return { ...summary, fields: { ...node, ...fields, ...summary.fields }, verbatim };
 };
