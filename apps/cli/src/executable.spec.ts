@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { mockNpx } from '../test/support/npx';
 import { onTerminal } from '../test/support/secagg';
 import { getExecutable } from './executable';
@@ -42,7 +43,7 @@ describe('with the environment of npx', () => {
 describe('text for another machine or a file', () => {
   const show = async (line: string): Promise<string> =>
     (await onTerminal(...line.split(' '), '--dir', join(project, 'fleet'))).out;
-  const INIT = 'fleet init acme --owners several --nodes a,b,c,d,e,f --models m --coordinator http://127.0.0.1:1';
+  const INIT = 'fleet init acme --owners several --nodes a,b,c,d,e,f --models m';
 
   it('omits npx from gateway.txt', () => {
     saveGatewayLines(project, {});
@@ -52,13 +53,13 @@ describe('text for another machine or a file', () => {
   });
 
   it("omits npx from a new fleet's instructions", async () => {
-    const out = await show(INIT);
+    const out = await show(`${INIT} --coordinator ${await claimUnreachableUrl()}`);
     expect(out).toContain('secagg coordinator');
     expect(out).not.toContain('npx ');
   });
 
   it('omits npx from an invitation', async () => {
-    await show(INIT);
+    await show(`${INIT} --coordinator ${await claimUnreachableUrl()}`);
     expect(await show('routers invite berlin')).toMatch(/^ {2}secagg join /m);
   });
 

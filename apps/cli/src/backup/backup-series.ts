@@ -1,9 +1,12 @@
-/** The files of the daily backups. They are ordered by a serial number, so a wrong clock cannot delete a recent one. */
+/**
+ * The files of the daily backups. A name starts with its time, so that copies from successive servers sort correctly.
+ * Retention follows a serial number instead, so that a wrong clock cannot delete a recent backup.
+ */
 import { readdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
 const RETAINED_BACKUPS = 7;
-const BACKUP = /^coordinator-(\d+)-\d{4}-\d\d-\d\d\.backup$/;
+const BACKUP = /^coordinator-\d{8}T\d{6}Z-(\d+)\.backup$/;
 const DRAFT_SUFFIX = /\.new(-wal|-shm|-journal)?$/;
 /** A backup leaves a tenth of the disk free, or this much on a large disk. */
 const MAX_RESERVE_BYTES = 2e9;
@@ -23,7 +26,8 @@ export const listBackups = (directory: string): string[] =>
 export function addBackup(directory: string, write: (file: string, maxBytes: number) => void): string {
   removeDrafts(directory);
   const serial = String(getSerial(listBackups(directory).at(0)) + 1).padStart(5, '0');
-  const file = join(directory, `coordinator-${serial}-${new Date().toISOString().slice(0, 10)}.backup`);
+  const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
+  const file = join(directory, `coordinator-${time}-${serial}.backup`);
   const { blocks, bavail: available, bsize: blockBytes } = statfsSync(directory);
   const reserve = Math.min(Math.ceil((blocks * blockBytes) / 10), MAX_RESERVE_BYTES);
   try {

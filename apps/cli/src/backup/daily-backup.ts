@@ -1,6 +1,7 @@
 /** The job of secagg-backup.service, which runs `secagg backup` on the database of the running coordinator. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { pause } from '@secagg/client';
 import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host';
 import { describeFailure } from '../failure';
@@ -10,6 +11,8 @@ import { addBackup } from './backup-series';
 /** After a boot, the timer can elapse while the coordinator is still opening its database. */
 const START_TIMEOUT_MS = 300_000;
 const POLL_MS = 500;
+/** SQLite reports the size limit in the same way as a failing disk. */
+const WRITE_FAILURE = /SIGXFSZ|file too large|no space left|cannot write to the disk/i;
 
 /** @param runtimeDirectory the directory in which the coordinator records its database */
 export async function runDailyBackup(runtimeDirectory: string, backupDirectory: string): Promise<void> {
@@ -46,8 +49,9 @@ function writeBackup({ dataDir, variables, workingDirectory }: DatabaseRecord, f
   });
   if (status === 0) return;
   const cause = error?.message ?? (stderr.trim().replace(/^secagg: \w+: /, '') || 'its process was killed');
+  if (!WRITE_FAILURE.test(cause)) throw new CommandError(`the backup failed: ${cause}`);
   throw new CommandError(
-    `the backup failed: ${cause}; the earlier backups are unchanged, and the disk has space for a backup of ` +
-      `${Math.floor(maxBytes / 1e6)} MB`,
+    `the backup probably exceeds the ${Math.floor(maxBytes / 1e6)} MB that it may use in ${dirname(file)}, because a ` +
+      `part of that disk must stay free; free up space, or enlarge the volume (${cause})`,
   );
 }

@@ -72,7 +72,7 @@ export function makeBackup(dataDir: string, file: string) {
   if (found.length !== 1)
     throw new CommandError(
       `${dataDir} must contain exactly one of ${kinds.map((kind) => kind.file).join(' and ')}, but ` +
-        `contains ${found.length === 0 ? 'neither' : 'both'}`,
+        `contains ${found.length === 0 ? 'neither; if the coordinator uses PostgreSQL, pass --postgres instead of the directory' : 'both'}`,
     );
   const [{ service, file: name, assumption }] = found;
   const madeAtMs = Date.now();

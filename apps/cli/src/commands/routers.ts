@@ -95,6 +95,7 @@ const inviteCommand = () =>
       const paragraphs = [
         `Send each node's owner the invitation file, as you would send a password. It expires at ${expires}.`,
         ...invited.map(({ token }) => describeInvitation(token, join, options.preapprove && options.dir)),
+        'That command runs the node in a terminal. For a service, the owner follows docs/guide/join-a-fleet.md instead.',
         options.preapprove
           ? 'secagg fleet maintain admits the routers.'
           : `When they have run it, admit them with: ${suggest({ args: [], options }, 'routers approve --all', ...coordinator)}`,

@@ -36,7 +36,7 @@ export function planUpgrade(plan: Plan, { start, ca }: CommonRequest): void {
   if (restarted.length > 0) plan.run('systemctl', 'restart', ...restarted);
   for (const unit of restarted) planWait(plan, unit, chooseSign(plan, unit));
   const lacksTimer =
-    used.includes(ROLES.coordinator) && plan.exists(COORDINATOR_SETTINGS) && !units.includes(BACKUP_TIMER);
+    used.includes(ROLES.coordinator) && plan.exists(COORDINATOR_SETTINGS) && !isEnabled(machine, BACKUP_TIMER);
   plan.next = lacksTimer
     ? { purpose: 'add the daily backup', command: 'secagg service install coordinator' }
     : { purpose: 'check the services', command: "systemctl list-units 'secagg-*'" };

@@ -1,7 +1,7 @@
 /** Runs the timer's job against a real coordinator, and checks what `doctor` reports about the timer. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
@@ -20,7 +20,7 @@ describe('the series of backups', () => {
   function fill(): string {
     const directory = createDirectory();
     for (let serial = 1; serial <= 7; serial++)
-      writeFileSync(join(directory, `coordinator-0000${serial}-2099-01-01.backup`), '');
+      writeFileSync(join(directory, `coordinator-20990101T000000Z-0000${serial}.backup`), '');
     writeFileSync(join(directory, 'manual.backup'), '');
     return directory;
   }
@@ -30,9 +30,17 @@ describe('the series of backups', () => {
     addBackup(directory, (file) => writeFileSync(file, ''));
     expect(
       readdirSync(directory)
-        .map((name) => /0000(\d)/.exec(name)?.[1] ?? name)
+        .map((name) => /-0000(\d)/.exec(name)?.[1] ?? name)
         .sort(),
     ).toEqual([...'2345678'.split(''), 'manual.backup']);
+  });
+
+  it("sorts a new server's first backup after the lost server's last", () => {
+    const [lost, replacement] = [fill(), createDirectory()];
+    jest.useFakeTimers({ now: Date.now() - 1000 });
+    const last = addBackup(lost, () => undefined);
+    jest.useRealTimers();
+    expect(basename(addBackup(replacement, () => undefined)) > basename(last)).toBe(true);
   });
 
   it('deletes only the partial file after a failure', () => {
@@ -104,7 +112,7 @@ onLinux("the timer's job", () => {
 
 onLinux('doctor', () => {
   const LINK = `${UNITS}/timers.target.wants/secagg-backup.timer`;
-  const BACKUP = '/var/lib/secagg-backup/coordinator-00001-2027-01-01.backup';
+  const BACKUP = '/var/lib/secagg-backup/coordinator-20270101T000000Z-00001.backup';
   let machine: TestMachine;
   const diagnose = (): string[] => checkBackupTimer(machine).map(({ state, check }) => `${state} ${check}`);
 

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createPrivateKey } from 'node:crypto';
+import { chmodSync, cpSync, mkdirSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { needsLinux } from '@secagg/test-support/platform';
 import { createCertificate, createDirectory, createFleet, SITE, TestMachine } from './test-machine';
@@ -72,6 +73,22 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
     expect(machine.readJson(SETTINGS)).toMatchObject({ limits: { trustedProxies: 1 } });
   });
 
+  it('rejects a port that another server uses', async () => {
+    machine.write('/proc/net/tcp', '   0: 00000000:01BB 00000000:0000 0A 00000000:00000000\n');
+    await machine.expectRejected('listens on port 443', 'coordinator', [source], site);
+  });
+
+  it("retains both links to an ACME client's files", async () => {
+    const linked = createCertificate();
+    writeFileSync(linked.key, createPrivateKey(readFileSync(linked.key)).export({ type: 'sec1', format: 'pem' }));
+    const links = ['pem', 'key'].map((extension) => machine.at(`/etc/nginx/tls/fleet.test.${extension}`));
+    mkdirSync(machine.at('/etc/nginx/tls'));
+    symlinkSync(linked.cert, links[0]);
+    symlinkSync(linked.key, links[1]);
+    await machine.install('coordinator', [source], linked);
+    expect(links.map((link) => readlinkSync(link))).toEqual([linked.cert, linked.key]);
+  });
+
   it('rejects an nginx that does not load the site', async () => {
     machine.outcomes.set('nginx -T', {});
     await machine.expectRejected('nginx would ignore', 'coordinator', [source], site);
@@ -133,10 +150,21 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
       await machine.expectRejected('ee key too small', 'coordinator', [], createCertificate(host));
     });
 
+    it('warns if the site has an outdated port', async () => {
+      machine.write(SETTINGS, JSON.stringify({ ...machine.readJson(SETTINGS), port: 8401 }));
+      expect(String((await machine.install('coordinator')).warnings)).toContain('forwards to port 8400');
+    });
+
+    it('suggests no restore after a renewal with --no-start', async () =>
+      expect((await machine.install('coordinator', [], { ...site, start: false })).next?.purpose).toBe(
+        'check the coordinator',
+      ));
+
     it('continues with the files that a removal retains', async () => {
       const before = machine.listFiles();
       await machine.remove('coordinator');
       expect([machine.has(SITE), machine.running.size, machine.enabled.size]).toEqual([false, 0, 0]);
+      expect(String((await machine.install('coordinator')).warnings)).toContain('has no nginx site');
       await machine.install('coordinator', [], site);
       expect(machine.listFiles()).toEqual(before);
     });

@@ -54,7 +54,7 @@ onLinux.each(ROLE_NAMES)('the %s without a fleet', (role) => {
 
 onLinux('options', () => {
   it('are rejected if they belong to another role', async () => {
-    await machine.expectRejected('--port applies only to the role node', 'coordinator', [], { port: 1 });
+    await machine.expectRejected('--port applies only to the role node', 'coordinator', [], { port: 8600 });
     await machine.expectRejected('--host applies only to the role coordinator', undefined, [], { host: 'a' });
   });
 });

@@ -156,6 +156,7 @@ describeWithSystemd()('the production deployment', () => {
     );
     await expect(run('server', 'systemctl start secagg-backup')).rejects.toThrow('failed');
     expect(await run('server', `ls ${BACKUPS}`)).toBe(before);
+    expect(await run('server', 'journalctl --sync && journalctl -u secagg-backup')).toContain('free up space');
     const diagnosis = await runDoctor();
     expect(diagnosis).toMatch(/FAULT +backup_failed/);
     await run('server', `umount ${BACKUPS} && ${/systemctl start [^`]+/.exec(diagnosis)?.[0]}`);
@@ -171,7 +172,7 @@ describeWithSystemd()('the production deployment', () => {
       printf '[Timer]\\nRandomizedDelaySec=0\\n' > /etc/systemd/system/secagg-backup.timer.d/now.conf`,
     );
     await fleet.machines.reboot('server');
-    expect(await waitFor('the backup', () => run('server', `ls ${BACKUPS}/*.backup`))).toContain('coordinator-00001-');
+    expect(await waitFor('the backup', () => run('server', `ls ${BACKUPS}/*.backup`))).toContain('-00001.backup');
   });
 
   step('publishes a round after that reboot', async () => {

@@ -7,7 +7,7 @@ import { BACKUP_DIRECTORY, BACKUP_TIMER, COORDINATOR_SETTINGS, ROLES, SETTINGS_D
 import { planMonitorToken } from '../monitor-token';
 import { type Plan } from '../plan';
 import { type CommonRequest, planPreparation } from '../preparation';
-import { readUnitVariables } from '../system/systemd';
+import { isEnabled, readUnitVariables } from '../system/systemd';
 import { planStart, planTimer } from '../units';
 import { planSite, planSiteUpgrade, SITE } from './nginx-site';
 import {
@@ -43,9 +43,13 @@ export function planCoordinator(plan: Plan, request: CoordinatorRequest): void {
     );
 
   // The site is first, so that nothing else has changed if nginx rejects it.
-  const port = variables.SECAGG_PORT || given?.port;
-  if (site) planSite(plan, site, port === undefined ? undefined : Number(port));
-  else planSiteUpgrade(plan);
+  const port = Number(variables.SECAGG_PORT || given?.port) || undefined;
+  if (site) planSite(plan, site, port);
+  else planSiteUpgrade(plan, port);
+  if (!site && !plan.exists(SITE) && !isEnabled(machine, ROLE.service))
+    plan.warnings.push(
+      'the coordinator has no nginx site; unless you use another proxy, pass --host, --cert and --key',
+    );
   planPreparation(plan, ROLE, request);
   // A restore never overwrites files, so a machine without a fleet must not receive a token or settings.
   if (!given) return;
@@ -58,13 +62,13 @@ export function planCoordinator(plan: Plan, request: CoordinatorRequest): void {
   if (installed) planChanges(plan, installed, { ...(installed.dataDir === 'data' && { dataDir }), ...proxy });
   else plan.write(COORDINATOR_SETTINGS, jsonText({ ...addMonitor(given), dataDir, ...proxy }), 0o600, ROLE.user);
   Object.assign(plan.paths, { settings: COORDINATOR_SETTINGS, backups: BACKUP_DIRECTORY });
-  if (!start) return;
-
-  planStart(plan, ROLE.service, 'port');
-  planTimer(plan, BACKUP_TIMER);
-  plan.warnings.push(
-    `the daily backups stay on this machine; copy ${BACKUP_DIRECTORY} and ${SETTINGS_DIRECTORY} to others`,
-  );
+  if (start) {
+    planStart(plan, ROLE.service, 'port');
+    planTimer(plan, BACKUP_TIMER);
+    plan.warnings.push(
+      `the daily backups stay on this machine; copy ${BACKUP_DIRECTORY} and ${SETTINGS_DIRECTORY} to your backup storage`,
+    );
+  }
   plan.next = {
     purpose: 'check the coordinator',
     command: `cd ${SETTINGS_DIRECTORY} && SECAGG_CONFIG=coordinator.json runuser -u ${ROLE.user} -- secagg doctor`,

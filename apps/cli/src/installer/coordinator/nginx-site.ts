@@ -1,17 +1,20 @@
 /** Installs, upgrades and removes the coordinator's nginx site. */
 import { lstatSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { CommandError } from '../../output';
-import { type ServerIdentity } from '../certificates';
+import { readServerIdentity, type ServerIdentity } from '../certificates';
 import { PREFIX } from '../layout';
 import { describeRun, describeWrite, type Plan } from '../plan';
 import { NOT_FOUND, toOneLine } from '../system/machine';
 import { writeSystemFile } from '../system/system-files';
-import { readProperty } from '../system/systemd';
+import { isStarted, readProperty } from '../system/systemd';
 import { adviseOnLimits } from './nginx-limits';
 import { parseUneditedSite, renderSite, SAMPLE } from './site-template';
 
 export const SITE = '/etc/nginx/conf.d/secagg.conf';
 export const TLS_DIRECTORY = '/etc/nginx/tls';
+const REMOVED_SITE = `${SITE}.removed`;
+/** Matches the local port, the remote address and the state in /proc/net/tcp. */
+const LISTENS_ON_443 = /:01BB 0+:0000 0A /;
 const UNIT = 'nginx.service';
 /** Tests the configuration as `-t` does, and also prints it. */
 const TEST = ['nginx', '-T'];
@@ -26,22 +29,23 @@ const hasNginx = ({ machine }: Plan): boolean => machine.run(['nginx', '-v']).st
 
 /** @param port the coordinator's port, if its settings have one */
 export function planSite(plan: Plan, identity: ServerIdentity, port: number | undefined): void {
-  const { host, chain, key } = identity;
+  const { host } = identity;
   if (!hasNginx(plan))
     throw new CommandError(
       'nginx is not installed; install it, or omit --host, --cert and --key if you use another proxy',
     );
-  const files: SiteFile[] = [
-    [`${TLS_DIRECTORY}/${host}.pem`, chain, 0o600],
-    [`${TLS_DIRECTORY}/${host}.key`, key, 0o600],
-  ];
+  const paths = ['pem', 'key'].map((extension) => `${TLS_DIRECTORY}/${host}.${extension}`);
+  const files = listTlsFiles(plan, identity, paths);
   const text = plan.read(SITE);
   const before = text === undefined ? SAMPLE : parseUneditedSite(text);
-  if (before) files.push([SITE, renderSite({ host, port: port ?? before.port }), 0o644]);
-  else if (files.every(([path]) => text?.includes(path))) plan.warnings.push(EDITED);
+  if (before) {
+    checkPortIsFree(plan);
+    const rendered = renderSite({ host, port: port ?? before.port });
+    if (rendered !== text) files.push([SITE, rendered, 0o644]);
+  } else if (paths.every((path) => text?.includes(path))) plan.warnings.push(EDITED);
   else
     throw new CommandError(
-      `you have edited ${SITE}, and it does not use ${files.map(([path]) => path).join(' and ')}; name those files ` +
+      `you have edited ${SITE}, and it does not use ${paths.join(' and ')}; name those files ` +
         'there, move the site away, or omit --host, --cert and --key',
     );
   planFiles(plan, files, true);
@@ -49,20 +53,54 @@ export function planSite(plan: Plan, identity: ServerIdentity, port: number | un
   plan.run('systemctl', 'reload-or-restart', UNIT);
   plan.add([], () => confirmReload(plan, identity));
   checkLimits(plan);
-  plan.paths.nginx_site = SITE;
+  if (text === undefined && plan.exists(REMOVED_SITE))
+    plan.warnings.push(`the new site lacks your edits in ${REMOVED_SITE}`);
+  Object.assign(plan.paths, { nginx_site: SITE, tls_certificate: paths[0] });
 }
 
-export function planSiteUpgrade(plan: Plan): void {
+/** Replaces both files or neither. If one remained a link to an ACME client's file, a renewal would separate them. */
+function listTlsFiles({ machine, warnings }: Plan, identity: ServerIdentity, paths: readonly string[]): SiteFile[] {
+  const [certificate, key] = paths;
+  try {
+    if (readServerIdentity(identity.host, machine.at(certificate), machine.at(key)).chain === identity.chain) return [];
+  } catch {
+    // The installed files are missing or no longer valid.
+  }
+  for (const path of paths)
+    if (lstatSync(machine.at(path), { throwIfNoEntry: false })?.isSymbolicLink())
+      warnings.push(`a copy replaces the link ${path}, so repeat this command after every renewal`);
+  return [
+    [certificate, identity.chain, 0o600],
+    [key, identity.key, 0o600],
+  ];
+}
+
+/** `nginx -t` ignores a port that is in use, but nginx's next start would fail, for its other sites too. */
+function checkPortIsFree(plan: Plan): void {
+  const { machine } = plan;
+  if (!['tcp', 'tcp6'].some((table) => LISTENS_ON_443.test(plan.read(`/proc/net/${table}`) ?? ''))) return;
+  const { status, stdout } = machine.run(TEST);
+  const hasOwnPort = status !== 0 || /\blisten\s+(\S*:)?443\b/.test(stdout.replace(/#.*/g, ''));
+  if (!hasOwnPort || !isStarted(machine, UNIT))
+    throw new CommandError('another process than nginx listens on port 443; stop it, or omit --host, --cert and --key');
+}
+
+/** @param port the coordinator's port, if it is known */
+export function planSiteUpgrade(plan: Plan, port?: number): void {
   const text = plan.read(SITE);
   if (text === undefined || !hasNginx(plan)) return;
   const site = parseUneditedSite(text);
   checkLimits(plan);
   if (!site) return void plan.warnings.push(EDITED);
+  if (port !== undefined && port !== site.port)
+    plan.warnings.push(
+      `${SITE} forwards to port ${site.port}, but the coordinator uses ${port}; to update it, pass --host, --cert and --key`,
+    );
   const rendered = renderSite(site);
   // An error in another site must not prevent the start of a coordinator whose site is current.
   if (rendered === text && plan.machine.run(TEST).status !== 0)
     return void plan.warnings.push("nginx's configuration has an error, which nginx -t shows");
-  planFiles(plan, [[SITE, rendered, 0o644]], false);
+  planFiles(plan, rendered === text ? [] : [[SITE, rendered, 0o644]], false);
   plan.run('systemctl', 'try-reload-or-restart', UNIT);
 }
 
@@ -70,7 +108,7 @@ export function planSiteRemoval(plan: Plan): void {
   const text = plan.read(SITE);
   if (text === undefined) return;
   if (!parseUneditedSite(text)) {
-    plan.paths.edited_site = `${SITE}.removed`;
+    plan.paths.edited_site = REMOVED_SITE;
     plan.write(plan.paths.edited_site, text, 0o600);
   }
   if (plan.machine.run(TEST).status === 0) {
@@ -86,12 +124,11 @@ export function planSiteRemoval(plan: Plan): void {
 /** Changes the files together, and puts the previous ones back unless nginx accepts the result. */
 function planFiles(plan: Plan, files: readonly SiteFile[], mustLoadSite: boolean): void {
   const { machine } = plan;
-  const changed = files.filter(([path, content]) => content === undefined || !plan.hasContent(path, content));
-  const steps = changed.map(([path, content, mode]) => (content ? describeWrite(path, mode) : `delete ${path}`));
+  const steps = files.map(([path, content, mode]) => (content ? describeWrite(path, mode) : `delete ${path}`));
   plan.add([...steps, describeRun(TEST)], () => {
     const restores: (() => void)[] = [];
     try {
-      for (const [path, content, mode] of changed) {
+      for (const [path, content, mode] of files) {
         const restore = saveFile(machine.at(path));
         if (content === undefined) rmSync(machine.at(path));
         else writeSystemFile(machine.at(path), content, mode);

@@ -92,6 +92,9 @@ function inspectFleet(plan: Plan, path: string): void {
 function checkOwner(path: string, uid: number): void {
   // A running maintainer replaces its files.
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats && !stats.isSymbolicLink() && stats.uid !== uid) throw createOwnerError(ROLE, path);
-  if (stats?.isDirectory()) for (const name of readdirSync(path)) checkOwner(join(path, name), uid);
+  if (!stats) return;
+  // `fleet init` as root leaves some public files to root. The service only reads or replaces those.
+  const isPublicFile = !stats.isDirectory() && (stats.mode & 0o004) !== 0 && !path.endsWith('/.lock');
+  if (stats.uid !== uid && !isPublicFile) throw createOwnerError(ROLE, path);
+  if (stats.isDirectory()) for (const name of readdirSync(path)) checkOwner(join(path, name), uid);
 }

@@ -9,6 +9,8 @@ const START_TIMEOUT_MS = 90_000;
 /** A service opens its ports one after another, and can still fail at the second. */
 const SETTLE_MS = 2000;
 const LOG_LINES = 4;
+/** Matches a JSON log line below the level `error`. */
+const ROUTINE_LINE = /^\{"level":[1-4]0,/;
 
 export const readProperty = (machine: Machine, unit: string, name: string): string =>
   runOrFail(machine, ['systemctl', 'show', `--property=${name}`, '--value', unit]).trim();
@@ -45,13 +47,13 @@ export async function waitForStart(machine: Machine, unit: string, sign: StartSi
   const pid = readProperty(machine, unit, 'MainPID');
   const checkProcess = (): void => {
     if (pid !== '0' && readProperty(machine, unit, 'MainPID') === pid) return;
-    const cause = readLog(machine, invocation).join('; ') || 'it logged nothing';
+    const cause = readLog(machine, invocation).join('; ') || 'it logged no error';
     throw new CommandError(
       `${unit} exited while it was starting: ${cause}; correct the cause, and repeat this command (journalctl -u ${unit} has the whole log)`,
     );
   };
   for (let waitedMs = 0; waitedMs < START_TIMEOUT_MS; waitedMs += POLL_MS) {
-    const isRunning = sign === 'port' ? machine.isListening(Number(pid)) : readLog(machine, invocation).length > 0;
+    const isRunning = machine.isListening(Number(pid)) || (sign === 'log' && readLog(machine, invocation).length > 0);
     await machine.pause(isRunning ? SETTLE_MS : POLL_MS);
     checkProcess();
     if (isRunning) return true;
@@ -59,12 +61,12 @@ export async function waitForStart(machine: Machine, unit: string, sign: StartSi
   return false;
 }
 
-/** Returns the last messages of one run of a service. */
+/** Returns the last messages of one run of a service, apart from routine ones. */
 export function readLog(machine: Machine, invocation: string): string[] {
   const options = ['--quiet', '--output=cat', `--lines=${LOG_LINES}`];
   const { stdout } = machine.run(['journalctl', ...options, `_SYSTEMD_INVOCATION_ID=${invocation}`]);
   return stdout
     .split('\n')
-    .filter((line) => line !== '')
+    .filter((line) => line !== '' && !ROUTINE_LINE.test(line))
     .map((line) => /^\{.*"msg":"(.*)"\}$/.exec(line)?.[1] ?? line);
 }

@@ -19,13 +19,18 @@ function summarise({ dry_run: isDryRun, steps, paths, next }: ServiceReport, tit
 const installed: TerminalForm<ServiceReport> = (report, invocation) => {
   const role = invocation.args[0] as RoleName | undefined;
   if (role === undefined)
-    return { verbatim: report.steps.join('\n'), ...summarise(report, 'Upgraded the installation.') };
+    return {
+      verbatim: ['Completed steps:', ...report.steps].join('\n  '),
+      ...summarise(report, 'Upgraded the installation.'),
+    };
   const { node } = report;
   const name = [role, node?.id, node?.fleet && `of the fleet ${node.fleet}`].filter(Boolean).join(' ');
   const { service } = ROLES[role];
   const summary = summarise(
     report,
-    invocation.options.start ? `The ${name} runs as ${service}.` : `Prepared the ${name}, without starting ${service}.`,
+    invocation.options.start
+      ? `The ${name} runs as ${service}.`
+      : `Installed the files of the ${name}, and left ${service} as it was.`,
   );
   // Without the coordinator, `join` has no guarantee to show.
   if (!node?.fleet) return summary;
@@ -35,7 +40,10 @@ const installed: TerminalForm<ServiceReport> = (report, invocation) => {
 
 const removed: TerminalForm<ServiceReport> = (report, { args }) => {
   const { name, user } = ROLES[args[0] as RoleName];
-  return summarise(report, `Removed the ${name}'s service. The user ${user} and these files remain.`);
+  return summarise(
+    report,
+    `Removed the ${name}'s units${name === 'coordinator' ? ' and any nginx site' : ''}. The user ${user} and these files remain.`,
+  );
 };
 
 export const SERVICE_FORMS = { 'service install': installed, 'service remove': removed } satisfies TerminalForms;
