@@ -1,10 +1,12 @@
 /** Tests the installer's parsers of environment files, units and nginx sites. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import fc from 'fast-check';
 import { parseUneditedSite, renderSite } from '../../src/installer/coordinator/site-template';
 import { readShipped } from '../../src/installer/layout';
 import { parseVariableList, parseVariables, setVariables } from '../../src/installer/system/environment-file';
 import { extractEdits } from '../../src/installer/unit-edits';
-import { readReleased } from './test-machine';
+import { readReleased, RELEASED_UNITS } from './test-machine';
 
 describe('an environment file', () => {
   const value = fc.string({ unit: fc.constantFrom(...' a=#;$`"\'\\é'.split('')) });
@@ -34,9 +36,10 @@ describe('an environment file', () => {
 it('parses the variables that systemctl shows', () =>
   expect(parseVariableList('A=1 "B=two \\"words\\"" C=x=y')).toEqual({ A: '1', B: 'two "words"', C: 'x=y' }));
 
-describe.each(['0.14.0', '0.15.0'])('the files of %s', (version) => {
-  it.each(['coordinator', 'join', 'maintainer'])('include an unedited unit of the %s', (name) => {
-    const unit = `secagg-${name}.service`;
+describe.each(readdirSync(RELEASED_UNITS))('the files of %s', (version) => {
+  const units = readdirSync(join(RELEASED_UNITS, version)).filter((name) => name.startsWith('secagg-'));
+
+  it.each(units)('include an unedited %s', (unit) => {
     expect(extractEdits(readReleased(version, unit), readShipped(`systemd/${unit}`))).toBe('');
   });
 

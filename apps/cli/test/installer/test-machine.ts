@@ -26,7 +26,7 @@ import { json } from '../support/secagg';
 
 export const SITE = '/etc/nginx/conf.d/secagg.conf';
 export const UNITS = '/etc/systemd/system';
-const RELEASED_UNITS = join(__dirname, '../../../../tools/testing/testbed/released-units');
+export const RELEASED_UNITS = join(__dirname, '../../../../tools/testing/testbed/released-units');
 
 type Options = Parameters<typeof parseRequest>[3] & { readonly dryRun?: boolean };
 

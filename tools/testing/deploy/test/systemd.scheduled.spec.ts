@@ -66,6 +66,13 @@ describeWithSystemd()('the production deployment', () => {
   const waitForAdmission = (member: string): Promise<string> =>
     waitFor(`${member} to be ready`, () => run(member, 'curl -fsS 127.0.0.1:9500/readyz'));
 
+  it('prepares a rehearsal with the same commands as a restore', () => {
+    const listCommands = (text: string): string[] => text.split('\n').filter((line) => !line.startsWith('#'));
+    expect(listCommands(readBlocks(RUN, 'Rehearse the deployment')[0])).toEqual(
+      [prepareMaintainer, prepareServer, prepareNode].flatMap(listCommands),
+    );
+  });
+
   step('explains a package that the service cannot read', async () => {
     await install('lima');
     await run('lima', 'chmod -R o-rwx /opt/secagg');
