@@ -193,9 +193,9 @@ describe('on a terminal, with a member that crashes after voting', () => {
 
   it("states a fleet's default epsilon", () => expect(terminal.text).toMatch(/default\s+epsilon\s+is\s+0\.5\s/));
 
-  it("suggests the README's next command", async () => {
+  it("suggests the README's next command, without npx", async () => {
     const [, command] = await terminal.waitFor(/\nNext, .+:\n {2}(.+)\n$/);
-    expect(readFileSync(join(workspace, 'README.md'), 'utf8')).toContain(`\n${command}\n`);
+    expect(readFileSync(join(workspace, 'README.md'), 'utf8')).toContain(`\nnpx ${command}\n`);
   });
 });
 
