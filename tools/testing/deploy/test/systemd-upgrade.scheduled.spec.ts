@@ -129,6 +129,7 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
       `secagg service install node https://${HOST} @${basename(release.invitation('berlin'))} --ca ca.pem`,
     );
     expect(await hashAll()).toEqual(before);
+    await fleet.expectNewRound();
     await fleet.expectHealthy(first);
   });
 });
