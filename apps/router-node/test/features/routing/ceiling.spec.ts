@@ -177,16 +177,16 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
       // The total includes predictions, which can equal the bills, so it may match before the last report arrives.
       await eventually('all bills', async () => {
         const { cost } = await getUsage();
-        return Number(cost?.unbilled_usd) < 1e-13 && Math.abs(Number(cost?.chosen_usd) - sumCosts()) < 1e-13;
+        const totalUsd = Number(cost?.chosen_usd) + Number(cost?.uncompared_usd);
+        return Number(cost?.unbilled_usd) < 1e-13 && Math.abs(totalUsd - sumCosts()) < 1e-13;
       });
 
-      expect((await getUsage()).cost).toMatchObject({
-        requests: CALLS,
-        uncompared_usd: 0,
-        judge_usd: expect.closeTo(sumCosts('judge'), 12),
-        default_usd: expect.closeTo(DEFAULT_USD, 4),
-      });
-      expect(sumCosts('judge')).toBeGreaterThan(0);
+      const { cost } = await getUsage();
+      expect(cost).toMatchObject({ requests: CALLS, default_usd: expect.closeTo(DEFAULT_USD, 4) });
+      // Until the large model is measured, a judge's bill is uncompared if it overtakes the bill of its answer. No
+      // other bill may be uncompared.
+      expect(Number(cost?.judge_usd) + Number(cost?.uncompared_usd)).toBeCloseTo(sumCosts('judge'), 12);
+      expect(cost?.judge_usd).toBeGreaterThan(0);
       // Without the ceiling, nearly every call would go to the large model, at six times the price.
       expect(sumCosts() / DEFAULT_USD).toBeGreaterThan(1.3);
       expect(sumCosts() / DEFAULT_USD).toBeLessThan(2.1);
