@@ -54,7 +54,7 @@ async function startFleet(): Promise<void> {
 
 // The monotonic clock stands still, so that a router's wait does not depend on the machine's speed.
 beforeEach(() => {
-  monotonicMs = performance.now();
+  monotonicMs = Math.ceil(performance.now());
   jest.spyOn(performance, 'now').mockImplementation(() => monotonicMs);
 });
 afterEach(async () => {

@@ -46,7 +46,8 @@ it('reports a missing statement only if its first poll stalls for a minute', asy
     throw signal.reason;
   });
   const readDirectory = jest.spyOn(DocumentsDirectory.prototype, 'check');
-  let monotonicMs = performance.now();
+  // With a fraction, rounding could make the difference of two times slightly less than a minute.
+  let monotonicMs = Math.ceil(performance.now());
   jest.spyOn(performance, 'now').mockImplementation(() => monotonicMs);
   writeDocuments();
   const node = await TestNode.start(
