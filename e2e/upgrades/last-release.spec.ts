@@ -116,6 +116,7 @@ const WITH_CURRENT_SCHEMA: readonly string[] = [
   '05eb19e3',
   '9d10cc06',
   'ce6b8ff5',
+  '646770a3',
 ];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {
