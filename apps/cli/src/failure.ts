@@ -1,6 +1,6 @@
 /** Maps a command's error to a stable code, a message and an exit status. */
 import { DpNoiseError } from '@secagg/dp-noise';
-import { exitCodes, toHostFault, HostFault, InvalidValueError } from '@secagg/host';
+import { describeDeniedAccess, exitCodes, toHostFault, HostFault, InvalidValueError } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { CommandError, UsageError } from './output';
 
@@ -48,13 +48,14 @@ interface SystemError {
   readonly dest?: string;
 }
 
-function describeSystemError({ code, message, syscall, path, dest }: SystemError): string {
+function describeSystemError(error: SystemError): string {
+  const { code, message, syscall, path, dest } = error;
   const name = dest ?? path ?? 'an input';
   if (code === 'EISDIR') return `${name} is a directory; pass the path of a file`;
   if ((code === 'EEXIST' && syscall === 'mkdir') || (code === 'ENOTDIR' && syscall === 'scandir'))
     return `${name} is not a directory; pass the path of a directory`;
   if (code === 'ENOTDIR') return `a part of the path ${name} is a file instead of a directory`;
-  return message.replace(`${code}: `, '');
+  return [message.replace(`${code}: `, ''), describeDeniedAccess(error)].filter(Boolean).join(': ');
 }
 
 const getStatusName = (status: number): string =>

@@ -47,7 +47,7 @@ const defineKeyCondition = (reason: string, summary: string) =>
       {
         actor: owner,
         text: hasWrongMode
-          ? 'change the file mode as shown above'
+          ? "change the file's mode or owner as shown above"
           : 'replace the file, or correct the path in the setting',
       },
     ],

@@ -156,7 +156,8 @@ async function checkKeys(setUp: SetUp) {
     } catch (error) {
       if (!(error instanceof HostFault)) throw error;
       const { code, message } = describeFailure(error);
-      found.push(report(unusable({ owner, detail: message, hasWrongMode: code === 'no_permission' }), owner));
+      const hasWrongMode = code === 'no_permission' || message.includes('cannot be read: EACCES');
+      found.push(report(unusable({ owner, detail: message, hasWrongMode }), owner));
       return undefined;
     }
   };

@@ -1,4 +1,5 @@
 import { type ProblemCode, SecaggError } from '@secagg/schema';
+import { describeDeniedAccess } from './file-owner';
 
 /** Collects startup errors and reports them together, so that the operator can fix them all before restarting. */
 export class Faults {
@@ -124,7 +125,9 @@ export function toHostFault(error: unknown): HostFault {
   for (let cause = error; cause !== undefined; cause = getErrorField(cause, 'cause')) {
     if (cause instanceof HostFault) return cause;
     const kind = findSystemError(cause);
-    if (kind) return new HostFault(kind[1], `${kind[2]} (${getErrorMessage(error)})`, { cause: error });
+    if (!kind) continue;
+    const message = [`${kind[2]} (${getErrorMessage(error)})`, describeDeniedAccess(cause)].filter(Boolean).join(': ');
+    return new HostFault(kind[1], message, { cause: error });
   }
   const stack = error instanceof Error ? error.stack : undefined;
   return new HostFault(exitCodes.software, stack || getErrorMessage(error), { cause: error });
@@ -208,9 +211,9 @@ const FILE_ERROR_HINTS: Readonly<Record<string, string | undefined>> = {
   EEXIST: 'a file has this name',
 };
 
-/** Returns the code of a file system error, and explains a mix-up of a file and a directory. */
+/** Returns the code of a file system error, and explains denied access or a mix-up of a file and a directory. */
 export function describeFileError(error: unknown): string {
   const { code = 'unknown error' } = error as NodeJS.ErrnoException;
-  const hint = FILE_ERROR_HINTS[code];
+  const hint = FILE_ERROR_HINTS[code] ?? describeDeniedAccess(error);
   return hint ? `${code} (${hint})` : code;
 }

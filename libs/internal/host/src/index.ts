@@ -25,6 +25,7 @@ export {
   toHostFault,
   toStartupFault,
 } from './faults';
+export { describeDeniedAccess } from './file-owner';
 export { toFleetCondition } from './fleet-conditions';
 export { enableFailpoints, failpoint, type Failpoint } from './failpoint';
 export {

@@ -1,9 +1,10 @@
 /** Helpers for files and directories that only their owner may access: keys, tokens and databases. */
-import { chmodSync, closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, closeSync, fstatSync, openSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal';
 import { createDirectories, isWindows, syncPath } from './disk';
 import { exitCodes, toHostFault, HostFault, describeFileError } from './faults';
+import { describeForeignOwner, formatMode } from './file-owner';
 import { shellQuote } from './shell-quote';
 
 /** Mode bits that a key file must not have: owner execute, and any access by the group or others. */
@@ -24,7 +25,7 @@ export function readKeyFile(setting: string, path: string, groupAccess = false):
     file = openSync(path, 'r');
     const found = fstatSync(file);
     // Skip the mode check for a directory, so that the more useful EISDIR error is reported.
-    if (!found.isDirectory()) checkMode(setting, path, found.mode & 0o777, groupAccess);
+    if (!found.isDirectory()) checkMode(setting, path, found, groupAccess);
     return new Uint8Array(readFileSync(file));
   } catch (error) {
     if (error instanceof HostFault) throw error;
@@ -37,15 +38,21 @@ export function readKeyFile(setting: string, path: string, groupAccess = false):
 export const fileFault = (setting: string, path: string, what: string): HostFault =>
   new HostFault(exitCodes.config, `${setting}: ${path} ${what}`);
 
-function checkMode(setting: string, path: string, mode: number, groupAccess: boolean): void {
+function checkMode(setting: string, path: string, { mode, uid }: Stats, groupAccess: boolean): void {
   if (!hasFileModes()) return;
   if ((mode & (groupAccess ? FORBIDDEN & ~GROUP_READS : FORBIDDEN)) === 0) return;
   const hint = (mode & FORBIDDEN) === GROUP_READS ? `, ${GROUP_ACCESS_HINT}` : '';
   throw new HostFault(
     exitCodes.noPermission,
-    `${setting}: ${path} has mode ${mode.toString(8).padStart(4, '0')}; it must be readable by its owner only (chmod ` +
-      `600 ${shellQuote(path)}${hint})`,
+    `${setting}: ${path} has mode ${formatMode(mode)}; it must be readable by its owner only (chmod ` +
+      `600 ${shellQuote(path)}${hint})${warnAboutOwner(path, uid)}`,
   );
+}
+
+/** After `chmod 600`, only the owner and root can read a file. */
+function warnAboutOwner(path: string, owner: number): string {
+  const foreign = process.geteuid?.() === 0 ? undefined : describeForeignOwner(path, owner);
+  return foreign === undefined ? '' : `; also, ${foreign}`;
 }
 
 /**
@@ -81,7 +88,7 @@ const GROUP_ACCESS_HINT = 'or set SECAGG_GROUP_ACCESS=true to allow group access
  * @throws HostFault naming the file and the fix
  */
 export function ensurePrivateDatabase(path: string, groupAccess = false): void {
-  if (getFileMode(path) === undefined) {
+  if (!statSync(path, { throwIfNoEntry: false })) {
     closeSync(openSync(path, 'a', 0o600));
     // Restore any bits that the umask removed.
     chmodSync(path, 0o600);
@@ -92,19 +99,16 @@ export function ensurePrivateDatabase(path: string, groupAccess = false): void {
 
 function requireOwnerOnly(path: string, groupAccess: boolean): void {
   if (!hasFileModes()) return;
-  const mode = getFileMode(path);
-  if (mode === undefined || (mode & (groupAccess ? 0o007 : 0o077)) === 0) return;
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (!stats) return;
+  const { mode, uid } = stats;
+  if ((mode & (groupAccess ? 0o007 : 0o077)) === 0) return;
   const hint = (mode & 0o007) === 0 ? `, ${GROUP_ACCESS_HINT}` : '';
   throw new HostFault(
     exitCodes.noPermission,
-    `${path} has mode ${mode.toString(8).padStart(4, '0')}: other users must not be able to read or ` +
-      `write it (chmod 600 ${shellQuote(path)}${hint})`,
+    `${path} has mode ${formatMode(mode)}: other users must not be able to read or ` +
+      `write it (chmod 600 ${shellQuote(path)}${hint})${warnAboutOwner(path, uid)}`,
   );
-}
-
-function getFileMode(path: string): number | undefined {
-  const found = statSync(path, { throwIfNoEntry: false });
-  return found && found.mode & 0o777;
 }
 
 /**
