@@ -1,6 +1,7 @@
 /** The step of `join` that collects its warnings. */
 import { type ClusterPolicy } from '@secagg/schema';
 import { warnAboutRefill } from '../authority/policy/policy-warnings';
+import { warnAboutDataOverride } from '../node/data-override';
 import { isNodeRunning, type NodeSettings, readLocalSetUp } from '../node/node-directory';
 import { type EnrolledNode } from './enrol';
 import { compareWithAcceptedTerms } from './guarantee';
@@ -26,6 +27,7 @@ export function listWarnings(
     : [];
   return [
     ...node.ledgerWarnings,
+    ...warnAboutDataOverride(directory),
     ...policyWarnings,
     ...sharingWarnings,
     ...(policy && options.unit ? warnAboutRefill(policy) : []),

@@ -20,6 +20,7 @@ import {
 } from '../node/node-directory';
 import { addWarnings, type WithWarnings } from '../output';
 import { withCoordinator } from '../services';
+import { warnAboutDataOverride } from '../node/data-override';
 import { enrol, type EnrolledNode } from './enrol';
 import { type GatewayLines, locateGatewayLines, recordGatewayLines, saveGatewayLines } from './gateway-lines';
 import { type Guarantee, recordGuarantee } from './guarantee';
@@ -142,6 +143,7 @@ function updateMember(url: string, directory: string, options: JoinOptions): Joi
     signals: describeSignalTerms(settings),
     ...addWarnings({}, [
       ...recordLostLedger(directory, options.assumeSpentRho),
+      ...warnAboutDataOverride(directory),
       ...(needsFleet(directory, options) ? [warning] : []),
     ]),
   };

@@ -6,6 +6,7 @@ import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
 import { secagg } from '../../test/support/secagg';
 import { authorityFile, coordinatorUrl, onlyCluster } from '../authority/directory/fleet-lookup';
 import { findLocalNode } from './local-node';
+import { readLocalSetUp } from './node-directory';
 
 const CLUSTER = 'ab'.repeat(32);
 const { env } = process;
@@ -75,6 +76,65 @@ describe("when SECAGG_DATA_DIR is in a node's directory", () => {
     process.env.SECAGG_IDENTITY_KEY_FILE = join(root, 'identity.key');
     expect(findLocalNode()).toBeUndefined();
   });
+});
+
+describe("when SECAGG_DATA_DIR is outside the node's directory", () => {
+  beforeEach(() => {
+    addNode('lima', { dataDir: 'data' });
+    process.env.SECAGG_DATA_DIR = join(root, 'volume');
+  });
+
+  it.each(['.', 'lima'])('finds the node and its real data directory in %s', (directory) => {
+    cwd.mockReturnValue(join(root, directory));
+    expect(findLocalNode()).toMatchObject({ id: 'lima', dataDir: join(root, 'volume') });
+  });
+
+  it.each(['.', 'lima'])('finds the node from elsewhere if the variable names %s', (directory) => {
+    cwd.mockReturnValue(join(root, 'elsewhere'));
+    process.env.SECAGG_DATA_DIR = join(root, directory);
+    expect(readLocalSetUp().id).toBe('lima');
+  });
+
+  it('does not choose between several nodes', () => {
+    addNode('berlin');
+    process.env.SECAGG_DATA_DIR = root;
+    expect(findLocalNode).toThrow('several nodes (berlin, lima)');
+  });
+
+  const repeatJoin = async (): Promise<string> => {
+    const { out, err } = await secagg('join', nodeCoordinatorUrl, '@missing.txt', '--dir', join(root, 'lima'));
+    return out + err;
+  };
+  const addLedger = (directory: string): void => {
+    mkdirSync(join(root, directory));
+    writeFileSync(join(root, directory, 'router.db'), '');
+  };
+
+  it("warns with the variable and the ledger's path", async () => {
+    const { warnings } = JSON.parse(await repeatJoin()) as { warnings: string[] };
+    expect(warnings).toEqual([expect.stringMatching(/^SECAGG_DATA_DIR overrides/)]);
+    expect(warnings[0]).toContain(join(root, 'volume/router.db'));
+  });
+
+  it('warns that existing data would be ignored', async () => {
+    addLedger('lima/data');
+    expect(await repeatJoin()).toContain('ignores its existing data');
+  });
+
+  it('does not warn after the first start', async () => {
+    addLedger('volume');
+    expect(JSON.parse(await repeatJoin())).not.toHaveProperty('warnings');
+  });
+
+  it('does not warn if the variable agrees with the configuration', async () => {
+    process.env.SECAGG_DATA_DIR = join(root, 'lima/data');
+    expect(JSON.parse(await repeatJoin())).not.toHaveProperty('warnings');
+  });
+});
+
+it("reports that a container's node has not joined yet", async () => {
+  process.env.SECAGG_DATA_DIR = join(root, 'node/data');
+  expect((await secagg('status')).err).toContain('has joined its fleet; its log shows why it has not');
 });
 
 it('lets SECAGG_ID select one of several nodes', () => {

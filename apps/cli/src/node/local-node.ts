@@ -1,12 +1,20 @@
 /** Finds the node that a command means if it has no URL. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
 import { formatWithVariable } from '@secagg/host';
 import { getExecutable } from '../executable';
 import { UsageError } from '../output';
 import { isConfigured, isNode, type SetUp } from '../service-set-up';
-import { getConfigPath, isOwnNode, locatePendingJoin, readLocalSetUp, readNodeSettings } from './node-directory';
+import {
+  getConfigPath,
+  hasOnlyDataDirectory,
+  isOwnNode,
+  listEntries,
+  listNodeDirectories,
+  locatePendingJoin,
+  readLocalSetUp,
+} from './node-directory';
 
 /**
  * Returns the advice for a command that has found no node.
@@ -16,7 +24,12 @@ export function adviseOnMissingNode(...others: readonly string[]): string {
   const cwd = process.cwd();
   if (existsSync(locatePendingJoin(cwd)) && !existsSync(getConfigPath(cwd)))
     return 'wait until the node in this directory has joined its fleet; journalctl -u secagg-join shows why it has not';
-  const foreign = [cwd, ...listEntries(cwd)].find((path) => existsSync(getConfigPath(path)) && !isOwnNode(path));
+  const dataDir = process.env.SECAGG_CONFIG ? undefined : process.env.SECAGG_DATA_DIR;
+  const nearData = dataDir ? [dirname(dataDir), dataDir, ...listEntries(dataDir)] : [];
+  const nodes = [cwd, ...listEntries(cwd), ...nearData].filter((path) => existsSync(getConfigPath(path)));
+  if (dataDir && nodes.length === 0)
+    return `wait until the node of SECAGG_DATA_DIR (${dataDir}) has joined its fleet; its log shows why it has not`;
+  const foreign = nodes.find((path) => !isOwnNode(path));
   if (foreign === undefined)
     return `run the command in the directory where you ran ${['secagg join', ...others].join(' or ')}`;
   const config = getConfigPath(foreign);
@@ -48,7 +61,7 @@ function isReadable(path: string): boolean {
  */
 export function findLocalNode(): SetUp | undefined {
   const setUp = readLocalSetUp();
-  if (isConfigured(setUp)) return isNode(setUp) ? setUp : undefined;
+  if (isConfigured(setUp) && !hasOnlyDataDirectory(setUp)) return isNode(setUp) ? setUp : undefined;
   const found = listNodeDirectories();
   if (found.length > 1)
     throw new UsageError(
@@ -56,22 +69,4 @@ export function findLocalNode(): SetUp | undefined {
     );
   const joined = found.length === 1 ? readLocalSetUp(found[0]) : undefined;
   return joined && isNode(joined) ? joined : undefined;
-}
-
-/** Lists the nodes in the working directory or directly below it, restricted to SECAGG_ID if that is set. */
-export function listNodeDirectories(): string[] {
-  const cwd = process.cwd();
-  const directories = isOwnNode(cwd) ? [cwd] : listEntries(cwd).filter(isOwnNode);
-  const id = process.env.SECAGG_ID?.trim();
-  return id ? directories.filter((directory) => readNodeSettings(directory)?.id === id) : directories;
-}
-
-function listEntries(directory: string): string[] {
-  try {
-    return readdirSync(directory)
-      .sort()
-      .map((name) => join(directory, name));
-  } catch {
-    return [];
-  }
 }

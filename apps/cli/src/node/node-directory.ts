@@ -1,6 +1,6 @@
 /** The directory with a node's keys, configuration and data, which `secagg start` or `secagg join` creates. */
-import { existsSync, statSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { sealIdentityKey } from '@secagg/crypto';
 import { HostFault, readIdentityFile, readStoreKey, replaceKeyFile, STANDALONE_ID } from '@secagg/host';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
@@ -60,12 +60,37 @@ export function isOwnNode(directory: string): boolean {
   }
 }
 
-/** In the container of an invited node, the environment names only the data directory inside the node's directory. */
+/** Lists the paths in a directory, or nothing if it cannot be read. */
+export function listEntries(directory: string): string[] {
+  try {
+    return readdirSync(directory)
+      .sort()
+      .map((name) => join(directory, name));
+  } catch {
+    return [];
+  }
+}
+
+/** Lists the nodes in a directory or directly below it, restricted to SECAGG_ID if that is set. */
+export function listNodeDirectories(parent: string = process.cwd()): string[] {
+  const directories = isOwnNode(parent) ? [parent] : listEntries(parent).filter(isOwnNode);
+  const id = process.env.SECAGG_ID?.trim();
+  return id ? directories.filter((directory) => readNodeSettings(directory)?.id === id) : directories;
+}
+
+/** The images set SECAGG_DATA_DIR, which does not describe a service without other settings. */
+export const hasOnlyDataDirectory = ({ dataDir, ...others }: SetUp): boolean =>
+  dataDir !== undefined && !isConfigured(others) && !isNode(others);
+
+/** Finds the node that stores its data in SECAGG_DATA_DIR, if the environment names nothing else. */
 function findDirectoryByData(setUp: SetUp): string | undefined {
-  const { dataDir, ...others } = setUp;
-  if (dataDir === undefined || isConfigured(others) || isNode(others)) return undefined;
-  const directory = dirname(dataDir);
-  return dataDir === join(directory, NEW_NODE_SETTINGS.dataDir) && isOwnNode(directory) ? directory : undefined;
+  const { dataDir } = setUp;
+  if (dataDir === undefined || !hasOnlyDataDirectory(setUp)) return undefined;
+  const parents = basename(dataDir) === NEW_NODE_SETTINGS.dataDir ? [dirname(dataDir)] : [];
+  const nearest = [...parents, STANDALONE_DIRECTORY, process.cwd()].find(isOwnNode);
+  if (nearest) return nearest;
+  const inside = listNodeDirectories(dataDir);
+  return inside.length === 1 ? inside[0] : undefined;
 }
 
 /**

@@ -2,8 +2,7 @@
 import { dirname, relative } from 'node:path';
 import { shellQuote } from '@secagg/host';
 import { handOverMessage } from '@secagg/schema';
-import { listNodeDirectories } from '../../node/local-node';
-import { getConfigPath, readLocalSetUp } from '../../node/node-directory';
+import { getConfigPath, hasOnlyDataDirectory, listNodeDirectories, readLocalSetUp } from '../../node/node-directory';
 import { isConfigured, readServiceSetUp, type SetUp } from '../../service-set-up';
 import { type FleetDirectory, readAuthorityKey } from './fleet-directory';
 
@@ -52,7 +51,8 @@ function describeHiddenNode(directory: FleetDirectory): string | undefined {
 function listNodes(): LocalNode[] {
   const configured = readLocalSetUp();
   const defaultsToStandalone = configured.standalone && !isConfigured(readServiceSetUp(process.env));
-  if (isConfigured(configured) && !defaultsToStandalone) return [{ node: configured }];
+  if (isConfigured(configured) && !hasOnlyDataDirectory(configured) && !defaultsToStandalone)
+    return [{ node: configured }];
   const paths = listNodeDirectories();
   return paths.map((path) => {
     const node = tryRead(() => readLocalSetUp(path));

@@ -4,6 +4,7 @@ import { KEY_VARIABLE } from '@secagg/gateway-client';
 import { command } from '../../command';
 import { describeComparisons, parseTraffic } from '../compare/node-set-up';
 import { dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
+import { warnAboutDataOverride } from '../../node/data-override';
 import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../../node/node-directory';
 import { makeDirectory, withFileLock } from '../../files';
 import { nameList, listenPort, oneOf, parseText } from '../../parse';
@@ -33,6 +34,7 @@ export const startCommand = () =>
       makeDirectory(directory);
       const { isNew, isTokenNew } = await withFileLock(directory, () => setUpStandalone(directory, port, comparisons));
       if (isNew) output.err(`Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.`);
+      for (const warning of warnAboutDataOverride(directory)) output.err(`warning: ${warning}`);
       output.err(`Spending ceiling: ${describeCeiling(config)}.`);
       const local = readLocalSetUp(directory);
       output.err(describeComparisons(config, local.port, isTokenNew));
