@@ -47,6 +47,13 @@ function findLimit(directive: string, otherwise: number): number {
   return Number(new RegExp(`${directive} (\\d+);`).exec(commands)?.[1] ?? otherwise);
 }
 
+/** Follows the sample's comment, as the installer does. */
+function enableHttp2(sample: string): string {
+  const version = /\d+\.\d+\.\d+/.exec(String(spawnSync(NGINX, ['-v']).stderr))?.[0] ?? '';
+  const hasDirective = version.localeCompare('1.25.1', 'en', { numeric: true }) >= 0;
+  return hasDirective ? sample.replace('# http2 on;', 'http2 on;') : sample.replaceAll(' ssl;', ' ssl http2;');
+}
+
 /** Writes a configuration that includes the sample, plus a certificate, and returns the arguments for nginx. */
 export function configureNginx(directory: string, changes: Readonly<Record<string, string>> = {}): string[] {
   const certificate = getCertificatePath(directory);
@@ -60,6 +67,7 @@ export function configureNginx(directory: string, changes: Readonly<Record<strin
     if (!sample.includes(from)) throw new Error(`the sample no longer contains ${from}`);
     sample = sample.replace(from, () => to);
   }
+  sample = enableHttp2(sample);
   const file = join(directory, 'nginx.conf');
   const main = [
     `pid ${directory}/nginx.pid;`,
@@ -92,7 +100,7 @@ export async function startNginx(
     ...changes,
     '127.0.0.1:8400': upstream,
     'listen 443': `listen 127.0.0.1:${port}`,
-    'listen [::]:443 ssl http2;': '',
+    'listen [::]:443 ssl;': '',
   });
   const child = spawn(NGINX, [...args, '-g', 'daemon off;'], { stdio: 'ignore' });
   const exited = once(child, 'exit');
