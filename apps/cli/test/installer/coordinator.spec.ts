@@ -32,8 +32,29 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
       monitorHost: '127.0.0.1',
     });
     expect(machine.readJson(SETTINGS)).not.toHaveProperty('limits');
-    expect(machine.getMode('/etc/secagg/identity.key')).toBe('600');
+    expect(new Set(Object.values(machine.listAccess('/etc/secagg')))).toEqual(new Set(['secagg:secagg 600']));
+    expect(machine.listAccess('/var/lib')).toEqual({ 'secagg-coordinator': 'secagg:secagg 700' });
     expect(machine.listFiles()['/etc/secagg/monitor.key']).toMatch(/^600 [\da-f]{64}\n$/);
+  });
+
+  it.each([true, false])('serves the site with a private key (nginx was running: %s)', async (isRunning) => {
+    machine.nginx.isRunning = isRunning;
+    const { warnings } = await machine.install('coordinator', [], { ...site, start: false });
+    expect([machine.nginx.served.site, machine.nginx.isEnabled, warnings]).toEqual([
+      machine.read(SITE),
+      true,
+      undefined,
+    ]);
+    expect(machine.listAccess('/etc/nginx/tls')['fleet.test.key']).toBe('root:root 600');
+  });
+
+  it('retains the owner and the mode of settings that it edits', async () => {
+    await machine.install('coordinator', [source]);
+    machine.run(['chown', 'root:secagg', SETTINGS]);
+    machine.run(['chmod', '640', SETTINGS]);
+    await machine.install('coordinator', [], site);
+    expect(machine.read(SETTINGS)).toContain('trustedProxies');
+    expect(machine.listAccess('/etc/secagg')['coordinator.json']).toBe('root:secagg 640');
   });
 
   it('rejects the whole fleet directory', () => machine.expectRejected('has authority.key', 'coordinator', [fleet]));
@@ -127,6 +148,18 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
       expect(warnings).toContainEqual(expect.stringContaining('/etc/secagg/identity.key stays'));
     });
 
+    it('restarts the running service', async () => {
+      await machine.install('coordinator');
+      expect(machine.systemd.processes.get('secagg-coordinator.service')).toMatchObject({ user: 'secagg', run: 2 });
+    });
+
+    it('repairs a token that root has created', async () => {
+      machine.run(['chown', 'root:root', '/etc/secagg/monitor.key']);
+      machine.run(['chmod', '644', '/etc/secagg/monitor.key']);
+      await machine.install('coordinator');
+      expect(machine.listAccess('/etc/secagg')['monitor.key']).toBe('secagg:secagg 600');
+    });
+
     it('completes an interrupted installation', async () => {
       const before = machine.listFiles();
       for (const path of [SETTINGS, '/etc/secagg/roster.cbor', SITE]) rmSync(machine.at(path));
@@ -141,8 +174,7 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
       const [renewed, edited] = [createCertificate(), `${machine.read(SITE)}# A note\n`];
       machine.write(SITE, edited);
       await machine.install('coordinator', [], renewed);
-      expect(machine.read('/etc/nginx/tls/fleet.test.pem')).toBe(readFileSync(renewed.cert, 'utf8'));
-      expect(machine.read(SITE)).toBe(edited);
+      expect(machine.nginx.served).toEqual({ site: edited, certificate: readFileSync(renewed.cert, 'utf8') });
     });
 
     it.each(['fleet.test', 'other.test'])('puts the previous files back if nginx rejects %s', async (host) => {
@@ -163,7 +195,7 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
     it('continues with the files that a removal retains', async () => {
       const before = machine.listFiles();
       await machine.remove('coordinator');
-      expect([machine.has(SITE), machine.running.size, machine.enabled.size]).toEqual([false, 0, 0]);
+      expect([machine.nginx.served.site, machine.running.size, machine.enabled.size]).toEqual([undefined, 0, 0]);
       expect(String((await machine.install('coordinator')).warnings)).toContain('has no nginx site');
       await machine.install('coordinator', [], site);
       expect(machine.listFiles()).toEqual(before);

@@ -31,8 +31,10 @@ onLinux('an unsuitable machine', () => {
 onLinux.each(ROLE_NAMES)('the %s without a fleet', (role) => {
   it('is prepared without a file that would block a restore', async () => {
     await machine.install(role, [], PREPARE);
-    const { service } = ROLES[role];
+    const { service, directory, user } = ROLES[role];
     expect(machine.read(`${UNITS}/${service}`)).toBe(readShipped(`systemd/${service}`));
+    expect(machine.listAccess(UNITS)[service]).toBe('root:root 644');
+    expect([machine.getOwner(directory), machine.getMode(directory)]).toEqual([`${user}:${user}`, '700']);
     expect([...machine.running, ...machine.enabled]).toEqual([]);
     expect(Object.keys(machine.listFiles()).filter((path) => /^\/(etc\/secagg|var)/.test(path))).toEqual([]);
   });
@@ -86,6 +88,7 @@ onLinux("the shell's proxy", () => {
     await machine.install(role, [], PREPARE);
     const file = `/etc/secagg/${role}-proxy.env`;
     expect(machine.listFiles()[file]).toBe('600 HTTPS_PROXY="http://user:pa\\$s@proxy.test"\nNO_PROXY=a,b\n');
+    expect(machine.getOwner(file)).toBe('root:root');
     expect(machine.read(`${UNITS}/${ROLES[role].service}`)).toContain(`EnvironmentFile=-${file}\n`);
   });
 
@@ -95,8 +98,12 @@ onLinux("the shell's proxy", () => {
   });
 
   it("does not replace that of the operator's drop-in", async () => {
+    await machine.install('maintainer', [], PREPARE);
     machine.variables.HTTPS_PROXY = 'http://shell.test';
-    machine.outcomes.set('systemctl show --property=Environment ', { stdout: 'HTTPS_PROXY=http://own.test' });
+    machine.write(
+      `${UNITS}/secagg-maintainer.service.d/own.conf`,
+      '[Service]\nEnvironment=HTTPS_PROXY=http://own.test\n',
+    );
     const { warnings } = await machine.install('maintainer', [], PREPARE);
     expect(warnings).toEqual([expect.stringContaining('retains its own HTTPS_PROXY')]);
     expect(machine.has('/etc/secagg/maintainer-proxy.env')).toBe(false);
@@ -116,25 +123,45 @@ onLinux('a machine of 0.15.0', () => {
   beforeEach(() => {
     for (const name of NAMES) machine.write(`${UNITS}/${name}`, readReleased('0.15.0', name));
     machine.write(SITE, toSite(readReleased('0.15.0', 'secagg.conf')));
-    for (const program of ['useradd', 'groupadd']) machine.run([program, 'secagg']);
+    machine.addUser('secagg');
     machine.running.add('secagg-router-node.service');
   });
 
   it('receives every new unit and the new site', async () => {
     expect((await machine.install()).warnings).toBeUndefined();
     for (const name of NAMES) expect(machine.read(`${UNITS}/${name}`)).toBe(readShipped(`systemd/${name}`));
-    expect(machine.read(SITE)).toBe(toSite(readShipped('nginx/secagg.conf')));
+    expect(machine.nginx.served.site).toContain('proxy_max_temp_file_size');
   });
 
   it('restarts only the running service, and enables none', async () => {
     await machine.install();
-    expect(machine.commands.filter((line) => line.includes(' secagg-'))).toEqual([
-      'systemctl restart secagg-router-node.service',
-    ]);
+    expect([[...machine.systemd.processes.keys()], [...machine.enabled]]).toEqual([[NAMES[3]], []]);
+    expect(machine.systemd.processes.get(NAMES[3])?.variables).toHaveProperty('SECAGG_MONITOR_TOKEN_FILE');
+  });
+
+  it('leaves an enabled service stopped, but ready to start', async () => {
+    machine.running.clear();
+    machine.enabled.add(NAMES[0]);
+    await machine.install();
+    expect([...machine.running]).toEqual([]);
+    machine.run(['systemctl', 'start', NAMES[0]]);
+    expect([...machine.running]).toEqual([NAMES[0]]);
+  });
+
+  it('restarts nothing with --no-start', async () => {
+    await machine.install(undefined, [], PREPARE);
+    expect([machine.systemd.processes.size, [...machine.running]]).toEqual([0, [NAMES[3]]]);
+  });
+
+  it('leaves a stopped nginx stopped', async () => {
+    machine.nginx.isRunning = false;
+    await machine.install();
+    expect(machine.nginx.isRunning).toBe(false);
   });
 
   it('adopts the token that join has created', async () => {
     machine.write('/var/lib/secagg-join/monitor.key', 'the-token-of-the-node');
+    machine.addUser('secagg', '/var/lib/secagg-join');
     await machine.install();
     expect(machine.listFiles()['/etc/secagg/monitor.key']).toBe('600 the-token-of-the-node');
   });

@@ -45,7 +45,7 @@ describe.each(readdirSync(RELEASED_UNITS))('the files of %s', (version) => {
 
   it('include an unedited site', () => {
     const text = readReleased(version, 'secagg.conf').replaceAll('secagg.example', 'fleet.test');
-    expect(parseUneditedSite(text)).toEqual({ host: 'fleet.test', port: 8400 });
+    expect(parseUneditedSite(text)).toEqual({ host: 'fleet.test', port: 8400, ipv6: true, http2: expect.any(String) });
   });
 });
 
@@ -77,9 +77,11 @@ describe('the current site', () => {
   const site = fc.record({
     host: fc.oneof(fc.domain(), fc.constantFrom('server', 'secagg', 's')),
     port: fc.integer({ min: 1, max: 65_535 }),
+    ipv6: fc.boolean(),
+    http2: fc.constantFrom('directive' as const, 'parameter' as const, 'off' as const),
   });
 
-  it('is recognised with any host and port', () =>
+  it('is recognised with any host, port and protocols', () =>
     fc.assert(fc.property(site, (given) => void expect(parseUneditedSite(renderSite(given))).toEqual(given))));
 
   it('counts as edited after any insertion', () =>

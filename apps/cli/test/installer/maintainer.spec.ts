@@ -35,12 +35,21 @@ needsLinux(describe, 'systemd')('installing the maintainer', () => {
     });
   });
 
+  it("gives every file to the maintainer's user alone", async () => {
+    await machine.install('maintainer', [source]);
+    const paths = machine.files.list(machine.at(FLEET)).map((file) => file.slice(machine.root.length));
+    expect(new Set(paths.map((path) => `${machine.getOwner(path)} ${machine.getMode(path)}`))).toEqual(
+      new Set(['600', '700'].map((mode) => `secagg-maintainer:secagg-maintainer ${mode}`)),
+    );
+  });
+
   it('retains the source if the copy is corrupted', async () => {
     const key = `${FLEET}.installing/authority.key`;
-    machine.actAs = (_, act) => {
-      if (machine.has(key)) machine.write(key, 'corrupted');
-      return act();
-    };
+    machine.actAs = (account, act) =>
+      machine.files.actAs(account, () => {
+        if (machine.has(key)) machine.write(key, 'corrupted');
+        return act();
+      });
     await expect(machine.install('maintainer', [source])).rejects.toThrow('the copy of authority.key differs');
     expect([readFleet(source), machine.has(FLEET)]).toEqual([readFleet(original), false]);
   });
@@ -82,6 +91,11 @@ needsLinux(describe, 'systemd')('installing the maintainer', () => {
       rmSync(join(source, 'fleet.json'));
       await machine.install('maintainer', [source]);
       expect(existsSync(source)).toBe(false);
+    });
+
+    it('rejects a key that root has copied there', async () => {
+      machine.run(['chown', 'root:root', `${FLEET}/authority.key`]);
+      await machine.expectRejected('run chown -R secagg-maintainer:secagg-maintainer', 'maintainer');
     });
 
     it('rejects another fleet', async () =>

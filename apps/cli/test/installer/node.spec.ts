@@ -5,6 +5,7 @@ import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { needsLinux } from '@secagg/test-support/platform';
 import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
+import { NOBODY } from '../../src/installer/system/machine';
 import { CommandResult } from '../../src/output';
 import { SERVICE_FORMS } from '../../src/terminal/forms/service';
 import { formatSummary } from '../../src/terminal/summary';
@@ -54,6 +55,21 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     expect(machine.read(VARIABLES)).toBe(`COORDINATOR_URL=${url}\nSECAGG_MONITOR_HOST=127.0.0.1\n`);
     expect(machine.read('/etc/secagg/monitor.key')).toBe(machine.read(`${DIRECTORY}/monitor.key`));
     expect([...machine.enabled]).toEqual(['secagg-join.service']);
+    expect(machine.runs.map(({ user }) => user)).toEqual([String(NOBODY.uid), 'secagg']);
+  });
+
+  it("joins as the service's user with a private authority too", async () => {
+    const machine = new TestMachine();
+    await machine.install('node', [url, getFile('quito')], { ca: createCertificate().cert });
+    expect(machine.runs.map(({ user }) => user)).toEqual([String(NOBODY.uid), 'secagg']);
+    expect(machine.listAccess(DIRECTORY)).toMatchObject({
+      'identity.key': 'secagg:secagg 600',
+      'monitor.key': 'secagg:secagg 600',
+    });
+    expect(machine.listAccess('/etc/secagg')).toEqual({
+      'join.env': 'root:root 600',
+      'monitor.key': 'secagg:secagg 600',
+    });
   });
 
   it("omits the invitation and the URL's password from a dry run", async () => {

@@ -1,9 +1,10 @@
 /**
  * A machine in a temporary directory, on which the installer runs without root. The files and the `secagg` command are
- * real. systemd, nginx and the user database are doubles, and systemd.scheduled.spec.ts uses the real ones.
+ * real. systemd, nginx, the users and the files' owners are doubles, and systemd.scheduled.spec.ts uses the real ones.
  */
 import { execFileSync } from 'node:child_process';
 import {
+  chmodSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -23,9 +24,12 @@ import { parseRequest } from '../../src/installer/request';
 import { getLocalMachine } from '../../src/installer/system/local-machine';
 import { type Account, type Machine, type Outcome, type RunOptions } from '../../src/installer/system/machine';
 import { json } from '../support/secagg';
+import { FileOwners, ROOT } from './file-owners';
+import { NGINX_MAIN, NginxDouble } from './nginx-double';
+import { SystemdDouble, type UnitProcess } from './systemd-double';
 
-export const SITE = '/etc/nginx/conf.d/secagg.conf';
-export const UNITS = '/etc/systemd/system';
+export { SITE } from './nginx-double';
+export { UNITS } from './systemd-double';
 export const RELEASED_UNITS = join(__dirname, '../../../../tools/testing/testbed/released-units');
 
 type Options = Parameters<typeof parseRequest>[3] & { readonly dryRun?: boolean };
@@ -39,7 +43,7 @@ export const readReleased = (version: string, name: string): string =>
 
 export async function createFleet(url = 'https://fleet.test'): Promise<string> {
   const directory = join(createDirectory(), 'fleet');
-  const options = `--owners several --coordinator ${url} --models small,large --nodes berlin,lagos,lima,osaka,oslo,pune`;
+  const options = `--owners several --coordinator ${url} --models small,large --nodes berlin,lagos,lima,osaka,oslo,pune,quito`;
   await json('fleet', 'init', 'acme', '--dir', directory, ...options.split(' '));
   return directory;
 }
@@ -53,6 +57,7 @@ export function createCertificate(host = 'fleet.test'): { host: string; cert: st
 }
 
 const succeed = (stdout = ''): Outcome => ({ status: 0, stdout, stderr: '' });
+const fail = (stderr: string, status = 1): Outcome => ({ status, stdout: '', stderr });
 
 export class TestMachine implements Machine {
   readonly root = createDirectory();
@@ -61,16 +66,24 @@ export class TestMachine implements Machine {
   script = this.at(EXECUTABLE);
   /** The commands that have changed something. */
   readonly commands: string[] = [];
-  readonly running = new Set<string>();
-  readonly enabled = new Set<string>();
+  /** Every run of the `secagg` command, with its first argument. */
+  readonly runs: { readonly argument: string; readonly user: string }[] = [];
+  readonly files = new FileOwners(this.root);
+  readonly nginx = new NginxDouble(this.root);
+  readonly systemd = new SystemdDouble(this.root, (process) => this.findFailure(process));
+  readonly running = this.systemd.running;
+  readonly enabled = this.systemd.enabled;
   /** Replaces the outcome of every command that starts with the key. */
   readonly outcomes = new Map<string, Partial<Outcome>>();
-  private readonly accounts = new Set<string>();
+  /** The ids by name. No user has the id of its group, so that confusing the two has an effect. */
+  private readonly ids = { passwd: new Map([['root', 0]]), group: new Map([['root', 0]]) };
 
   constructor() {
     for (const path of ['/run/systemd/system', '/var/lib']) mkdirSync(this.at(path), { recursive: true });
     for (const path of [EXECUTABLE, '/usr/bin/node']) this.write(path, '');
-    this.write('/etc/nginx/nginx.conf', 'worker_rlimit_nofile 16384;\nevents { worker_connections 16000; }\n');
+    const http = 'http { include /etc/nginx/conf.d/*.conf; include /etc/nginx/sites-enabled/*; }';
+    this.write(NGINX_MAIN, `worker_rlimit_nofile 16384;\nevents { worker_connections 16000; }\n${http}\n`);
+    this.write('/proc/net/if_inet6', '00000000000000000000000000000001 01 80 10 80 lo\n');
   }
 
   async install(
@@ -78,11 +91,11 @@ export class TestMachine implements Machine {
     args: readonly string[] = [],
     { dryRun = false, ...options }: Options = {},
   ): Promise<ServiceReport> {
-    return install(this, parseRequest(role, args[0], args[1], options), dryRun);
+    return this.observe(() => install(this, parseRequest(role, args[0], args[1], options), dryRun));
   }
 
   remove(role: RoleName): Promise<ServiceReport> {
-    return remove(this, role, false);
+    return this.observe(() => remove(this, role, false));
   }
 
   /** Checks that an installation fails with this text, and changes nothing. */
@@ -104,6 +117,24 @@ export class TestMachine implements Machine {
 
   getMode(path: string): string {
     return (statSync(this.at(path)).mode & 0o777).toString(8);
+  }
+
+  /** Returns the names of a file's user and group, as in `secagg:secagg`. */
+  getOwner(path: string): string {
+    const { uid, gid } = this.files.get(lstatSync(this.at(path)));
+    return `${this.getName('passwd', uid)}:${this.getName('group', gid)}`;
+  }
+
+  /** Returns the owner and the mode of each file directly in a directory. */
+  listAccess(directory: string): Record<string, string> {
+    const describe = (path: string): string => `${this.getOwner(path)} ${this.getMode(path)}`;
+    return Object.fromEntries(readdirSync(this.at(directory)).map((name) => [name, describe(`${directory}/${name}`)]));
+  }
+
+  /** Creates a user and its group unless they exist, and gives the user these paths with everything below them. */
+  addUser(name: string, ...paths: string[]): void {
+    if (!this.ids.passwd.has(name)) for (const program of ['groupadd', 'useradd']) this.change(program, [name]);
+    for (const path of paths) this.change('chown', ['-R', `${name}:${name}`, path]);
   }
 
   has(path: string): boolean {
@@ -133,44 +164,91 @@ export class TestMachine implements Machine {
     const [, planted] = [...this.outcomes].find(([start]) => line.startsWith(start)) ?? [];
     if (planted) return { ...succeed(), ...planted };
     if (['test', 'find'].includes(program) || args[0] === '--version') return succeed();
-    if (program === EXECUTABLE)
-      return getLocalMachine().run([process.execPath, findShippedProgram('cli'), ...args], {
-        ...options,
-        account: undefined,
-      });
-    if (program === 'getent') return this.findAccount(args[0], args[1]);
-    if (program === 'journalctl') return succeed('{"level":60,"msg":"the last message"}\n');
-    if (program === 'nginx') return succeed(`${this.read('/etc/nginx/nginx.conf')}\n# configuration file ${SITE}:\n`);
+    if (program === EXECUTABLE) return this.runSecagg(args, options);
+    if (program === 'getent') {
+      const id = this.ids[args[0] as 'passwd' | 'group'].get(args[1]);
+      return id === undefined ? fail('', 2) : succeed(`${args[1]}:x:${id}:`);
+    }
+    if (program === 'journalctl') {
+      const { failure = 'the last message' } = this.systemd.processes.get(line.replace(/.*=/, '')) ?? {};
+      return succeed(`{"level":60,"msg":"${failure}"}\n`);
+    }
+    if (line === 'nginx -v') return { ...succeed(), stderr: `nginx version: nginx/${this.nginx.version}\n` };
+    if (program === 'nginx') return succeed(this.nginx.dump());
     if (args[0] === 'show') return succeed(this.show(args[1].replace('--property=', ''), args[3]));
     this.commands.push(line);
-    if (program.endsWith('add')) this.accounts.add(`${program === 'useradd' ? 'passwd' : 'group'} ${args.at(-1)}`);
-    if (program === 'systemctl') this.control(args);
-    return succeed();
+    const error = this.change(program, args);
+    return error === undefined ? succeed() : fail(error);
   }
 
-  actAs = <Result>(_account: Account, act: () => Result): Result => act();
+  actAs = <Result>(account: Account, act: () => Result): Result => this.files.actAs(account, act);
   isListening = (): boolean => true;
-  fetchFingerprint = (): Promise<string | undefined> => Promise.resolve(undefined);
+  fetchFingerprint = (): Promise<string | undefined> => Promise.resolve(this.nginx.getFingerprint());
   pause = (): Promise<void> => Promise.resolve();
 
-  private findAccount(database: string, name: string): Outcome {
-    const id = database === 'passwd' ? process.getuid?.() : process.getgid?.();
-    return { ...succeed(`${name}:x:${id}:`), status: this.accounts.has(`${database} ${name}`) ? 0 : 2 };
+  /** Checks what must be true after every successful command. */
+  private async observe(command: () => Promise<ServiceReport>): Promise<ServiceReport> {
+    const report = await this.files.watch(command);
+    const staleUnits = report.dry_run ? [] : this.systemd.listStale();
+    expect({ staleUnits, openedByRoot: [...this.files.openedByRoot] }).toEqual({ staleUnits: [], openedByRoot: [] });
+    return report;
+  }
+
+  private runSecagg(args: readonly string[], { account = ROOT, variables = {}, input }: RunOptions): Outcome {
+    this.runs.push({ argument: args[0], user: this.getName('passwd', account.uid) });
+    const mapped = Object.entries(variables).map(([name, value]) => [
+      name,
+      value && /^\/(etc|var\/lib)\//.test(value) ? this.at(value) : value,
+    ]);
+    const command = [process.execPath, findShippedProgram('cli'), ...args];
+    return this.files.actAs(account, () =>
+      getLocalMachine().run(command, { input, variables: Object.fromEntries(mapped) as Record<string, string> }),
+    );
+  }
+
+  private getName(database: 'passwd' | 'group', id: number): string {
+    return [...this.ids[database]].find(([, known]) => known === id)?.[0] ?? String(id);
+  }
+
+  private findAccount(user: string, group: string = user): Account | undefined {
+    const [uid, gid] = [this.ids.passwd.get(user), this.ids.group.get(group)];
+    return uid === undefined || gid === undefined ? undefined : { uid, gid };
   }
 
   private show(property: string, unit: string): string {
-    if (property === 'ActiveState') return this.running.has(unit) ? 'active' : 'inactive';
-    if (property === 'UnitFileState') return this.enabled.has(unit) ? 'enabled' : 'disabled';
-    return { MainPID: '42', LimitNOFILESoft: '1024' }[property] ?? '';
+    const isNginxState = unit === 'nginx.service' && property === 'ActiveState';
+    return isNginxState && this.nginx.isRunning ? 'active' : this.systemd.show(property, unit);
   }
 
-  private control([verb, ...rest]: readonly string[]): void {
-    const isNow = rest.includes('--now');
-    for (const unit of rest.filter((word) => word.startsWith('secagg-'))) {
-      if (verb === 'enable') this.enabled.add(unit);
-      if (verb === 'disable') this.enabled.delete(unit);
-      if (['start', 'restart'].includes(verb) || (verb === 'enable' && isNow)) this.running.add(unit);
-      if (verb === 'stop' || (verb === 'disable' && isNow)) this.running.delete(unit);
+  /** Runs a command that changes the machine. Returns an error message if it fails. */
+  private change(program: string, args: readonly string[]): string | undefined {
+    const [first, ...rest] = args.filter((word) => !word.startsWith('-'));
+    if (program === 'useradd') this.ids.passwd.set(String(args.at(-1)), 900 + this.ids.passwd.size);
+    if (program === 'groupadd') this.ids.group.set(first, 800 + this.ids.group.size);
+    if (program === 'chmod') chmodSync(this.at(rest[0]), first);
+    if (program === 'chown') {
+      const [user, group] = first.split(':');
+      const [account, file] = [this.findAccount(user, group), this.at(rest[0])];
+      if (!account) return `invalid user: ${first}`;
+      for (const path of args.includes('-R') ? this.files.list(file) : [file]) this.files.set(path, account);
     }
+    if (program !== 'systemctl') return undefined;
+    if (rest[0]?.startsWith('nginx')) return void this.nginx.control(first);
+    return this.systemd.control(first, rest, args.includes('--now'));
+  }
+
+  /** A service exits unless its user exists, and can read its settings, its token and its directory. */
+  private findFailure({ user, definition, variables }: UnitProcess): string | undefined {
+    const account = this.findAccount(user);
+    if (!account) return `the user ${user} does not exist`;
+    const directories = (definition.StateDirectory ?? [])
+      .map((name) => `/var/lib/${name}`)
+      .filter((path) => this.has(path));
+    const settings = [variables.SECAGG_CONFIG, variables.NODE_EXTRA_CA_CERTS].filter((path) => path && this.has(path));
+    const files = [...directories, ...settings, variables.SECAGG_MONITOR_TOKEN_FILE]
+      .filter(Boolean)
+      .flatMap((path) => (directories.includes(path) ? this.files.list(this.at(path)) : [this.at(path)]));
+    const unreadable = files.find((file) => !this.files.canRead(account, file));
+    return unreadable && `${user} cannot read ${unreadable.slice(this.root.length)}`;
   }
 }
