@@ -39,11 +39,15 @@ export const CONTACT_CONDITIONS = {
       {
         actor: 'node_owner',
         text:
-          `if the CA is private or a proxy inspects TLS, add the CA's certificate to ${named('coordinatorCaFile')}, or ` +
+          `if the CA is private or a proxy inspects TLS, add the CA's root certificate to ${named('coordinatorCaFile')}, or ` +
           "to NODE_EXTRA_CA_CERTS if that setting is absent, because the system's store is ignored",
       },
       { actor: 'node_owner', text: `if the certificate is for another name, use that name in ${url()}` },
-      { actor: 'operator', text: "renew the server's certificate if it has expired" },
+      { actor: 'node_owner', text: "if a private CA's certificate has expired, replace this machine's copy" },
+      {
+        actor: 'operator',
+        text: "send the server's certificate with its intermediates, and renew it if it has expired",
+      },
     ],
   ),
   coordinator_not_secagg: defineContactCondition(

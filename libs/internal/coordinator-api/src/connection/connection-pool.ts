@@ -12,7 +12,7 @@ import { HostLookup } from './host-lookup';
 import { type Environment, findProxy } from './proxy';
 import { untilAborted } from './until-aborted';
 
-export interface PoolOptions extends Pick<Route, 'ca'> {
+export interface PoolOptions extends Pick<Route, 'ca' | 'onCertificates'> {
   /** Maximum number of open connections. */
   readonly connections: number;
   /** Supplies HTTPS_PROXY, HTTP_PROXY and NO_PROXY, in upper or lower case. Defaults to `process.env`. */
@@ -37,10 +37,10 @@ export class ConnectionPool {
   /** @throws SecaggError `invalid` if the proxy variable that applies to this service is invalid */
   constructor(
     { origin, socketPath, prefix }: ServiceUrl,
-    { connections, ca, environment = process.env, lookup = new HostLookup() }: PoolOptions,
+    { connections, ca, onCertificates, environment = process.env, lookup = new HostLookup() }: PoolOptions,
   ) {
     const proxy = socketPath === undefined ? findProxy(origin, environment) : undefined;
-    const route = { origin, socketPath, proxy, ca };
+    const route = { origin, socketPath, proxy, ca, onCertificates };
     this.connector = new Connector(route, lookup);
     // A proxy that forwards a request needs the whole URL (RFC 9112 section 3.2.2).
     this.pathPrefix = isForwarded(route) ? origin + prefix : prefix;

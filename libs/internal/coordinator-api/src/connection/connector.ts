@@ -4,10 +4,12 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
 import { buildConnector } from 'undici';
 import { type ServiceUrl } from '../http/service-url';
 import { createConnectTimeout } from './connection-error';
 import { type HostLookup } from './host-lookup';
+import { listPeerCertificates, nameLastIssuer } from './peer-certificates';
 import { type Proxy } from './proxy';
 import { toProxyHandshakeError } from './proxy-handshake-error';
 import { raceAddresses } from './race-addresses';
@@ -21,6 +23,8 @@ export interface Route extends Pick<ServiceUrl, 'origin' | 'socketPath'> {
   readonly proxy?: Proxy | undefined;
   /** PEM-encoded CA certificates to use for the service instead of those of Node.js. */
   readonly ca?: string | undefined;
+  /** Receives the service's verified certificates after each full TLS handshake. */
+  readonly onCertificates?: ((chain: readonly Uint8Array[], ca: string | undefined) => void) | undefined;
 }
 
 /** The request that needs a connection. */
@@ -85,7 +89,8 @@ export class Connector {
       attempt.enter(`waiting for the proxy ${via.host} to respond to CONNECT`);
       await openTunnel(socket, proxy, `${service.hostname}:${getPort(service)}`);
     }
-    return secure(socket, service, this.serviceTls, attempt);
+    const { ca, onCertificates } = this.route;
+    return secure(socket, service, this.serviceTls, attempt, (chain) => onCertificates?.(chain, ca));
   }
 
   private async secureProxy(socket: Socket, proxy: URL, attempt: Attempt): Promise<Socket> {
@@ -159,22 +164,34 @@ class Attempt {
   }
 }
 
-/** Performs a TLS handshake on the socket if the URL has the scheme https. */
+/**
+ * Performs a TLS handshake on the socket if the URL has the scheme https.
+ * @throws the error of TLS, with the `issuer` at which a rejected chain ends
+ */
 async function secure(
   socket: Socket,
   url: URL,
   connector: buildConnector.connector,
   attempt: Attempt,
+  onCertificates?: (chain: readonly Uint8Array[]) => void,
 ): Promise<Socket> {
   const { host, protocol } = url;
   if (protocol !== 'https:') return socket;
   attempt.signal.throwIfAborted();
   attempt.enter(`waiting for the TLS handshake with ${host}`);
   const options = { hostname: getHost(url), host, protocol, port: String(getPort(url)), httpSocket: socket };
+  let chain: DetailedPeerCertificate[] = [];
   const secured = await new Promise<Socket>((resolve, reject) => {
-    connector(options, (error, result) => (error ? reject(error) : resolve(result)));
+    // undici's types omit that it returns the socket.
+    const pending = connector(options, (error, result) =>
+      error ? reject(Object.assign(error, { issuer: nameLastIssuer(chain) })) : resolve(result),
+    ) as unknown as TLSSocket;
+    // Node.js discards the certificates in its own listener if it rejects them.
+    pending.prependOnceListener('secure', () => (chain = listPeerCertificates(pending)));
   });
-  return attempt.own(secured);
+  attempt.own(secured);
+  if (chain.length > 0) onCertificates?.(chain.map(({ raw }) => raw));
+  return secured;
 }
 
 /** Returns the host name, or the address without the brackets of IPv6. */

@@ -39,6 +39,11 @@ export interface TransportOptions {
    * by a proxy in front of the service.
    */
   readonly onDate?: (serviceMs: number) => void;
+  /**
+   * Called after each full TLS handshake with the service's verified certificate and its issuers, in the DER format,
+   * and with the value of `ca` that the connection uses.
+   */
+  readonly onCertificates?: (chain: readonly Uint8Array[], ca: string | undefined) => void;
 }
 
 /** Per-call options to cancel a request or override the client's limits. */
@@ -79,6 +84,7 @@ const TRANSPORT_OPTIONS: OptionList<TransportOptions> = {
   ca: 'plain',
   environment: 'plain',
   onDate: 'plain',
+  onCertificates: 'plain',
 };
 
 export const CALL_OPTIONS: OptionList<CallOptions> = {

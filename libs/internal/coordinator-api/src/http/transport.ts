@@ -145,9 +145,15 @@ export class Transport {
   }
 
   private connect(): ConnectionPool {
-    const { connections = 8, environment } = this.options;
+    const { connections = 8, environment, onCertificates } = this.options;
     this.trusted = this.readAuthorities();
-    return new ConnectionPool(this.service, { connections, ca: this.trusted, environment, lookup: this.lookup });
+    return new ConnectionPool(this.service, {
+      connections,
+      ca: this.trusted,
+      onCertificates,
+      environment,
+      lookup: this.lookup,
+    });
   }
 
   private readAuthorities(): string | undefined {
