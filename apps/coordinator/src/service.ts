@@ -95,6 +95,7 @@ async function openCoordinator(
     // Run the timers: deadlines, checks, new epochs and rounds, and the deletion of old rounds.
     rounds.driver,
     monitoring.checks,
+    monitoring.siteChecks,
     ...schedule.timers,
     retention,
   );

@@ -16,6 +16,7 @@ export const TASKS = {
   scores: { name: 'suspicion_scores', impact: 'a quarantined router may still contribute' },
   contacts: { name: 'contacts', impact: 'a restart forgets when each node was last seen' },
   readiness: { name: 'readiness', impact: 'changes of readiness are not logged', remedy: 'read the error in the log' },
+  siteCertificate: { name: 'site_certificate', impact: 'the expiry of the TLS certificate is not reported' },
 
   // Only a coordinator on PostgreSQL runs the remaining tasks.
   journalPoll: { name: 'journal_poll', impact: 'this replica misses the work of other replicas' },

@@ -6,6 +6,7 @@ import { eventually } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { JoiningPeriod } from '../src/fleet/joining';
 import { Scores } from '../src/fleet/scores';
+import { SiteCertificate } from '../src/fleet/site-certificate';
 import { CoordinatorJournal } from '../src/journal/journal';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { ReplicaStore } from '../src/replicas/replica-store';
@@ -113,6 +114,7 @@ const ON_BOTH: Record<string, Case> = {
       return breakMethod(JoiningPeriod.prototype, 'check')();
     },
   },
+  site_certificate: { fault: breakMethod(SiteCertificate.prototype, 'refresh') },
   contacts: { fault: breakMethod(ContactStore.prototype, 'read') },
   regression_report: { fault: breakMethod(SummaryStore.prototype, 'listRounds') },
 };

@@ -2,7 +2,14 @@
 import { CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
-import { type BackgroundTasks, type Environment, type ServiceContext, systemRandom, type Traces } from '@secagg/host';
+import {
+  type BackgroundTasks,
+  type Environment,
+  ReceivedCertificates,
+  type ServiceContext,
+  systemRandom,
+  type Traces,
+} from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext } from '@secagg/protocol';
 import { signRead } from '@secagg/protocol/internal';
@@ -26,6 +33,8 @@ export interface Node {
   readonly identity: OwnIdentity;
   readonly client: CoordinatorClient;
   readonly contact: CoordinatorContact;
+  /** The TLS certificates of the latest connection to the coordinator. */
+  readonly certificates: ReceivedCertificates;
   readonly network: NetworkWarnings;
   readonly fleet: FleetTracker;
   readonly metrics: RouterNodeMetrics;
@@ -55,12 +64,14 @@ export function createNode(
   const network = new NetworkWarnings(now, log);
   warnings.addDetector(() => network.list());
   const contact = new CoordinatorContact(now, config.retryMaxMs, network);
+  const certificates = new ReceivedCertificates();
   const client = new CoordinatorClient({
     // A standalone node does not start the loops that use this client.
     url: config.coordinatorUrl ?? 'http://coordinator.invalid',
     // Each followed round uses one connection for its long poll.
     connections: 32,
     onDate: (atMs) => contact.recordResponseDate(atMs),
+    onCertificates: certificates.record,
     signRead: (target, atMs) =>
       signRead({ authorityKey, party: identity.id, secretKeys: [identity.secretKey, identity.nextKey] }, target, atMs),
     ca,
@@ -79,6 +90,7 @@ export function createNode(
     identity,
     client,
     contact,
+    certificates,
     network,
     fleet,
     metrics,

@@ -37,6 +37,8 @@ const COMMON = {
   secure_agg_misbehaviour_proven_total: 'counter',
   secure_agg_rounds_implausible_total: 'counter',
   secure_agg_expires_in_seconds: 'gauge',
+  secure_agg_tls_expires_in_seconds: 'gauge',
+  secure_agg_tls_lifetime_seconds: 'gauge',
   secure_agg_signal_timestamp_seconds: 'gauge',
   secure_agg_model_regressions: 'gauge',
   secure_agg_signal_keys: 'gauge',

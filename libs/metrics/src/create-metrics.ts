@@ -20,6 +20,7 @@ import { fleetResultMetrics } from './fleet-result';
 import { pairEstimateMetrics } from './pair-estimates';
 import { routingUsageMetrics } from './routing-usage';
 import { type ApplicationRegistry } from './share-metrics';
+import { tlsExpiryMetric } from './tls';
 import { version } from '../package.json';
 
 /*
@@ -201,6 +202,7 @@ function commonMetrics(instruments: Instruments, service: string, reasons: reado
     misbehaviourProven: (kind: EvidenceKind) => misbehaviour.inc({ kind }),
     roundImplausible: (cluster: string) => implausible.inc({ cluster }),
     expiresIn: expiryMetric(instruments),
+    tlsExpiry: tlsExpiryMetric(instruments),
     regressions: regressionMetric(instruments),
     signalServed: signalMetric(instruments),
   };

@@ -51,6 +51,7 @@ export async function buildOverview(
     ...health.conditions,
     ...sources.listStorageConditions(),
     ...tasks.listConditions('operator', withParties),
+    ...sources.siteCertificate.listConditions(nowMs, withParties),
     ...checkEvidence(state, withParties, nowMs),
     ...clusters.flatMap((cluster) => cluster.conditions),
   ];

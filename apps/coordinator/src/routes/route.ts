@@ -12,6 +12,7 @@ import { type RouterActivity } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type Scores } from '../fleet/scores';
 import { type RegressionReports } from '../results/regression-reports';
+import { type SiteCertificate } from '../fleet/site-certificate';
 import { type LiveClusters } from '../planning/clusters';
 import { type ProofSource, type ViewSource } from '../rounds/proofs';
 import { type RoundLister, type ServedSignals } from '../results/results';
@@ -22,6 +23,7 @@ import { type RoundTriggers } from '../schedule/start-rounds';
 /** The services that operations use in addition to the runtime state. */
 export interface RouteParts {
   readonly readiness: Readiness;
+  readonly siteCertificate: SiteCertificate;
   readonly listStorageConditions: () => Condition[];
   readonly clusters: LiveClusters;
   readonly waiting: WaitingRouters;

@@ -4,6 +4,7 @@ import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@
 import { assessHealth } from '../fleet/health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { Readiness } from '../fleet/readiness';
+import { SITE_CHECK_INTERVAL_MS, SiteCertificate } from '../fleet/site-certificate';
 import { computeBudgetMetrics } from '../planning/budget';
 import { TASKS } from '../tasks';
 import { type RoundParts } from './rounds';
@@ -16,6 +17,8 @@ export interface Monitoring {
   readonly readiness: Readiness;
   /** Logs changes of readiness and of the fleet documents' freshness, and the warnings that were deferred. */
   readonly checks: Part;
+  readonly siteCertificate: SiteCertificate;
+  readonly siteChecks: Part;
   readonly refreshGauges: () => void;
 }
 
@@ -28,6 +31,10 @@ export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedu
     if (kind === 'internal') metrics.roundFailed('internal');
   });
   runtime.tasks.ignoreOutages(() => readiness.isStoreUnwritable);
+  const siteCertificate = new SiteCertificate(shared.environment);
+  const siteChecks = runtime.tasks.every(TASKS.siteCertificate, SITE_CHECK_INTERVAL_MS, () =>
+    siteCertificate.refresh(),
+  );
   const refreshGauges = (): void => {
     checkFreshness();
     readiness.checkStoreInBackground();
@@ -37,13 +44,14 @@ export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedu
     refreshScheduleGauges(shared, schedule, readiness);
     refreshFleetGauges(shared);
     refreshSuspicionGauges(shared);
+    metrics.tlsExpiry(siteCertificate.expiries, runtime.now());
   };
   const checks = runtime.tasks.every(TASKS.readiness, CHECK_INTERVAL_MS, () => {
     checkFreshness();
     joining.check();
     readiness.check();
   });
-  return { readiness, checks, refreshGauges };
+  return { readiness, checks, siteCertificate, siteChecks, refreshGauges };
 }
 
 function createFreshnessCheck({ runtime, logger }: SharedParts): () => void {

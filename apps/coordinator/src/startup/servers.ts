@@ -38,6 +38,7 @@ export function createServers(
     metrics,
     triggers: schedule.triggers,
     readiness: monitoring.readiness,
+    siteCertificate: monitoring.siteCertificate,
     listStorageConditions: () => shared.backend.listConditions?.() ?? [],
     refreshGauges: monitoring.refreshGauges,
     reload: configuration.reread,

@@ -23,9 +23,10 @@ export class Gauges {
   }
 
   private async showRouter(): Promise<void> {
-    const { config, fleet, contact, metrics, context, now } = this.router;
+    const { config, fleet, contact, certificates, metrics, context, now } = this.router;
     const { known } = fleet;
     if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
+    metrics.tlsExpiry(certificates.list(), now());
     if (!config.standalone) metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
     const results = describeResults(this.router);
     if (results) metrics.resultOverdue(config.cluster, results.is_overdue);

@@ -1,6 +1,7 @@
 /** Runs every detector of a node, for the list of problems that its page, `secagg status` and `secagg doctor` show. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
+import { checkExpiries } from '@secagg/host';
 import { type Feature } from '@secagg/node-feature/main';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type Committee } from '../committee/committee';
@@ -78,6 +79,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     ...listNumberConditions(participant, committee),
     ...checkLastRejection(status, participant, findings.account),
     ...checkMembership(status),
+    ...checkExpiries(router.certificates.list(), router.now(), 'node_owner'),
     ...(state ? checkForgottenRounds(state, config.cluster, router.now()) : []),
     ...listSymptoms(findings.account, status, readScheduleFacts(router), held.mixedNames, {
       batch: router.rejectedBatches.findSince(findings.account?.lastArrivalMs ?? null),

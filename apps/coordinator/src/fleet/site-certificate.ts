@@ -1,0 +1,36 @@
+/** Watches the TLS certificate that the nginx site of `secagg service install` serves for this coordinator. */
+import { basename, join } from 'node:path';
+import { type Condition } from '@secagg/conditions';
+import { checkExpiries, checkSite, type Environment, type TlsExpiry, tlsUnchecked } from '@secagg/host';
+
+/** A renewal ends the warning within this time. Each check is one local handshake. */
+export const SITE_CHECK_INTERVAL_MS = 5000;
+
+export class SiteCertificate {
+  /** The result of the latest successful check, so that a stopped nginx does not hide an expiry. */
+  expiries: readonly TlsExpiry[] = [];
+  private cause: string | undefined;
+  private readonly root: string | undefined;
+
+  /** Only the coordinator of the shipped unit is behind the site. A trial on the same machine is not. */
+  constructor({ RUNTIME_DIRECTORY: directories }: Environment) {
+    const directory = directories?.split(':').find((path) => basename(path) === 'secagg-database');
+    this.root = directory && join(directory, '../..');
+  }
+
+  async refresh(): Promise<void> {
+    if (this.root === undefined) return;
+    const check = await checkSite(this.root);
+    this.cause = 'cause' in check ? check.cause : undefined;
+    if ('expiries' in check) this.expiries = check.expiries;
+  }
+
+  /** @param withCause whether the reader may see the server's paths and addresses */
+  listConditions(nowMs: number, withCause: boolean): Condition[] {
+    const { cause } = this;
+    return [
+      ...checkExpiries(this.expiries, nowMs, 'operator'),
+      ...(cause !== undefined && withCause ? [tlsUnchecked({ cause })] : []),
+    ];
+  }
+}

@@ -1,0 +1,62 @@
+/** Declares the conditions of the coordinator's TLS certificate, which the services and the commands all report. */
+import { defineCondition } from '@secagg/conditions';
+import { settingName } from '../settings/setting';
+
+const HOUR_MS = 3_600_000;
+
+interface Ending {
+  readonly expiresMs: number;
+  readonly nowMs: number;
+}
+
+/** Returns a phrase such as "expires at 2027-01-05T10:00:00.000Z, in 30 hours". */
+export function describeExpiry({ expiresMs, nowMs }: Ending): string {
+  const time = new Date(expiresMs).toISOString();
+  if (nowMs > expiresMs) return `expired at ${time}`;
+  const hours = Math.floor((expiresMs - nowMs) / HOUR_MS);
+  if (hours < 2) return `expires at ${time}, within two hours`;
+  return `expires at ${time}, in ${hours < 48 ? `${hours} hours` : `${Math.floor(hours / 24)} days`}`;
+}
+
+export const tlsCertificateEnds = defineCondition<Ending & { readonly isIntermediate: boolean }>({
+  reason: 'tls_certificate_ends',
+  summary: "The coordinator's TLS certificate, or an intermediate one, [expires soon](alerts.md#secaggtlsendssoon).",
+  severity: 'due',
+  detail: (facts) =>
+    `${facts.isIntermediate ? "an intermediate certificate in the coordinator's TLS chain" : "the coordinator's TLS certificate"} ` +
+    `${describeExpiry(facts)}; no node can connect after that time`,
+  remedies: () => [
+    {
+      actor: 'operator',
+      text:
+        'renew the certificate with its chain, and check that the proxy has loaded it ' +
+        '(docs/reference/services.md, "The TLS certificate")',
+    },
+  ],
+});
+
+export const tlsCaEnds = defineCondition<Ending & { readonly owner: 'node_owner' | 'operator' }>({
+  reason: 'tls_ca_ends',
+  summary: "The root certificate of the coordinator's TLS chain [expires soon](alerts.md#secaggtlsendssoon).",
+  severity: 'due',
+  detail: (facts) =>
+    `the root certificate with which this service or command verifies the coordinator's TLS certificate ` +
+    `${describeExpiry(facts)}; no client can connect with it after that time`,
+  remedies: ({ owner }) => [
+    { actor: 'operator', text: "renew the certificate authority's certificate, and send it to every member" },
+    {
+      actor: owner,
+      text:
+        "then repeat the service's installation with the new file as --ca, or update the file that " +
+        `${settingName('coordinatorCaFile')} or NODE_EXTRA_CA_CERTS names and restart the service`,
+    },
+  ],
+});
+
+export const tlsUnchecked = defineCondition<{ readonly cause: string }>({
+  reason: 'tls_unchecked',
+  summary: "The certificate of the coordinator's nginx site cannot be checked.",
+  severity: 'note',
+  detail: ({ cause }) => `cannot check when the TLS certificate of the nginx site expires: ${cause}`,
+  remedies: () => [{ actor: 'operator', text: 'check that nginx is running, and that every user can read the site' }],
+});
