@@ -457,6 +457,28 @@ tests:
           - exp_labels: { severity: ticket, instance: unexplained }
             exp_annotations: { summary: 'unexplained has a problem. Run `secagg status` on that node.' }
 
+  - name: a TLS certificate raises a ticket in the last quarter of its life, but at most 14 days ahead
+    interval: 1m
+    input_series:
+      - { series: 'secure_agg_tls_lifetime_seconds{instance="13-of-90",certificate="server"}', values: 7776000x30 }
+      - { series: 'secure_agg_tls_expires_in_seconds{instance="13-of-90",certificate="server"}', values: 1123200x30 }
+      - { series: 'secure_agg_tls_lifetime_seconds{instance="15-of-90",certificate="server"}', values: 7776000x30 }
+      - { series: 'secure_agg_tls_expires_in_seconds{instance="15-of-90",certificate="server"}', values: 1296000x30 }
+      - { series: 'secure_agg_tls_lifetime_seconds{instance="1-of-6",certificate="root"}', values: 518400x30 }
+      - { series: 'secure_agg_tls_expires_in_seconds{instance="1-of-6",certificate="root"}', values: 86400x30 }
+      - { series: 'secure_agg_tls_lifetime_seconds{instance="2-of-6",certificate="server"}', values: 518400x30 }
+      - { series: 'secure_agg_tls_expires_in_seconds{instance="2-of-6",certificate="server"}', values: 172800x30 }
+    alert_rule_test:
+      - alertname: SecaggTlsEndsSoon
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: 13-of-90, certificate: server }
+            exp_annotations:
+              summary: The coordinator's TLS server certificate expires in 13d 0h 0m 0s, according to 13-of-90.
+          - exp_labels: { severity: ticket, instance: 1-of-6, certificate: root }
+            exp_annotations:
+              summary: The coordinator's TLS root certificate expires in 1d 0h 0m 0s, according to 1-of-6.
+
   - name: a budget that ends in seven days raises a ticket, and one that ends in eight does not
     interval: 1m
     input_series:

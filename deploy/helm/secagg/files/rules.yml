@@ -110,6 +110,14 @@ groups:
         annotations:
           summary: '{{ $labels.document }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
 
+      - alert: SecaggTlsEndsSoon
+        # The services apply the same rule as for `secagg status`. ACME clients renew before the last quarter.
+        expr: secure_agg_tls_expires_in_seconds < clamp_max(secure_agg_tls_lifetime_seconds / 4, 14 * 86400)
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The coordinator's TLS {{ $labels.certificate }} certificate expires in {{ $value | humanizeDuration }}, according to {{ $labels.instance }}."
+
       - alert: SecaggBudgetEndsSoon
         expr: secure_agg_privacy_budget_ends_in_seconds <= 7 * 86400
         for: 15m
