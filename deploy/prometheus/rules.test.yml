@@ -491,3 +491,65 @@ tests:
           - exp_labels: { severity: ticket, instance: seven, cluster: x }
             exp_annotations:
               summary: The privacy budget of seven is projected to block a round within seven days.
+
+  - name: a statement raises a ticket after two sevenths of its lifetime
+    interval: 1m
+    input_series:
+      - { series: 'secure_agg_freshness_age_seconds{job="secagg-coordinator", instance="c"}', values: 169200+60x120 }
+      - {
+          series: 'secure_agg_lifetime_seconds{job="secagg-coordinator", instance="c", document="freshness"}',
+          values: 604800x120,
+        }
+    alert_rule_test:
+      - { alertname: SecaggMaintainerStopped, eval_time: 70m, exp_alerts: [] }
+      - alertname: SecaggMaintainerStopped
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations: { summary: No maintainer has renewed the freshness statement for 2d 1h 0m 0s. }
+
+  - name: short-lived documents raise a ticket only in the last quarter of their life
+    interval: 1m
+    input_series:
+      - { series: 'secure_agg_expires_in_seconds{instance="early", document="certificate"}', values: 172800x30 }
+      - { series: 'secure_agg_lifetime_seconds{instance="early", document="certificate"}', values: 518400x30 }
+      - { series: 'secure_agg_expires_in_seconds{instance="early", document="freshness"}', values: 14400x30 }
+      - { series: 'secure_agg_freshness_age_seconds{instance="early"}', values: 28800x30 }
+      - { series: 'secure_agg_expires_in_seconds{instance="late", document="certificate"}', values: 86400x30 }
+      - { series: 'secure_agg_lifetime_seconds{instance="late", document="certificate"}', values: 518400x30 }
+      - { series: 'secure_agg_expires_in_seconds{instance="late", document="freshness"}', values: 7200x30 }
+      - { series: 'secure_agg_freshness_age_seconds{instance="late"}', values: 36000x30 }
+      - { series: 'federation_certificates_due{instance="late"}', values: 2x30 }
+    alert_rule_test:
+      - alertname: SecaggEndsSoon
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: late, document: certificate }
+            exp_annotations: { summary: certificate on late expires in 1d 0h 0m 0s. }
+          - exp_labels: { severity: ticket, instance: late, document: freshness }
+            exp_annotations: { summary: freshness on late expires in 2h 0m 0s. }
+      - alertname: SecaggCertificatesDue
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              { summary: '2 certificates on the roster have expired or expire soon. Run `secagg status`.' }
+
+  - name: a backup raises a ticket, unless the timer catches up after a boot
+    interval: 1m
+    input_series:
+      - { series: 'federation_backup_problem{instance="booted", reason="backup_overdue"}', values: 1x35 0x25 }
+      - { series: 'federation_backup_problem{instance="full", reason="backup_failed"}', values: 1x60 }
+      - { series: 'federation_backup_problem{instance="empty", reason="database_replaced"}', values: 1x60 }
+    alert_rule_test:
+      - { alertname: SecaggBackupFailing, eval_time: 34m, exp_alerts: [] }
+      - alertname: SecaggBackupFailing
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: full }
+            exp_annotations: { summary: The daily backup of full has failed or is overdue. }
+      - alertname: SecaggDatabaseReplaced
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: empty }
+            exp_annotations: { summary: 'empty has started on an empty database, but the previous one has a backup.' }

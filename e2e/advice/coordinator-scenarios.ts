@@ -233,6 +233,17 @@ const UPKEEP: readonly AdviceCase[] = [
     keepsRunning: true,
     isFix: true,
   })),
+  {
+    reason: 'freshness_key_ends',
+    commands: ['fleet freshness lend'],
+    cause: async (fleet) => {
+      await fleet.operate('fleet freshness lend --days 1');
+      await fleet.operate(`fleet freshness renew ${fleet.url}`);
+      fleet.clock.advance(0.8 * DAY_MS);
+    },
+    finish: (fleet) => fleet.operate(`fleet freshness renew ${fleet.url}`),
+    isFix: true,
+  },
   ...['ends_soon', 'certificate_ends'].map((reason): AdviceCase => ({
     reason,
     commands: ['fleet renew'],

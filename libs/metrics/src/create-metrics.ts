@@ -8,8 +8,11 @@ import {
   SecaggError,
 } from '@secagg/schema';
 import { checkOptions, EVIDENCE_KINDS, type OptionList } from '@secagg/schema/internal';
+import { backupMetrics } from './backups';
 import { fleetMetrics } from './fleet';
 import { Instruments } from './instruments';
+import { lifetimeMetrics } from './lifetimes';
+import { differenceMetrics } from './own-comparison';
 import { addProcessMetrics } from './process-metrics';
 import { budgetMetric, lastRoundMetric, roundMetrics, signalMetric, waitMetrics } from './rounds';
 import { contactMetrics, ingestMetrics } from './router-node';
@@ -111,6 +114,7 @@ export function coordinatorMetrics(includeProcess: boolean) {
     ...commonMetrics(instruments, 'coordinator', coordinatorReasons, includeProcess),
     ...fleet,
     ...waitMetrics(instruments),
+    backups: backupMetrics(instruments),
     /** Records a contribution that was checked in `seconds` and durably accepted. Do not call this for a retry. */
     contributionAccepted: (cluster: string, seconds: number) => {
       contributionCounted(cluster);
@@ -164,6 +168,7 @@ export function routerNodeMetrics(includeProcess: boolean) {
     ...pairEstimateMetrics(instruments),
     ...fleetResultMetrics(instruments),
     ...comparisonMetrics(instruments),
+    differencesFromFleet: differenceMetrics(instruments),
   };
 }
 
@@ -203,6 +208,7 @@ function commonMetrics(instruments: Instruments, service: string, reasons: reado
     roundImplausible: (cluster: string) => implausible.inc({ cluster }),
     expiresIn: expiryMetric(instruments),
     tlsExpiry: tlsExpiryMetric(instruments),
+    lifetimes: lifetimeMetrics(instruments),
     regressions: regressionMetric(instruments),
     signalServed: signalMetric(instruments),
   };
@@ -216,14 +222,16 @@ interface SecondsLeft {
   readonly certificate?: number;
   /** The statement that the policy and roster are current. The party stops working if it expires. */
   readonly freshness?: number;
+  /** The delegated key that signs the statements. */
+  readonly freshness_key?: number;
   readonly epoch?: number;
 }
 
 function expiryMetric(instruments: Instruments): (left: SecondsLeft) => void {
   const gauge = instruments.gauge(
     'secure_agg_expires_in_seconds',
-    'Seconds until the policy, roster, own certificate, freshness statement or (at a coordinator) epoch expires; ' +
-      '0 or less after expiry. Absent if the item is not needed',
+    'Seconds until the policy, roster, own certificate, freshness statement or (at a coordinator) online key or ' +
+      'epoch expires; 0 or less after expiry. Absent if the item is not needed',
     ['document'],
   );
   return (left) => {

@@ -22,6 +22,10 @@ export function fleetMetrics(instruments: Instruments) {
     'federation_enrolments_waiting',
     'Routers waiting for a certificate from the fleet authority',
   );
+  const due = instruments.gauge(
+    'federation_certificates_due',
+    'Unrevoked certificates on the roster that have expired, or are in the last quarter of their lifetime and its last 14 days',
+  );
   const suspected = instruments.gauge(
     'federation_routers_suspected',
     'Routers whose suspicion scores indicate that they corrupt their groups',
@@ -57,6 +61,7 @@ export function fleetMetrics(instruments: Instruments) {
   return {
     nodesActive: (count: number) => active.set(count),
     participation: (cluster: string, value: number) => rate.set({ cluster }, value),
+    certificatesDue: (count: number) => due.set(count),
     enrolmentsWaiting: (count: number) => waiting.set(count),
     /** Sets the counts for the clusters of the policy, and removes all other clusters. */
     routersSuspected: (counts: SuspicionCounts) => {

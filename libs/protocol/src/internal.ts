@@ -69,3 +69,4 @@ export { chargeForgottenRound, getForgottenChargeDate } from './core/router/forg
 export { listAbsent } from './core/coordinator/past-rounds';
 export { listEligibleRouters } from './core/fleet/fleet-view';
 export { getHighestMinimum } from './core/router/round-bounds';
+export { findOnlineKey, measureLifetimes } from './core/fleet/lifetimes';

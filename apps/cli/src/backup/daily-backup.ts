@@ -6,6 +6,7 @@ import { pause } from '@secagg/client';
 import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host';
 import { describeFailure } from '../failure';
 import { CommandError } from '../output';
+import { readBackupIdentity } from './backup-identity';
 import { addBackup } from './backup-series';
 
 /** After a boot, the timer can elapse while the coordinator is still opening its database. */
@@ -18,8 +19,13 @@ const WRITE_FAILURE = /SIGXFSZ|file too large|no space left|cannot write to the 
 export async function runDailyBackup(runtimeDirectory: string, backupDirectory: string): Promise<void> {
   try {
     const database = await waitForDatabase(runtimeDirectory);
-    const file = addBackup(backupDirectory, (path, maxBytes) => writeBackup(database, path, maxBytes));
+    const { file, retained } = addBackup(backupDirectory, (path, maxBytes) => {
+      writeBackup(database, path, maxBytes);
+      return readBackupIdentity(path);
+    });
     process.stdout.write(`backed up ${database.dataDir ?? 'PostgreSQL'} to ${file}; copy it to another machine\n`);
+    for (const name of retained)
+      process.stdout.write(`retained ${name}, which may be the last backup of another database\n`);
   } catch (error) {
     const { code, message, status } = describeFailure(error);
     process.stderr.write(`secagg: ${code}: ${message}\n`);

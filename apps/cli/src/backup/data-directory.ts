@@ -112,7 +112,7 @@ function describeMissingKeys(source: SqliteDatabase): string[] {
   );
 }
 
-const selectColumn = (database: SqliteDatabase, query: string): string[] =>
+export const selectColumn = (database: SqliteDatabase, query: string): string[] =>
   (database.prepare(query).raw().all([]) as unknown as [string][]).flat();
 
 const listTables = (database: SqliteDatabase): string[] =>
@@ -198,7 +198,7 @@ function identifyService(backup: SqliteDatabase): Kind {
   return kind;
 }
 
-function withDatabase<T>(path: string, act: (database: SqliteDatabase) => T): T {
+export function withDatabase<T>(path: string, act: (database: SqliteDatabase) => T): T {
   const database = openSqlite(path, { timeout: TIMEOUT_MS });
   try {
     return act(database);

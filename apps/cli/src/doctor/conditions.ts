@@ -116,28 +116,6 @@ export const scheduleDoesNotFit = defineCondition<Pick<Facts, 'detail'>>({
   ],
 });
 
-const defineBackupCondition = (reason: string, summary: string) =>
-  defineCondition<Pick<Facts, 'detail'>>({
-    reason,
-    summary,
-    severity: 'broken',
-    detail: getDetail,
-    remedies: () => [
-      {
-        actor: 'operator',
-        text:
-          'correct any error that `journalctl -u secagg-backup` shows, and run ' +
-          '`systemctl start secagg-backup.timer secagg-backup.service` as root',
-      },
-    ],
-  });
-
-export const backupFailed = defineBackupCondition(
-  'backup_failed',
-  'The daily backup has failed, or its timer has stopped.',
-);
-export const backupOverdue = defineBackupCondition('backup_overdue', 'The timer has made no backup for 27 hours.');
-
 export const backupUnchecked = defineCondition<{ readonly detail: string; readonly isDisabled: boolean }>({
   reason: 'backup_unchecked',
   summary: 'The daily backup is disabled, or this user cannot check it.',

@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { DEPLOY_URL } from '../deploy-files';
 
+export { BACKUP_DIRECTORY } from '@secagg/host';
+
 export const PREFIX = '/opt/secagg';
 export const EXECUTABLE = `${PREFIX}/bin/secagg`;
 export const LINK = '/usr/local/bin/secagg';
@@ -11,7 +13,6 @@ export const COORDINATOR_SETTINGS = `${SETTINGS_DIRECTORY}/coordinator.json`;
 export const JOIN_VARIABLES = `${SETTINGS_DIRECTORY}/join.env`;
 export const MONITOR_TOKEN = `${SETTINGS_DIRECTORY}/monitor.key`;
 export const UNIT_DIRECTORY = '/etc/systemd/system';
-export const BACKUP_DIRECTORY = '/var/lib/secagg-backup';
 export const BACKUP_SERVICE = 'secagg-backup.service';
 export const BACKUP_TIMER = 'secagg-backup.timer';
 /** Runs a node whose keys the operator has distributed without an invitation. */

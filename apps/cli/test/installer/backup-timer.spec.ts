@@ -1,12 +1,12 @@
 /** Runs the timer's job against a real coordinator, and checks what `doctor` reports about the timer. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { mkdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
+import { listBackups } from '@secagg/host';
 import { needsLinux } from '@secagg/test-support/platform';
-import { addBackup, listBackups } from '../../src/backup/backup-series';
 import { checkBackupTimer } from '../../src/doctor/backup-timer';
 import { readShipped } from '../../src/installer/layout';
 import { secagg } from '../support/secagg';
@@ -15,45 +15,6 @@ import { createDirectory, createFleet, TestMachine, UNITS } from './test-machine
 const onLinux = needsLinux(describe, 'systemd');
 
 jest.setTimeout(120_000);
-
-describe('the series of backups', () => {
-  function fill(): string {
-    const directory = createDirectory();
-    for (let serial = 1; serial <= 7; serial++)
-      writeFileSync(join(directory, `coordinator-20990101T000000Z-0000${serial}.backup`), '');
-    writeFileSync(join(directory, 'manual.backup'), '');
-    return directory;
-  }
-
-  it('retains the latest seven and other files, whatever the dates are', () => {
-    const directory = fill();
-    addBackup(directory, (file) => writeFileSync(file, ''));
-    expect(
-      readdirSync(directory)
-        .map((name) => /-0000(\d)/.exec(name)?.[1] ?? name)
-        .sort(),
-    ).toEqual([...'2345678'.split(''), 'manual.backup']);
-  });
-
-  it("sorts a new server's first backup after the lost server's last", () => {
-    const [lost, replacement] = [fill(), createDirectory()];
-    jest.useFakeTimers({ now: Date.now() - 1000 });
-    const last = addBackup(lost, () => undefined);
-    jest.useRealTimers();
-    expect(basename(addBackup(replacement, () => undefined)) > basename(last)).toBe(true);
-  });
-
-  it('deletes only the partial file after a failure', () => {
-    const directory = fill();
-    const before = readdirSync(directory);
-    const fail = (file: string): never => {
-      writeFileSync(`${file}.new`, '');
-      throw new Error('killed');
-    };
-    expect(() => addBackup(directory, fail)).toThrow('killed');
-    expect(readdirSync(directory)).toEqual(before);
-  });
-});
 
 onLinux("the timer's job", () => {
   const postgres = TestPostgres.start();
@@ -83,7 +44,7 @@ onLinux("the timer's job", () => {
     try {
       await service.port;
       expect(runJob()).toMatchObject({ status: 0, stderr: '' });
-      return join(backups, listBackups(backups)[0]);
+      return join(backups, listBackups(backups)[0].name);
     } finally {
       await service.stop();
       rmSync(runtime, { recursive: true });
@@ -97,13 +58,16 @@ onLinux("the timer's job", () => {
   afterAll(() => postgres?.stop());
 
   it('writes a backup of the embedded database that restores', async () => {
-    const { status, out } = await secagg('restore', await backUp({}), createDirectory());
+    const file = await backUp({});
+    expect(file).toMatch(/Z-[0-9a-f]{8}-00001\.backup$/);
+    const { status, out } = await secagg('restore', file, createDirectory());
     expect([status, JSON.parse(out)]).toEqual([0, { service: 'coordinator', file: expect.any(String) }]);
   });
 
   (postgres ? it : it.skip)("follows a database that only the service's environment names", async () => {
     const file = await backUp({ DATABASE_URL: String(postgres?.createDatabase()) });
     expect(readFileSync(file, 'latin1').slice(0, 5)).toBe('PGDMP');
+    expect(file).toMatch(/Z-[0-9a-f]{8}-00002\.backup$/);
   });
 
   it('fails if the coordinator is stopped', () =>

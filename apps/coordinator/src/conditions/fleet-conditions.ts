@@ -264,6 +264,21 @@ export const freshnessEnds = defineCondition({
   remedies: () => [START_MAINTAINER],
 });
 
+export const freshnessKeyEnds = defineCondition({
+  reason: 'freshness_key_ends',
+  summary: '[The online key](fleet.md#keeping-documents-fresh) that signs the freshness statements expires soon.',
+  severity: 'due',
+  detail: ({ endsMs }: { endsMs: number }) =>
+    `the online key can sign freshness statements only until ${formatDate(endsMs)}, and rounds stop without them`,
+  remedies: () => [
+    {
+      actor: 'authority',
+      text: "delegate to a new key, and copy the listed files to the online key's machine",
+      command: ['fleet', 'freshness', 'lend'],
+    },
+  ],
+});
+
 export const endsSoon = defineCondition({
   reason: 'ends_soon',
   summary: 'The policy or the roster expires soon.',

@@ -3,12 +3,13 @@ import { type Condition } from '@secagg/conditions';
 import { type Overview } from '@secagg/coordinator-api';
 import { certificateOf, type FleetView, type FreshnessStatus, isRenewalDue } from '@secagg/protocol';
 import { minCommitteeSize } from '@secagg/protocol/internal';
-import { unlessRefused } from '@secagg/schema';
+import { type Certificate, type FreshnessKey, unlessRefused } from '@secagg/schema';
 import {
   approval,
   certificateEnds,
   endsSoon,
   freshnessEnds,
+  freshnessKeyEnds,
   membersIdle,
   membersSilent,
   noEpoch,
@@ -33,6 +34,8 @@ export interface FleetFacts {
   /** Whether no committee has formed since the latest recovery. */
   readonly isRecovering?: boolean;
   readonly freshness: FreshnessStatus;
+  /** The delegated key that has signed the latest freshness statement. */
+  readonly onlineKey?: FreshnessKey;
   readonly nowMs: number;
 }
 
@@ -44,6 +47,7 @@ export function checkFleet(facts: FleetFacts, withNames: boolean): Condition[] {
     ...checkCommittee(facts, withNames),
     ...checkEmptySeat(facts),
     ...checkFreshness(facts),
+    ...checkOnlineKey(facts),
     ...checkRenewals(view, nowMs),
     ...(approvals.length > 0 ? [approval({ names: approvals })] : []),
   ];
@@ -111,14 +115,25 @@ function checkFreshness({ freshness: { issuedAtMs, freshUntilMs, stopsAtMs }, no
   return age > STATEMENT_AGE.note ? [renewalsMissing({ issuedAtMs, stopsAtMs })] : [];
 }
 
-/** Lists documents and certificates that are due for renewal. Expired documents are reported by the readiness check. */
-function checkRenewals({ policy, roster, certificates, revoked }: FleetView, nowMs: number): Condition[] {
-  const found: Condition[] = [];
-  for (const [document, { issued_at_ms: fromMs, not_after_ms: endsMs }] of Object.entries({ policy, roster }))
-    if (endsMs > nowMs && isRenewalDue(fromMs, endsMs, nowMs)) found.push(endsSoon({ document, endsMs }));
-  const ending = [...certificates.values()].filter(
+/** The statements that an online key signs cannot outlast it, and the maintainer does not renew it. */
+function checkOnlineKey({ onlineKey: key, nowMs }: FleetFacts): Condition[] {
+  if (!key || !isRenewalDue(key.not_before_ms, key.not_after_ms, nowMs)) return [];
+  return [freshnessKeyEnds({ endsMs: key.not_after_ms })];
+}
+
+/** Returns the unrevoked certificates that have expired or are due for renewal. */
+export const listDueCertificates = ({ certificates, revoked }: FleetView, nowMs: number): Certificate[] =>
+  [...certificates.values()].filter(
     ({ serial, not_before_ms: fromMs, not_after_ms: endsMs }) =>
       !revoked.has(serial) && isRenewalDue(fromMs, endsMs, nowMs),
   );
+
+/** Lists documents and certificates that are due for renewal. Expired documents are reported by the readiness check. */
+function checkRenewals(view: FleetView, nowMs: number): Condition[] {
+  const { policy, roster } = view;
+  const found: Condition[] = [];
+  for (const [document, { issued_at_ms: fromMs, not_after_ms: endsMs }] of Object.entries({ policy, roster }))
+    if (endsMs > nowMs && isRenewalDue(fromMs, endsMs, nowMs)) found.push(endsSoon({ document, endsMs }));
+  const ending = listDueCertificates(view, nowMs);
   return ending.length > 0 ? [...found, certificateEnds({ ending })] : found;
 }

@@ -6,7 +6,7 @@ import { type Condition, getVerdict } from '@secagg/conditions';
 import { type Overview } from '@secagg/coordinator-api';
 import { quorum } from '@secagg/crypto';
 import { type CoordinatorState, epochInForce, freshnessOf, pastRounds, waitingEnrolments } from '@secagg/protocol';
-import { countRouters, isSkippedEpoch } from '@secagg/protocol/internal';
+import { countRouters, findOnlineKey, isSkippedEpoch } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
@@ -70,6 +70,7 @@ export function assessHealth(state: CoordinatorState, sources: Sources, query: H
     rejectingCandidates: sources.memberLiveness.listRejectingCandidates(state, nowMs),
     isRecovering: state.numbering.restoredAtMs !== undefined && isSkippedEpoch(state, state.epoch?.body.epoch ?? 0),
     freshness: freshnessOf(state, nowMs),
+    onlineKey: findOnlineKey(state),
   };
   // A wrong clock comes first, because it also makes documents and epochs appear expired.
   const conditions = [

@@ -4,6 +4,7 @@ import {
   endStoreKeyChange,
   exitCodes,
   failureFields,
+  findMachineRoot,
   createDataDirectory,
   isDiskFault,
   readStoredState,
@@ -19,6 +20,7 @@ import { freshnessMessage, type FreshnessProof, SecaggError, unlessRefused } fro
 import { type StorageBackend, type StorageOptions, openJournal } from './storage-backend';
 import { type Config, formatSetting } from '../config';
 import { type RuntimeState, wakeOnEvents } from '../runtime-state';
+import { DailyBackups } from '../fleet/daily-backups';
 import { Scores } from '../fleet/scores';
 import { checkDocuments, readStartFiles } from './key-files';
 import { JournalContributionStore } from '../rounds/contributions';
@@ -47,6 +49,7 @@ export async function loadState(service: ServiceContext<Config>) {
   const { journal, contributionStore, store } = backend;
   // Detect a read-only database now, rather than at the first event.
   await store.check();
+  const databaseIdentity = await store.identity.ensure(backend.now());
   endStoreKeyChange(storeKey, config, (text) => logger.warn(text));
   wipeStoreKey(storeKey);
   await validateFleet(journal.state.view);
@@ -67,7 +70,8 @@ export async function loadState(service: ServiceContext<Config>) {
     quarantinedUntil: (cluster: string, router: string) => scores.quarantinedUntil(journal.state.view, cluster, router),
   };
   const runtime: RuntimeState = { journal, contributionStore, context, store, tasks, changes, now: backend.now };
-  return { backend, runtime, scores };
+  const backups = new DailyBackups(findMachineRoot(environment), databaseIdentity, runtime);
+  return { backend, runtime, scores, backups };
 }
 
 /** Does not verify the proof, because a key that has since been replaced may have signed it. */

@@ -1,6 +1,8 @@
 /** Creates the readiness checks, and updates the gauges before each scrape. */
 import { FreshnessLog, type Part } from '@secagg/host';
 import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
+import { findOnlineKey, measureLifetimes } from '@secagg/protocol/internal';
+import { listDueCertificates } from '../fleet/fleet-actions';
 import { assessHealth } from '../fleet/health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { Readiness } from '../fleet/readiness';
@@ -45,6 +47,7 @@ export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedu
     refreshFleetGauges(shared);
     refreshSuspicionGauges(shared);
     metrics.tlsExpiry(siteCertificate.expiries, runtime.now());
+    metrics.backups(shared.backups.check());
   };
   const checks = runtime.tasks.every(TASKS.readiness, CHECK_INTERVAL_MS, () => {
     checkFreshness();
@@ -100,8 +103,12 @@ function refreshFleetGauges({ runtime, clusters, metrics }: SharedParts): void {
   const nowMs = runtime.now();
   metrics.enrolmentsWaiting(waitingEnrolments(state, nowMs).length);
   metrics.privacyBudget(computeBudgetMetrics(state, clusters.all, nowMs));
+  metrics.certificatesDue(listDueCertificates(state.view, nowMs).length);
+  metrics.lifetimes(measureLifetimes(state, runtime.context.identity.id, nowMs));
+  const onlineKey = findOnlineKey(state);
   metrics.expiresIn({
     ...secondsLeft(state, runtime.context.identity.id, nowMs),
+    ...(onlineKey && { freshness_key: (onlineKey.not_after_ms - nowMs) / 1000 }),
     ...(state.epoch ? { epoch: (state.epoch.body.not_after_ms - nowMs) / 1000 } : {}),
   });
   metrics.clustersKnown(state.view.policy.clusters.map(({ cluster }) => cluster));

@@ -39,7 +39,10 @@ export function createServers(
     triggers: schedule.triggers,
     readiness: monitoring.readiness,
     siteCertificate: monitoring.siteCertificate,
-    listStorageConditions: () => shared.backend.listConditions?.() ?? [],
+    listStorageConditions: () => [
+      ...(shared.backend.listConditions?.() ?? []),
+      ...(shared.backups.check()?.conditions ?? []),
+    ],
     refreshGauges: monitoring.refreshGauges,
     reload: configuration.reread,
     logins,

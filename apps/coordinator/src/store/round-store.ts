@@ -12,6 +12,7 @@ import { type Kysely, sql } from 'kysely';
 import { failpoint } from '../failpoint';
 import { type AttendanceHistory, readAttendance, type UpdateAttendance, updateAttendance } from './attendance-store';
 import { ContactStore } from './contact-store';
+import { IdentityStore } from './identity-store';
 import { type StoredContribution, yieldAfterLargePage } from './journal-log';
 import { SummaryStore } from './summary-store';
 import { type SuspicionRow, type Tables } from './tables';
@@ -66,6 +67,7 @@ interface RoundStoreOptions {
 export class RoundStore {
   readonly summaries: SummaryStore;
   readonly contacts: ContactStore;
+  readonly identity: IdentityStore;
   readonly transcripts: TranscriptStore;
   protected readonly ask: RoundStoreOptions['ask'];
 
@@ -75,6 +77,7 @@ export class RoundStore {
   ) {
     this.ask = options.ask;
     this.contacts = new ContactStore(db, options.ask);
+    this.identity = new IdentityStore(db, options.ask);
     this.summaries = new SummaryStore(db, options.ask);
     this.transcripts = new TranscriptStore(db, options.ask, options.sliceBytes);
   }

@@ -1,6 +1,7 @@
 import { type PublishedSignal, signalSummary } from '@secagg/client';
 import { serveSignal } from '@secagg/coordinator-api';
 import { secondsLeft } from '@secagg/protocol';
+import { measureLifetimes } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { readDisplayedValue } from '@secagg/schema/internal';
 import { updateBudgetGauges } from '../rounds/budget';
@@ -25,8 +26,11 @@ export class Gauges {
   private async showRouter(): Promise<void> {
     const { config, fleet, contact, certificates, metrics, context, now } = this.router;
     const { known } = fleet;
-    if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
     metrics.tlsExpiry(certificates.list(), now());
+    if (known) {
+      metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
+      metrics.lifetimes(measureLifetimes(known, context.identity.id, now()));
+    }
     if (!config.standalone) metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
     const results = describeResults(this.router);
     if (results) metrics.resultOverdue(config.cluster, results.is_overdue);

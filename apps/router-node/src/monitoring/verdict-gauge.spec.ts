@@ -4,7 +4,7 @@ function createGauge() {
   const nodeWell = jest.fn();
   const buildStatus = jest.fn().mockResolvedValue({ due: [] });
   const now = jest.fn(() => 0);
-  return { nodeWell, buildStatus, now, gauge: new VerdictGauge({ nodeWell }, now) };
+  return { nodeWell, buildStatus, now, gauge: new VerdictGauge({ nodeWell, differencesFromFleet: jest.fn() }, now) };
 }
 
 it.each([

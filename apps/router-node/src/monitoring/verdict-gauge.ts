@@ -1,19 +1,22 @@
 /**
- * Exports the verdict of the node's status, and nothing else from it, because a scrape needs no token. The gauge comes
- * from the whole status, because a cheaper list of conditions would eventually disagree with the verdict.
+ * Exports the verdict of the node's status and its differences from the fleet. The verdict comes from the whole status,
+ * because a cheaper list of conditions would eventually disagree with it. A scrape needs no token, so the rest of the
+ * status stays private. The differences name models, so `monitorTokenFile` protects them like the node's estimates.
  */
 import { type RouterNodeStatus } from '@secagg/client';
 import { getVerdict } from '@secagg/conditions';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 
-type Metrics = Pick<RouterNodeMetrics, 'nodeWell'>;
-type Status = Pick<RouterNodeStatus, 'due'>;
+type Metrics = Pick<RouterNodeMetrics, 'nodeWell' | 'differencesFromFleet'>;
+type Status = Pick<RouterNodeStatus, 'due' | 'below_fleet' | 'slower_than_fleet'>;
 
 /** Scrapes within this interval share one status, because building it occupies the worker that serves the send slot. */
 const MAX_AGE_MS = 10_000;
 
-export const showVerdict = (metrics: Metrics, { due = [] }: Status): void =>
-  metrics.nodeWell(getVerdict(due) === 'well');
+export function showVerdict(metrics: Metrics, status: Status): void {
+  metrics.nodeWell(getVerdict(status.due ?? []) === 'well');
+  metrics.differencesFromFleet(status);
+}
 
 export class VerdictGauge {
   private updatedAtMs = -Infinity;

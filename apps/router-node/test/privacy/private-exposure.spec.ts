@@ -57,9 +57,17 @@ it('names the slower pair, without a note', async () => {
   expect(slower.due?.map(({ reason }) => reason)).not.toContain('below_fleet');
 });
 
-it.each(['/metrics', '/readyz', '/healthz', '/v1/signal', '/v1/signal?rounds=4'])(
-  'omits the finding from %s',
-  async (path) => expect(await read(path)).not.toMatch(FINDING),
+it('exports both differences as gauges that name the model', async () => {
+  const listSamples = async ({ url }: TestNode) =>
+    (await (await fetch(`${url}/metrics`)).text()).split('\n').filter((line) => line[0] !== '#' && FINDING.test(line));
+  expect(await Promise.all(nodes.map(listSamples))).toEqual([
+    ['router_below_fleet{model="m1",measure="success_rate"} 1'],
+    ['router_slower_than_fleet{model="m1",task="t1"} 1'],
+  ]);
+});
+
+it.each(['/readyz', '/healthz', '/v1/signal', '/v1/signal?rounds=4'])('omits the finding from %s', async (path) =>
+  expect(await read(path)).not.toMatch(FINDING),
 );
 
 it('omits the finding from the log', () => expect(JSON.stringify(nodes[0].log)).not.toMatch(FINDING));

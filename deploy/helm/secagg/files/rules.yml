@@ -52,10 +52,43 @@ groups:
           summary: Only {{ $value }} committee members are online, which is below the quorum.
 
       - alert: SecaggStopsWithinHours
-        expr: min by (document) (secure_agg_expires_in_seconds{job="secagg-coordinator", document!="epoch"}) < 7200
+        expr: min by (document) (secure_agg_expires_in_seconds{job="secagg-coordinator", document!~"epoch|freshness_key"}) < 7200
         labels: { severity: page }
         annotations:
           summary: 'Rounds stop when the {{ $labels.document }} document expires. Time left: {{ $value | humanizeDuration }}.'
+
+      # The maintainer signs a statement after a seventh of its lifetime, and an online key after a quarter.
+      - alert: SecaggMaintainerStopped
+        expr: |
+          min(
+            secure_agg_freshness_age_seconds{job="secagg-coordinator"}
+              > ignoring (document) secure_agg_lifetime_seconds{document="freshness"} * 2 / 7
+          )
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: No maintainer has renewed the freshness statement for {{ $value | humanizeDuration }}.
+
+      - alert: SecaggCertificatesDue
+        expr: min(federation_certificates_due) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $value }} certificates on the roster have expired or expire soon. Run `secagg status`.'
+
+      # After a boot, the timer can wait for half an hour before it makes a missed backup.
+      - alert: SecaggBackupFailing
+        expr: max by (instance) (federation_backup_problem{reason=~"backup_failed|backup_overdue"}) == 1
+        for: 45m
+        labels: { severity: ticket }
+        annotations:
+          summary: The daily backup of {{ $labels.instance }} has failed or is overdue.
+
+      - alert: SecaggDatabaseReplaced
+        expr: max by (instance) (federation_backup_problem{reason="database_replaced"}) == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.instance }} has started on an empty database, but the previous one has a backup.'
 
       - alert: SecaggCommitteeMemberAway
         expr: |
@@ -101,10 +134,17 @@ groups:
         annotations:
           summary: '{{ $labels.job }} at {{ $labels.instance }} cannot participate in rounds: {{ $labels.reason }}.'
 
+      # A short-lived document counts only in the last quarter of its life, which includes a statement's grace period.
       - alert: SecaggEndsSoon
         expr: |
-          secure_agg_expires_in_seconds{document=~"policy|roster|certificate"} < 14 * 86400
-            or secure_agg_expires_in_seconds{document="freshness"} < 86400
+          (
+            secure_agg_expires_in_seconds{document=~"policy|roster|certificate|freshness_key"} < 14 * 86400
+              unless secure_agg_expires_in_seconds >= secure_agg_lifetime_seconds / 4
+          ) or (
+            secure_agg_expires_in_seconds{document="freshness"} < 2 * 86400
+              unless secure_agg_expires_in_seconds{document="freshness"}
+                >= ignoring (document) group_left secure_agg_freshness_age_seconds / 3
+          )
         for: 15m
         labels: { severity: ticket }
         annotations:

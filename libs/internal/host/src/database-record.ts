@@ -21,12 +21,21 @@ export interface DatabaseRecord {
   readonly workingDirectory: string;
 }
 
+const findRuntimeDirectory = (environment: Environment): string | undefined =>
+  environment.RUNTIME_DIRECTORY?.split(':').find((path) => basename(path) === DIRECTORY);
+
+/** Returns the directory that contains `run`, `etc` and `var`, if the process runs under the coordinator's unit. */
+export function findMachineRoot(environment: Environment): string | undefined {
+  const directory = findRuntimeDirectory(environment);
+  return directory && join(directory, '../..');
+}
+
 /** Writes the record if the process runs under the shipped unit, and does nothing otherwise. */
 export function recordDatabase(
   { dataDir, databaseUrl }: { readonly dataDir?: string; readonly databaseUrl?: string },
   environment: Environment,
 ): void {
-  const directory = environment.RUNTIME_DIRECTORY?.split(':').find((path) => basename(path) === DIRECTORY);
+  const directory = findRuntimeDirectory(environment);
   if (directory === undefined) return;
   const inherited = Object.fromEntries(Object.entries(environment).filter(([name]) => CONNECTION_VARIABLE.test(name)));
   const database =

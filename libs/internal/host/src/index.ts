@@ -48,7 +48,18 @@ export {
   writeNextIdentity,
 } from './identity-file';
 export { createDataDirectory, ensurePrivateDatabase, readKeyFile, readTokenFile } from './key-file';
-export { type DatabaseRecord, readDatabaseRecord, recordDatabase } from './database-record';
+export { type DatabaseRecord, findMachineRoot, readDatabaseRecord, recordDatabase } from './database-record';
+export { backupFailed, backupOverdue, databaseReplaced } from './backups/backup-conditions';
+export {
+  type DatabaseIdentity,
+  formatBackupName,
+  IDENTITY_ROW,
+  listBackups,
+  listLastBackupsOfOthers,
+  listLostBackups,
+  parseBackupName,
+} from './backups/backup-files';
+export { BACKUP_DIRECTORY, type BackupTimer, hasBackupFailed, readBackupTimer } from './backups/backup-timer';
 export { createDirectories, renameFile, syncPath } from './disk';
 export {
   createTermsRecord,

@@ -1,0 +1,51 @@
+/** Declares the conditions of the daily backups, which a coordinator and `secagg doctor` report. */
+import { defineCondition } from '@secagg/conditions';
+import { BACKUP_DIRECTORY } from './backup-timer';
+
+const defineBackupCondition = (reason: string, summary: string) =>
+  defineCondition<{ readonly detail: string }>({
+    reason,
+    summary,
+    severity: 'due',
+    detail: ({ detail }) => detail,
+    remedies: () => [
+      {
+        actor: 'operator',
+        text:
+          'on the server, correct any error that `journalctl -u secagg-backup` shows, and run ' +
+          '`systemctl start secagg-backup.timer secagg-backup.service` as root',
+      },
+    ],
+  });
+
+export const backupFailed = defineBackupCondition(
+  'backup_failed',
+  "The coordinator's [daily backup](services.md#daily-backups) has failed, or its timer has stopped.",
+);
+
+export const backupOverdue = defineBackupCondition(
+  'backup_overdue',
+  "The coordinator's timer has made no backup for 27 hours.",
+);
+
+export const databaseReplaced = defineCondition({
+  reason: 'database_replaced',
+  summary:
+    'The coordinator has started on an empty database, but [the previous one has a backup](../guide/recover.md#choose-the-backup).',
+  severity: 'due',
+  detail: ({ sinceMs, names }: { sinceMs: number; names: readonly string[] }) =>
+    `the coordinator started on an empty database at ${new Date(sinceMs).toISOString()}, and later backups lack the ` +
+    `earlier data; ${BACKUP_DIRECTORY} retains ${names.join(', ')} from before that time`,
+  remedies: ({ names }) => [
+    {
+      actor: 'operator',
+      text:
+        "if the coordinator's settings select the wrong database, correct them; if the database is lost, restore " +
+        `${names.length === 1 ? 'that file' : 'one of those files'} (docs/guide/recover.md, "Choose the backup")`,
+    },
+    {
+      actor: 'operator',
+      text: `to continue without the earlier data, move ${names.length === 1 ? 'the file' : 'the files'} to another directory`,
+    },
+  ],
+});
