@@ -11,6 +11,7 @@ import {
   JOIN_FOR_INSTALLER,
   locateProgram,
   type ProgramName,
+  RUN_AS_WORKER,
   runNode,
   runProgram,
   SERVE_FOR_PARENT,
@@ -24,8 +25,28 @@ const LONG_RUNNING: readonly string[] = [...SERVICES, 'fleet', 'compare', 'demo'
 /** These commands remove their temporary files after a signal, so a container must not exit before them. */
 const SELF_CLEANING: readonly string[] = ['backup', 'restore'];
 const CONTAINER_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
+/** The units and directories of installed/services.ts, which a service must not load. */
+const UNITS = ['maintainer', 'coordinator', 'join', 'router-node'].map((name) => `secagg-${name}`);
 
 export async function launch(args: readonly string[]): Promise<void> {
+  if (args[0] === RUN_AS_WORKER) {
+    (await import('./installed/target')).becomeWorker(args[1]);
+    process.argv.splice(2, 2);
+    return launchHere(args.slice(2));
+  }
+  if (mayConcernInstalledService(args) && (await (await import('./installed/dispatch')).dispatchFromProcess(args)))
+    return;
+  return launchHere(args);
+}
+
+/** A command that runs a service never works on the installed one, but root may have selected its directory. */
+function mayConcernInstalledService([name = '-']: readonly string[]): boolean {
+  if (process.platform !== 'linux' || name.startsWith('-')) return false;
+  if (process.getuid?.() !== 0 && [...SERVICES, 'join', 'start'].includes(name)) return false;
+  return UNITS.some((unit) => existsSync(`/etc/systemd/system/${unit}.service`) || existsSync(`/var/lib/${unit}`));
+}
+
+async function launchHere(args: readonly string[]): Promise<void> {
   const [name, ...options] = args;
   const isInit = process.pid === 1;
   if (isInit) exitOnUnhandledSignals();

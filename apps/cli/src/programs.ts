@@ -25,6 +25,9 @@ export const JOIN_FOR_INSTALLER = '--join-for-installer';
 /** The first argument of the process that secagg-backup.service starts. Installed units contain this text. */
 export const BACK_UP_FOR_TIMER = '--back-up-for-timer';
 
+/** The first argument of a child process that runs a command as a service's user. See installed/worker.ts. */
+export const RUN_AS_WORKER = '--run-as-worker';
+
 /** The message with which the parent stops such a service. */
 export const STOP_MESSAGE = 'stop';
 

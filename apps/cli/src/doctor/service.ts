@@ -21,6 +21,7 @@ import {
 import { type Finding, ok, report, toReportedFindings } from './finding';
 import { adviseOnMissingNode } from '../node/local-node';
 import { isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
+import { getInstalledTarget } from '../installed/target';
 import { describeFailure } from '../failure';
 import { findMemberNode, getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { serviceUrl } from '../parse';
@@ -58,7 +59,7 @@ export async function examine(
     ...found,
     ...checkDataDirectory(setUp),
     ...port.found,
-    ...(isNode(setUp) ? [] : checkBackupTimer()),
+    ...(isNode(setUp) || (getInstalledTarget()?.role ?? 'coordinator') !== 'coordinator' ? [] : checkBackupTimer()),
     ...(url === undefined ? [] : await checkCoordinator(url, { ...setUp, owner: getOwner(setUp) }, keys)),
     ...fleet,
   ];

@@ -1,5 +1,5 @@
 /** The directory with a node's keys, configuration and data, which `secagg start` or `secagg join` creates. */
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { sealIdentityKey } from '@secagg/crypto';
 import { HostFault, readIdentityFile, readStoreKey, replaceKeyFile, STANDALONE_ID } from '@secagg/host';
@@ -53,8 +53,9 @@ export function writeNodeSettings(directory: string, settings: NodeSettings): vo
 /** Another user's configuration could direct this user's token files to any host, so it must be chosen explicitly. */
 export function isOwnNode(directory: string): boolean {
   try {
-    const { uid } = statSync(getConfigPath(directory));
-    return uid === (process.getuid?.() ?? uid);
+    // Another user can create a link to any file.
+    const path = getConfigPath(directory);
+    return [lstatSync(path), statSync(path)].every(({ uid }) => uid === (process.getuid?.() ?? uid));
   } catch {
     return false;
   }

@@ -3,6 +3,7 @@ import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
 import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
 import { getExecutable } from '../executable';
+import { getInstalledTarget } from '../installed/target';
 import { toFlag } from '../parse';
 import { type Invocation } from './form';
 
@@ -19,7 +20,7 @@ function formatFleetCommand({ options: { dir } }: Invocation, command: string, a
   const defaultPath = getDefaultFleet().path;
   const path = typeof dir === 'object' ? dir.path : defaultPath;
   // The user may have set the variable only for the current command.
-  const needsVariable = path !== 'fleet' || defaultPath !== 'fleet';
+  const needsVariable = !getInstalledTarget() && (path !== 'fleet' || defaultPath !== 'fleet');
   const line = [command, ...args.map((value) => shellQuote(String(value)))].join(' ');
   return needsVariable ? formatWithVariable('SECAGG_FLEET_DIR', path, line) : line;
 }

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../failure';
+import { flushFiles } from '../../installed/target';
 import { jsonText, readJson, withFileLock } from '../../files';
 import {
   coordinatorOption,
@@ -126,6 +127,7 @@ async function changeAndReload(
     : new Uint8Array(readFileSync(path));
   replaceKeyFile(beforePath, before, path);
   replaceKeyFile(path, jsonText({ ...configuration, clusters }));
+  await flushFiles();
   await reload().catch((error: unknown) => {
     if (!isRejection(error)) throw unknownOutcome(path, error);
     replaceKeyFile(path, before);

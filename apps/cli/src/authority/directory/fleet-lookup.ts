@@ -13,7 +13,9 @@ import { recordFleetChoice } from './hidden-node';
 import { CommandError, UsageError } from '../../output';
 import { serviceUrl, parseText } from '../../parse';
 import { adviseOnMissingNode, findLocalNode } from '../../node/local-node';
-import { type SetUp } from '../../service-set-up';
+import { readLocalSetUp } from '../../node/node-directory';
+import { getInstalledTarget } from '../../installed/target';
+import { getServiceUrl, type SetUp } from '../../service-set-up';
 import { cliSettings } from '../../settings';
 
 const VARIABLE = 'SECAGG_FLEET_DIR';
@@ -63,6 +65,11 @@ export function findMemberNode(): SetUp | undefined {
   return node?.standalone ? undefined : node;
 }
 
+/** Returns the settings of the installed coordinator, if the command works on it. */
+function findInstalledCoordinator(): SetUp | undefined {
+  return getInstalledTarget()?.role === 'coordinator' ? readLocalSetUp() : undefined;
+}
+
 const suggestOtherDirectory = (): string => `, or ${adviseOnMissingNode('secagg fleet init')}`;
 
 /**
@@ -74,7 +81,9 @@ export function onlyCluster(directory?: FleetDirectory): ClusterHash {
   if (record && !directory) recordFleetChoice(getDefaultFleet());
   const clusters = Object.values(record?.clusters ?? {});
   if (clusters.length === 1) return clusters[0].hash as ClusterHash;
-  const joined = directory ? undefined : findMemberNode()?.cluster;
+  const served = findInstalledCoordinator()?.clusters as readonly { cluster?: string }[] | undefined;
+  const own = served?.length === 1 ? served[0].cluster : undefined;
+  const joined = directory ? undefined : (own ?? findMemberNode()?.cluster);
   if (joined !== undefined) return clusterHash.parse(joined);
   throw new UsageError(
     `no cluster specified; pass --cluster <name or hash>${record || directory ? '' : suggestOtherDirectory()}`,
@@ -94,7 +103,7 @@ export function authorityFile(given: string | undefined): string {
   if (given !== undefined) return given;
   const fleet = getDefaultFleet();
   const file = fleet.at('authority.pub');
-  if (!existsSync(file)) return findMemberNode()?.authorityKeyFile ?? file;
+  if (!existsSync(file)) return (findInstalledCoordinator() ?? findMemberNode())?.authorityKeyFile ?? file;
   recordFleetChoice(fleet);
   return file;
 }
@@ -144,6 +153,8 @@ function findSigningAuthority({ policy }: Pick<FleetDocuments, 'policy'>, presen
  * @param directory defaults to the fleet directory, or else the local node
  */
 export function coordinatorUrl(given: string | undefined, directory?: FleetDirectory): string {
+  const installed = given === undefined ? findInstalledCoordinator() : undefined;
+  if (installed) return getServiceUrl(installed);
   const fleet = directory ?? getDefaultFleet();
   if (given === undefined && !directory && fleet.findRecord()) recordFleetChoice(fleet);
   const url = given ?? fleet.findRecord()?.coordinator ?? (directory ? undefined : findMemberNode()?.coordinatorUrl);

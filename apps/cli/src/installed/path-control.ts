@@ -1,0 +1,78 @@
+/** Decides whether a service's user can influence where a path leads. Root must not open such a path. */
+import { lstatSync, readlinkSync, realpathSync, type Stats } from 'node:fs';
+import { dirname, isAbsolute, join } from 'node:path';
+import { type Host, type Service } from './services';
+
+/** Linux rejects a path with more links. */
+const MAX_LINKS = 40;
+const SEARCHABLE_BY_OTHERS = 0o011;
+
+export interface Control {
+  readonly service: Service;
+  /** The same path, without the links that precede the service's part, which its user may be unable to follow. */
+  readonly path: string;
+}
+
+/**
+ * Resolves a path as the kernel would, and stops at the first entry that a service's user controls: the service's
+ * directory, or a directory or link that the user owns and can reach. Nothing beyond that entry is inspected.
+ * @param isConfiguration also counts a file that the user owns, because its content names other paths
+ */
+export function findControl(services: readonly Service[], path: string, isConfiguration = false): Control | undefined {
+  const unprivileged = services.filter(({ account }) => account.uid !== 0);
+  const names = split(isAbsolute(path) ? path : `${process.cwd()}/${path}`);
+  let [directory, links] = ['/', 0];
+  for (let name = names.shift(); name !== undefined; name = names.shift()) {
+    const entry = join(directory, name);
+    const stats = inspect(entry);
+    const isOwnedBy = ({ account }: Service): boolean =>
+      stats?.uid === account.uid && (isConfiguration || !stats.isFile()) && isReachable(directory);
+    const service =
+      unprivileged.find((known) => known.directory === entry || resolveDirectory(known) === entry) ??
+      unprivileged.find(isOwnedBy);
+    if (service) return { service, path: [entry, ...names].join('/') };
+    if (stats?.isSymbolicLink()) {
+      if (++links > MAX_LINKS) return undefined;
+      const target = readlinkSync(entry);
+      names.unshift(...split(target));
+      if (isAbsolute(target)) directory = '/';
+    } else directory = entry;
+  }
+  return undefined;
+}
+
+/** Runs synchronous file operations with the rights of the user who controls the path. */
+export function withRightsOf<Result>(
+  host: Host,
+  services: readonly Service[],
+  path: string,
+  act: (path: string) => Result,
+): Result {
+  const control = findControl(services, path);
+  return control ? host.actAs(control.service.account, () => act(control.path)) : act(path);
+}
+
+const split = (path: string): string[] => path.split('/').filter((name) => name !== '' && name !== '.');
+
+function inspect(path: string): Stats | undefined {
+  try {
+    return lstatSync(path);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The operator may have linked the directory to another disk. */
+function resolveDirectory({ directory }: Service): string {
+  try {
+    return realpathSync(directory);
+  } catch {
+    return directory;
+  }
+}
+
+/** A copy in a private directory, such as /root, retains its owner, although that user can no longer change it. */
+function isReachable(directory: string): boolean {
+  const isSearchable = ((inspect(directory)?.mode ?? 0) & SEARCHABLE_BY_OTHERS) !== 0;
+  return isSearchable && (directory === '/' || isReachable(dirname(directory)));
+}

@@ -1,0 +1,101 @@
+/** Finds the services that systemd runs on this machine. It trusts only files that root controls. */
+import { existsSync, lstatSync } from 'node:fs';
+import {
+  COORDINATOR_SETTINGS,
+  JOIN_VARIABLES,
+  type Role,
+  ROLES,
+  ROUTER_NODE_UNIT,
+  SETTINGS_DIRECTORY,
+  UNIT_DIRECTORY,
+} from '../installer/layout';
+import { parseVariableList } from '../installer/system/environment-file';
+import { type Account, type Machine } from '../installer/system/machine';
+
+/** The part of the operating system that the selection of a service needs. */
+export type Host = Pick<Machine, 'variables' | 'at' | 'run' | 'actAs'> & { readonly uid: number };
+
+interface Layout extends Role {
+  /** The file or directory that distinguishes a service from a unit that is only prepared. */
+  readonly evidence: string;
+}
+
+const LAYOUTS: readonly Layout[] = [
+  { ...ROLES.maintainer, evidence: `${ROLES.maintainer.directory}/fleet` },
+  { ...ROLES.coordinator, evidence: COORDINATOR_SETTINGS },
+  { ...ROLES.node, otherUnits: [], evidence: JOIN_VARIABLES },
+  {
+    ...ROLES.node,
+    service: ROUTER_NODE_UNIT,
+    otherUnits: [],
+    directory: '/var/lib/secagg-router-node',
+    evidence: `${SETTINGS_DIRECTORY}/router-node.json`,
+  },
+];
+
+export interface Service extends Role {
+  readonly account: Account;
+  /** False if the unit is only prepared, or if it has been removed and only its directory remains. */
+  readonly isInstalled: boolean;
+  /** The unit's `Environment`, or undefined if systemd does not respond to this user. */
+  readonly variables: Readonly<Record<string, string>> | undefined;
+  readonly environmentFiles: readonly string[];
+}
+
+const hasUnit = (at: Host['at'], { service }: Role): boolean => existsSync(at(`${UNIT_DIRECTORY}/${service}`));
+const hasFiles = (at: Host['at'], layout: Role): boolean => hasUnit(at, layout) || existsSync(at(layout.directory));
+
+/** Lists the services whose unit or directory exists. Their `directory` is a path on the host. */
+export function listServices(host: Host): Service[] {
+  return LAYOUTS.filter((layout) => hasFiles(host.at, layout)).flatMap(({ evidence, ...layout }) => {
+    const unit = showUnit(host, layout.service, ['LoadState', 'User', 'Group', 'Environment', 'EnvironmentFiles']);
+    const isLoaded = unit?.LoadState?.[0] === 'loaded';
+    const user = isLoaded ? unit.User?.[0] || 'root' : layout.user;
+    const account = findAccount(host, user, isLoaded ? unit.Group?.[0] : undefined);
+    if (!account) return [];
+    const variables = unit && parseVariableList(unit.Environment?.[0] ?? '');
+    const settings = evidence.endsWith('.json') ? variables?.SECAGG_CONFIG : undefined;
+    return {
+      ...layout,
+      directory: host.at(layout.directory),
+      user,
+      account,
+      isInstalled: hasUnit(host.at, layout) && mayExist(settings ?? host.at(evidence)),
+      variables,
+      environmentFiles: (unit?.EnvironmentFiles ?? []).flatMap(
+        (line) => /^(.+) \(ignore_errors=/.exec(line)?.[1] ?? [],
+      ),
+    };
+  });
+}
+
+/** Returns the `ActiveState` of each of the service's units, if systemd responds. */
+export const readUnitStates = (host: Host, { service, otherUnits }: Role): Record<string, string | undefined> =>
+  Object.fromEntries(
+    [service, ...otherUnits].map((unit) => [unit, showUnit(host, unit, ['ActiveState'])?.ActiveState?.[0]]),
+  );
+
+/** A property can have several lines. An ordinary user cannot query systemd on a machine without D-Bus. */
+function showUnit(host: Host, unit: string, names: readonly string[]): Partial<Record<string, string[]>> | undefined {
+  const { status, stdout } = host.run(['systemctl', 'show', `--property=${names.join()}`, unit]);
+  if (status !== 0) return undefined;
+  const properties: Partial<Record<string, string[]>> = {};
+  for (const [, name, value] of stdout.matchAll(/^(\w+)=(.*)$/gm)) (properties[name] ??= []).push(value);
+  return properties;
+}
+
+function findAccount(host: Host, user: string, group: string | undefined): Account | undefined {
+  const lookUp = (database: string, name: string): string[] => host.run(['getent', database, name]).stdout.split(':');
+  const [, , uid, ownGid] = lookUp('passwd', user);
+  const gid = (group && lookUp('group', group)[2]) || ownGid;
+  return uid === undefined ? undefined : { uid: Number(uid), gid: Number(gid) };
+}
+
+/** Follows no link at the end of the path. A path that this user cannot inspect may exist. */
+function mayExist(path: string): boolean {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+  } catch {
+    return true;
+  }
+}
