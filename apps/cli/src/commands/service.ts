@@ -31,7 +31,10 @@ const createInstallCommand = () =>
     .option('--no-start', 'prepare the machine, even without a fleet, but neither start nor enable the service')
     .option(...dryRunOption)
     .option('--host <name>', "install the nginx site for this name, or renew the site's certificate")
-    .option('--cert <file>', "the site's TLS certificate, followed by its chain")
+    .option(
+      '--cert <file>',
+      "the site's TLS certificate, followed by its chain; certbot's live/NAME/fullchain.pem is linked, and other files are copied",
+    )
     .option('--key <file>', "the certificate's private key");
 
 function installCommand(): Command {

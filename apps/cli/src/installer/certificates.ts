@@ -2,9 +2,11 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { INSTALLED_CA, listDefaultAuthorities, parseCertificates, readAuthorities } from '@secagg/host';
 import { decodeKeyText } from '@secagg/schema/internal';
 import { readBytes } from '../files';
 import { CommandError } from '../output';
+import { type Machine } from './system/machine';
 
 /** A system's whole bundle of authorities has about 200 kB. */
 const MAX_BYTES = 2 ** 22;
@@ -28,11 +30,21 @@ export function readCertificateChain(file: string): X509Certificate[] {
 
 export const toPem = (chain: readonly X509Certificate[]): string => chain.map(String).join('');
 
+/** Returns the roots that the machine's services will know. The certificates of `--ca` replace the installed ones. */
+export const listTrusted = (machine: Machine, ca: string | undefined): X509Certificate[] => [
+  ...listDefaultAuthorities(),
+  ...(ca === undefined ? readAuthorities(machine.at(INSTALLED_CA)) : parseCertificates(ca)),
+];
+
+export const isValidFor = (certificate: X509Certificate, host: string): boolean =>
+  (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
+
 export interface ServerIdentity {
   readonly host: string;
-  readonly chain: string;
+  /** The path of the certificates, as the operator has given it. */
+  readonly file: string;
+  readonly certificates: readonly X509Certificate[];
   readonly key: string;
-  readonly fingerprint: string;
 }
 
 /** @throws CommandError if clients would reject the certificate, which `nginx -t` does not check */
@@ -42,7 +54,7 @@ export function readServerIdentity(host: string, certificateFile: string, keyFil
   const key = readPrivateKey(keyFile);
   if (!leaf.checkPrivateKey(key))
     throw new CommandError(`${keyFile} is not the key of the first certificate in ${certificateFile}`);
-  if ((isIP(host) ? leaf.checkIP(host) : leaf.checkHost(host)) === undefined)
+  if (!isValidFor(leaf, host))
     throw new CommandError(
       `${certificateFile} is not valid for ${host}, only for ${leaf.subjectAltName ?? leaf.subject.replaceAll('\n', ', ')}`,
     );
@@ -51,7 +63,7 @@ export function readServerIdentity(host: string, certificateFile: string, keyFil
       `${certificateFile} is valid only from ${leaf.validFrom} to ${leaf.validTo}; renew it, or correct the clock`,
     );
   const pem = String(key.export({ type: 'pkcs8', format: 'pem' }));
-  return { host, chain: toPem(chain), key: pem, fingerprint: leaf.fingerprint256 };
+  return { host, file: certificateFile, certificates: chain, key: pem };
 }
 
 function readPrivateKey(file: string): KeyObject {

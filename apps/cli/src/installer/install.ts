@@ -13,6 +13,7 @@ import { planRemoval } from './removal';
 import { checkLocation, checkSystem } from './requirements';
 import { type Machine } from './system/machine';
 import { isStarted } from './system/systemd';
+import { reportTls } from './tls-report';
 import { planUpgrade } from './upgrade';
 
 const LOCK_DIRECTORY = '/run/secagg-installer';
@@ -28,6 +29,9 @@ export interface ServiceReport extends WithWarnings {
   /** The files and commands, in order. */
   readonly steps: readonly string[];
   readonly paths: Readonly<Record<string, string>>;
+  /** When the certificate that the nginx site serves expires. */
+  readonly tls_expires?: string;
+  readonly tls_renewal?: Plan['tlsRenewal'];
   /** The output of `secagg join`. */
   readonly node?: Joined;
   readonly next?: NextStep;
@@ -44,6 +48,7 @@ export const install = (machine: Machine, request: InstallRequest, isDryRun: boo
       plan.next = {
         purpose: 'restore any files and data (docs/guide/recover.md), and then repeat this command without --no-start',
       };
+    plan.finish = async () => void (plan.tlsExpires = await reportTls(plan, request, isDryRun));
   });
 
 export const remove = (machine: Machine, role: RoleName, isDryRun: boolean): Promise<ServiceReport> =>
@@ -54,7 +59,7 @@ async function execute(machine: Machine, isDryRun: boolean, build: (plan: Plan) 
   const plan = new Plan(machine);
   if (isDryRun) {
     build(plan);
-    return addWarnings({ dry_run: true as const, steps: plan.steps, paths: plan.paths }, plan.warnings);
+    return { dry_run: true, ...(await summarise(plan)) };
   }
   const buildAndApply = (): Promise<void> => {
     build(plan);
@@ -63,5 +68,11 @@ async function execute(machine: Machine, isDryRun: boolean, build: (plan: Plan) 
   mkdirSync(machine.at(LOCK_DIRECTORY), { recursive: true, mode: 0o700 });
   const busyMessage = 'another secagg service command is running; try again when it has finished';
   await withFileLock(machine.at(LOCK_DIRECTORY), buildAndApply, { busyMessage });
-  return addWarnings({ steps: plan.steps, paths: plan.paths, node: plan.node, next: plan.next }, plan.warnings);
+  return { ...(await summarise(plan)), node: plan.node, next: plan.next };
+}
+
+async function summarise(plan: Plan): Promise<ServiceReport> {
+  await plan.finish?.();
+  const { steps, paths, tlsExpires, tlsRenewal } = plan;
+  return addWarnings({ steps, paths, tls_expires: tlsExpires, tls_renewal: tlsRenewal }, plan.warnings);
 }

@@ -31,6 +31,11 @@ export class Plan {
   /** The locations to report, by label. */
   readonly paths: Record<string, string> = {};
   next?: NextStep;
+  /** Reads the resulting state for the report. It also runs after a dry run, so it must change nothing. */
+  finish?: () => Promise<void>;
+  tlsExpires?: string;
+  /** How the certificate of the nginx site is renewed. */
+  tlsRenewal?: 'certbot' | 'manual';
   /** The output of `join`, once that step has run. */
   node?: Joined;
   private readonly changes: Change[] = [];

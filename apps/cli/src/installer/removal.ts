@@ -1,5 +1,6 @@
 /** `secagg service remove`, which deletes only what an installation can recreate. */
-import { planSiteRemoval, TLS_DIRECTORY } from './coordinator/nginx-site';
+import { planSiteRemoval } from './coordinator/nginx-site';
+import { TLS_DIRECTORY } from './coordinator/tls-files';
 import { BACKUP_DIRECTORY, LINK, listUnits, PREFIX, type Role, type RoleName, SETTINGS_DIRECTORY } from './layout';
 import { type Plan } from './plan';
 import { CA_FILE } from './private-ca';

@@ -1,7 +1,8 @@
 /** The nginx of a test machine, which serves its files as they were at its last start or reload. */
-import { X509Certificate } from 'node:crypto';
+import { type X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseCertificates } from '@secagg/host';
 
 export const SITE = '/etc/nginx/conf.d/secagg.conf';
 export const NGINX_MAIN = '/etc/nginx/nginx.conf';
@@ -35,9 +36,10 @@ export class NginxDouble {
     }
   }
 
-  getFingerprint(): string | undefined {
+  getChain(): X509Certificate[] {
     const { certificate } = this.served;
-    return this.isRunning && certificate ? new X509Certificate(certificate).fingerprint256 : undefined;
+    if (!this.isRunning || !certificate) throw new Error('connect ECONNREFUSED 127.0.0.1:443');
+    return parseCertificates(certificate);
   }
 
   private read(path: string): string | undefined {

@@ -183,7 +183,7 @@ export class TestMachine implements Machine {
 
   actAs = <Result>(account: Account, act: () => Result): Result => this.files.actAs(account, act);
   isListening = (): boolean => true;
-  fetchFingerprint = (): Promise<string | undefined> => Promise.resolve(this.nginx.getFingerprint());
+  fetchChain: Machine['fetchChain'] = async () => this.nginx.getChain();
   pause = (): Promise<void> => Promise.resolve();
 
   /** Checks what must be true after every successful command. */

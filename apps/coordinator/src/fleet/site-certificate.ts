@@ -1,7 +1,13 @@
 /** Watches the TLS certificate that the nginx site of `secagg service install` serves for this coordinator. */
-import { basename, join } from 'node:path';
 import { type Condition } from '@secagg/conditions';
-import { checkExpiries, checkSite, type Environment, type TlsExpiry, tlsUnchecked } from '@secagg/host';
+import {
+  checkExpiries,
+  checkSite,
+  type Environment,
+  findMachineRoot,
+  type TlsExpiry,
+  tlsUnchecked,
+} from '@secagg/host';
 
 /** A renewal ends the warning within this time. Each check is one local handshake. */
 export const SITE_CHECK_INTERVAL_MS = 5000;
@@ -13,9 +19,8 @@ export class SiteCertificate {
   private readonly root: string | undefined;
 
   /** Only the coordinator of the shipped unit is behind the site. A trial on the same machine is not. */
-  constructor({ RUNTIME_DIRECTORY: directories }: Environment) {
-    const directory = directories?.split(':').find((path) => basename(path) === 'secagg-database');
-    this.root = directory && join(directory, '../..');
+  constructor(environment: Environment) {
+    this.root = findMachineRoot(environment);
   }
 
   async refresh(): Promise<void> {

@@ -115,13 +115,12 @@ export { CONTACT_CONDITIONS, RAISE_VERSIONS } from './contact-conditions';
 export { contactProblem, isTlsCode } from './contact-problem';
 export {
   buildPath,
-  type CertificatePath,
   isSelfSigned,
   listDefaultAuthorities,
   parseCertificates,
   readAuthorities,
 } from './tls/certificate-path';
-export { fetchServedChain, findSiteAddress, type SiteAddress } from './tls/served-chain';
+export { fetchServedChain, findSiteAddress, INSTALLED_CA, NGINX_SITE, type SiteAddress } from './tls/served-chain';
 export { checkSite } from './tls/site-check';
 export { describeExpiry, tlsUnchecked } from './tls/tls-conditions';
 export { checkExpiries, getExpiry, listExpiries, ReceivedCertificates, type TlsExpiry } from './tls/tls-expiry';

@@ -1,14 +1,12 @@
 /** The machine on which this process runs. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { isIP } from 'node:net';
-import { connect } from 'node:tls';
 import { pause } from '@secagg/client';
+import { fetchServedChain } from '@secagg/host';
 import { type Account, type Machine, NOT_FOUND, type Outcome, type RunOptions, SYSTEM_PATH } from './machine';
 
 const COMMAND_TIMEOUT_MS = 300_000;
 const MAX_OUTPUT_BYTES = 2 ** 28;
-const HANDSHAKE_TIMEOUT_MS = 1000;
 /** The state of a listening socket in /proc/net/tcp. */
 const LISTEN = '0A';
 
@@ -60,18 +58,6 @@ function isListening(pid: number): boolean {
   }
 }
 
-const fetchFingerprint = (host: string): Promise<string | undefined> =>
-  new Promise((resolve) => {
-    const servername = isIP(host) ? undefined : host;
-    // The caller compares the certificate itself, and the connection carries no data.
-    const socket = connect({ host: '127.0.0.1', port: 443, servername, rejectUnauthorized: false }, () => {
-      resolve(socket.getPeerCertificate().fingerprint256);
-      socket.destroy();
-    });
-    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => socket.destroy());
-    for (const event of ['error', 'close']) socket.on(event, () => resolve(undefined));
-  });
-
 export const getLocalMachine = (): Machine => ({
   variables: process.env,
   isRoot: isRoot(),
@@ -80,6 +66,6 @@ export const getLocalMachine = (): Machine => ({
   run,
   actAs,
   isListening,
-  fetchFingerprint,
+  fetchChain: fetchServedChain,
   pause,
 });

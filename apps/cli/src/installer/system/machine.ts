@@ -1,5 +1,6 @@
 /** Everything that the installer needs from the operating system, so that specs can run it without root or systemd. */
-import { type Environment, shellQuote } from '@secagg/host';
+import { type X509Certificate } from 'node:crypto';
+import { type Environment, shellQuote, type SiteAddress } from '@secagg/host';
 import { CommandError } from '../../output';
 
 export interface Account {
@@ -35,8 +36,8 @@ export interface Machine {
   actAs<Result>(account: Account, act: () => Result): Result;
   /** Returns true if the process listens on a TCP port. */
   isListening(pid: number): boolean;
-  /** Returns the SHA-256 fingerprint of the certificate that port 443 of this machine serves for a host name. */
-  fetchFingerprint(host: string): Promise<string | undefined>;
+  /** Returns the certificates that a site of this machine serves, and rejects if it does not respond. */
+  fetchChain(site: SiteAddress): Promise<X509Certificate[]>;
   pause(ms: number): Promise<void>;
 }
 

@@ -6,14 +6,26 @@ import { NODE_FORMS } from './node';
 
 const HIDDEN = hide<ServiceReport>('dry_run', 'steps', 'paths', 'node', 'next');
 
-function summarise({ dry_run: isDryRun, steps, paths, next }: ServiceReport, title: string): Summary {
+const RENEWALS = {
+  certbot: 'by certbot, which then reloads nginx',
+  manual: 'by hand: install the coordinator again with the new files',
+};
+
+function summarise(
+  { dry_run: isDryRun, steps, paths, tls_renewal: renewal, next }: ServiceReport,
+  title: string,
+): Summary {
   if (isDryRun)
     return {
       title: 'Nothing was changed. Without --dry-run, the command would:',
       fields: HIDDEN,
       verbatim: steps.join('\n'),
     };
-  return { title, fields: { ...HIDDEN, ...paths }, next: next && [next.purpose, next.command] };
+  return {
+    title,
+    fields: { ...HIDDEN, ...paths, tls_renewal: renewal && RENEWALS[renewal] },
+    next: next && [next.purpose, next.command],
+  };
 }
 
 const installed: TerminalForm<ServiceReport> = (report, invocation) => {
