@@ -123,6 +123,8 @@ onLinux('a machine of 0.15.0', () => {
   beforeEach(() => {
     for (const name of NAMES) machine.write(`${UNITS}/${name}`, readReleased('0.15.0', name));
     machine.write(SITE, toSite(readReleased('0.15.0', 'secagg.conf')));
+    machine.write('/etc/nginx/tls/fleet.test.pem', readFileSync(createCertificate().cert, 'utf8'));
+    machine.nginx.control('reload');
     machine.addUser('secagg');
     machine.running.add('secagg-router-node.service');
   });
