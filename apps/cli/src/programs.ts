@@ -28,6 +28,12 @@ export const BACK_UP_FOR_TIMER = '--back-up-for-timer';
 /** The first argument of a child process that runs a command as a service's user. See installed/worker.ts. */
 export const RUN_AS_WORKER = '--run-as-worker';
 
+/**
+ * Replaces the URL of `join` in secagg-join.service, because every user can read a process's arguments, and the URL may
+ * contain a password. Installed units contain this text.
+ */
+export const URL_FROM_UNIT = 'env:COORDINATOR_URL';
+
 /** The message with which the parent stops such a service. */
 export const STOP_MESSAGE = 'stop';
 

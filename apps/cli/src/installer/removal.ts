@@ -21,7 +21,7 @@ export function planRemoval(plan: Plan, role: Role): void {
   else plan.run('systemctl', 'disable', '--now', ...units);
   for (const unit of units) {
     if (readProperty(plan.machine, unit, 'ActiveState') === 'failed') plan.run('systemctl', 'reset-failed', unit);
-    planSavedEdits(plan, unit);
+    if (planSavedEdits(plan, unit) !== undefined) planUnitCopy(plan, unit);
     plan.remove(locateUnit(unit));
   }
   plan.run('systemctl', 'daemon-reload');
@@ -37,4 +37,11 @@ export function planRemoval(plan: Plan, role: Role): void {
   for (const [label, path] of Object.entries(retained)) if (plan.exists(path)) plan.paths[label] = path;
   if (role.name === 'node')
     plan.next = { purpose: 'if you are leaving the fleet, ask its operator to revoke the node' };
+}
+
+/** A removal must not fail because a drop-in cannot express an edit. */
+function planUnitCopy(plan: Plan, unit: string): void {
+  const copy = `${locateUnit(unit)}.removed`;
+  plan.write(copy, plan.read(locateUnit(unit)) ?? '', 0o600);
+  plan.warnings.push(`a later installation would not retain all your edits of ${unit}, so ${copy} has the whole unit`);
 }

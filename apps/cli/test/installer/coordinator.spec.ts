@@ -160,6 +160,18 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
       expect(machine.listAccess('/etc/secagg')['monitor.key']).toBe('secagg:secagg 600');
     });
 
+    it.each([
+      ['corrects', 'SECAGG_DATA_DIR', '/var/lib/secagg-coordinator'],
+      ['retains', 'OTHER', 'data'],
+    ])('%s a relative dataDir if the unit sets %s', async (_, variable, dataDir) => {
+      const unit = '/etc/systemd/system/secagg-coordinator.service';
+      machine.write(unit, machine.read(unit).replace(' SECAGG_DATA_DIR', ` ${variable}`));
+      machine.run(['systemctl', 'daemon-reload']);
+      machine.write(SETTINGS, JSON.stringify({ ...machine.readJson(SETTINGS), dataDir: 'data' }));
+      await machine.install('coordinator');
+      expect(machine.readJson(SETTINGS)).toMatchObject({ dataDir });
+    });
+
     it('completes an interrupted installation', async () => {
       const before = machine.listFiles();
       for (const path of [SETTINGS, '/etc/secagg/roster.cbor', SITE]) rmSync(machine.at(path));

@@ -138,7 +138,12 @@ onLinux('a machine of 0.15.0', () => {
   it('restarts only the running service, and enables none', async () => {
     await machine.install();
     expect([[...machine.systemd.processes.keys()], [...machine.enabled]]).toEqual([[NAMES[3]], []]);
-    expect(machine.systemd.processes.get(NAMES[3])?.variables).toHaveProperty('SECAGG_MONITOR_TOKEN_FILE');
+  });
+
+  it('restarts a service with its new unit', async () => {
+    machine.running.add(NAMES[0]);
+    await machine.install();
+    expect(machine.systemd.processes.get(NAMES[0])?.definition.RuntimeDirectory).toEqual(['secagg-database']);
   });
 
   it('leaves an enabled service stopped, but ready to start', async () => {

@@ -40,7 +40,7 @@ describe.each(readdirSync(RELEASED_UNITS))('the files of %s', (version) => {
   const units = readdirSync(join(RELEASED_UNITS, version)).filter((name) => name.startsWith('secagg-'));
 
   it.each(units)('include an unedited %s', (unit) => {
-    expect(extractEdits(readReleased(version, unit), readShipped(`systemd/${unit}`))).toBe('');
+    expect(extractEdits(unit, readReleased(version, unit), () => false)).toEqual({ dropIn: '', lost: [] });
   });
 
   it('include an unedited site', () => {
@@ -50,13 +50,15 @@ describe.each(readdirSync(RELEASED_UNITS))('the files of %s', (version) => {
 });
 
 describe('an edited unit', () => {
-  const shipped = readShipped('systemd/secagg-coordinator.service');
+  const UNIT = 'secagg-coordinator.service';
+  const shipped = readShipped(`systemd/${UNIT}`);
+  const toDropIn = (text: string): string => extractEdits(UNIT, text, () => false).dropIn;
 
   it('replaces a changed command instead of adding a second', () => {
     const edited = shipped
       .replace('ExecStart=', 'ExecStart=/bin/wrap\\\n')
       .replace('Wants=', 'Requires=db.service\nWants=');
-    expect(extractEdits(edited, shipped)).toBe(
+    expect(toDropIn(edited)).toBe(
       '[Unit]\nRequires=db.service\n[Service]\nExecStart=\nExecStart=/bin/wrap /opt/secagg/bin/secagg coordinator\n',
     );
   });
@@ -67,10 +69,25 @@ describe('an edited unit', () => {
     fc.assert(
       fc.property(position, fc.constantFrom('\n', '\r\n'), (at, ending) => {
         const edited = [...lines.slice(0, at), '# A note', ' Nice=5', ...lines.slice(at)].join(ending);
-        expect(extractEdits(edited, shipped)).toBe('[Service]\nNice=5\n');
+        expect(toDropIn(edited)).toBe('[Service]\nNice=5\n');
       }),
     );
   });
+
+  it('retains the quotes of a variable', () =>
+    expect(toDropIn(shipped.replace('NODE_ENV', `"A=1 \\" 2" B='3 4' NODE_ENV`))).toBe(
+      `[Service]\nEnvironment="A=1 \\" 2"\nEnvironment=B='3 4'\n`,
+    ));
+
+  it.each([
+    ['ProtectHome', 'no'],
+    ['PrivateTmp', 'no'],
+    ['WorkingDirectory', ''],
+    ['SystemCallFilter', ''],
+    ['CapabilityBoundingSet', '~'],
+  ])('restores the default of a deleted %s', (name, value) =>
+    expect(toDropIn(shipped.replace(new RegExp(`^${name}=.*`, 'gm'), ''))).toBe(`[Service]\n${name}=${value}\n`),
+  );
 });
 
 describe('the current site', () => {

@@ -28,11 +28,16 @@ export const isEnabled = (machine: Machine, unit: string): boolean =>
  */
 export function readUnitVariables(machine: Machine, unit: string, ignoredFile?: string): Record<string, string> {
   const variables = parseVariableList(readProperty(machine, unit, 'Environment'));
-  for (const [, file] of readProperty(machine, unit, 'EnvironmentFiles').matchAll(/^(.+) \(ignore_errors=/gm))
-    if (file !== ignoredFile && existsSync(machine.at(file)))
-      Object.assign(variables, parseVariables(readFileSync(machine.at(file), 'utf8')));
+  for (const file of listEnvironmentFiles(machine, unit))
+    if (file !== ignoredFile) Object.assign(variables, readVariableFile(machine, file));
   return variables;
 }
+
+const listEnvironmentFiles = (machine: Machine, unit: string): string[] =>
+  readProperty(machine, unit, 'EnvironmentFiles').match(/^.+(?= \(ignore_errors=)/gm) ?? [];
+
+const readVariableFile = (machine: Machine, file: string): Record<string, string> =>
+  existsSync(machine.at(file)) ? parseVariables(readFileSync(machine.at(file), 'utf8')) : {};
 
 /** The maintainer has no port, and neither does a node that waits to join, so their first log line shows that they run. */
 export type StartSign = 'port' | 'log';
@@ -49,7 +54,7 @@ export async function waitForStart(machine: Machine, unit: string, sign: StartSi
     if (pid !== '0' && readProperty(machine, unit, 'MainPID') === pid) return;
     const cause = readLog(machine, invocation).join('; ') || 'it logged no error';
     throw new CommandError(
-      `${unit} exited while it was starting: ${cause}; correct the cause, and repeat this command (journalctl -u ${unit} has the whole log)`,
+      `${unit} exited while it was starting: ${cause}; ${adviseOnSetting(machine, unit, cause) ?? 'correct the cause'}, and repeat this command (journalctl -u ${unit} has the whole log)`,
     );
   };
   for (let waitedMs = 0; waitedMs < START_TIMEOUT_MS; waitedMs += POLL_MS) {
@@ -59,6 +64,20 @@ export async function waitForStart(machine: Machine, unit: string, sign: StartSi
     if (isRunning) return true;
   }
   return false;
+}
+
+/** A service's error names a setting and its variable, but the configuration file cannot override the unit's value. */
+function adviseOnSetting(machine: Machine, unit: string, cause: string): string | undefined {
+  const variables = readUnitVariables(machine, unit);
+  const name = [...cause.matchAll(/\((SECAGG_\w+)\)/g)].map(([, found]) => found).find((found) => variables[found]);
+  if (name === undefined) return undefined;
+  const file = listEnvironmentFiles(machine, unit).findLast((path) => name in readVariableFile(machine, path));
+  if (file !== undefined) return `${file} sets ${name}, which overrides the configuration file, so change it there`;
+  const example = name.endsWith('_PORT') ? Number(variables[name]) + 1 : 'VALUE';
+  return (
+    `the unit sets ${name}, which overrides the configuration file; to change it, run systemctl edit ${unit}, ` +
+    `add the lines [Service] and Environment=${name}=${example}`
+  );
 }
 
 /** Returns the last messages of one run of a service, apart from routine ones. */
