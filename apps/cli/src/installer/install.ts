@@ -11,6 +11,7 @@ import { type NextStep, Plan } from './plan';
 import { type CommonRequest } from './preparation';
 import { planRemoval } from './removal';
 import { checkLocation, checkSystem } from './requirements';
+import { warnOfSharedUser } from './shared-user';
 import { type Machine } from './system/machine';
 import { isStarted } from './system/systemd';
 import { reportTls } from './tls-report';
@@ -44,6 +45,7 @@ export const install = (machine: Machine, request: InstallRequest, isDryRun: boo
     else if (request.role === 'coordinator') planCoordinator(plan, request);
     else if (request.role === 'maintainer') planMaintainer(plan, request);
     else planUpgrade(plan, request);
+    warnOfSharedUser(plan, request.role);
     if (request.role && !request.start && !isStarted(machine, ROLES[request.role].service))
       plan.next = {
         purpose: 'restore any files and data (docs/guide/recover.md), and then repeat this command without --no-start',

@@ -10,6 +10,7 @@ import { CommandResult } from '../../src/output';
 import { SERVICE_FORMS } from '../../src/terminal/forms/service';
 import { formatSummary } from '../../src/terminal/summary';
 import { secagg } from '../support/secagg';
+import { type UnitProcess } from './systemd-double';
 import { createCertificate, createFleet, TestMachine } from './test-machine';
 
 const DIRECTORY = '/var/lib/secagg-join';
@@ -136,6 +137,41 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     expect(machine.read(`${DIRECTORY}/identity.key.ledger`)).toContain('0.25');
   });
 
+  it("rejects a SECAGG_ID that is not the invitation's", () => {
+    const machine = new TestMachine();
+    machine.variables.SECAGG_ID = 'oslo';
+    return machine.expectRejected('is for lima, but SECAGG_ID is oslo', 'node', [unreachable, getFile('lima')]);
+  });
+
+  it('rejects a second node while the first waits to join', async () => {
+    const machine = new TestMachine();
+    await machine.install('node', [unreachable, getFile('lima')]);
+    machine.variables.SECAGG_ID = 'oslo';
+    await machine.expectRejected('has the node lima', 'node', [unreachable, getFile('oslo')]);
+  });
+
+  it("hides the URL's password from other users", async () => {
+    const [machine, secret] = [new TestMachine(), unreachable.replace('//', '//user:the-password@')];
+    machine.write(VARIABLES, 'SECAGG_LOG_LEVEL=info\n', 0o644);
+    await machine.install('node', [secret, getFile('lima')]);
+    const { definition, variables } = machine.systemd.processes.get('secagg-join.service') as UnitProcess;
+    const command = definition.ExecStart?.[0].replace(/\$\{?(\w+)\}?/g, (_, name: string) => variables[name] ?? '');
+    expect(command).toMatch(/^(?!.*the-password).*secagg join /);
+    expect([variables.COORDINATOR_URL, machine.getMode(VARIABLES)]).toEqual([secret, '600']);
+  });
+
+  it.each([
+    ['node', 'coordinator'],
+    ['coordinator', 'node'],
+  ] as const)('warns of the shared user if the %s precedes the %s', async (...order) => {
+    const machine = new TestMachine();
+    const args = { node: [unreachable, getFile('lima')], coordinator: [join(otherFleet, 'parties/coordinator')] };
+    const warned: boolean[] = [];
+    for (const role of [...order, undefined])
+      warned.push(String((await machine.install(role, role && args[role])).warnings).includes("read the node's keys"));
+    expect(warned).toEqual([false, true, true]);
+  });
+
   it('retains the open monitor port of a node that it replaces', async () => {
     const machine = new TestMachine();
     machine.write(VARIABLES, `COORDINATOR_URL=${unreachable}\n`);
@@ -177,6 +213,13 @@ needsLinux(describe, 'systemd')('installing a node', () => {
 
     it('rejects an option that join.env would undo', () =>
       machine.expectRejected('JOIN_OPTIONS would override --port', 'node', [], { port: 8800 }));
+
+    it('rejects the name of a second node', async () => {
+      machine.variables.SECAGG_ID = 'lima';
+      await machine
+        .expectRejected('SECAGG_ID is lima, but this machine has the node berlin', 'node', [], { port: 8700 })
+        .finally(() => delete machine.variables.SECAGG_ID);
+    });
 
     it("rejects another node's invitation", () =>
       machine.expectRejected('is for lima', 'node', [url, getFile('lima')]));

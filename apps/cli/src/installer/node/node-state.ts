@@ -6,6 +6,7 @@ import { sameDocument } from '@secagg/protocol';
 import { invitationMessage, type InvitationToken } from '@secagg/schema';
 import { readAuthorityKey } from '../../authority/directory/fleet-directory';
 import { getInvitedId, INVITATION_FILE, readInvitationFile } from '../../invitation-format/invitation-file';
+import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { listInvitees, readMemberId, readUsedInvitation } from '../../joining/join-source';
 import { type PendingJoin, readPendingJoin } from '../../joining/pending-join';
 import { type NodeSettings, readNodeSettings } from '../../node/node-directory';
@@ -57,11 +58,31 @@ export function selectInvitation(file: string, id: string | undefined): Invitati
   );
 }
 
-/** Makes the checks that need no coordinator. */
-export function checkInvitation(state: NodeState, token: InvitationToken): void {
+/**
+ * Rejects a command for a second node, whose options would otherwise apply to the first.
+ * @param chosen the value of SECAGG_ID in the operator's shell
+ */
+export function checkChosenName({ id, pending }: NodeState, chosen: string | undefined): void {
+  const installed = id ?? (pending && getInvitedId(parseAnyInvitation(pending.invitation)));
+  if (chosen?.trim() && installed !== undefined && chosen.trim() !== installed)
+    throw new CommandError(
+      `SECAGG_ID is ${chosen.trim()}, but this machine has the node ${installed}, and the service runs only one; to ` +
+        `change ${installed}, unset SECAGG_ID; ${REPLACE_NODE}`,
+    );
+}
+
+/**
+ * Makes the checks that need no coordinator.
+ * @param chosen the value of SECAGG_ID in the operator's shell
+ */
+export function checkInvitation(state: NodeState, token: InvitationToken, chosen: string | undefined): void {
   const id = getInvitedId(token);
   if (state.id !== undefined && state.id !== id)
     throw new CommandError(`the invitation is for ${id}, but this machine has the node ${state.id}; ${REPLACE_NODE}`);
+  if (chosen?.trim() && chosen.trim() !== id)
+    throw new CommandError(
+      `the invitation is for ${id}, but SECAGG_ID is ${chosen.trim()}; pass that node's file, or unset SECAGG_ID`,
+    );
   const { not_after_ms: expiresAtMs } = invitationMessage.decode(token.invitation.body);
   if (!isUsed(state, token) && expiresAtMs < Date.now())
     throw new CommandError(

@@ -1,6 +1,7 @@
 /** Plans `secagg service install node`. */
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { parseServiceUrl } from '@secagg/client';
 import { type Environment, toVariableName } from '@secagg/host';
 import { type InvitationToken } from '@secagg/schema';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
@@ -16,7 +17,7 @@ import { parseVariables, setVariables } from '../system/environment-file';
 import { isEnabled, isStarted, readUnitVariables } from '../system/systemd';
 import { planStart } from '../units';
 import { planMembership, SHARED_INVITATIONS } from './membership';
-import { checkInvitation, type NodeState, readNodeState, selectInvitation } from './node-state';
+import { checkChosenName, checkInvitation, type NodeState, readNodeState, selectInvitation } from './node-state';
 
 const ROLE = ROLES.node;
 
@@ -48,6 +49,7 @@ export function planNode(plan: Plan, request: NodeRequest): void {
     throw new CommandError(`${ROUTER_NODE_UNIT} already runs this machine's node; to upgrade it, omit the role`);
 
   const state = readNodeState(machine);
+  checkChosenName(state, machine.variables.SECAGG_ID);
   const previousUrl = configured.COORDINATOR_URL || (state.settings?.coordinatorUrl as string | undefined);
   const url = request.url ?? previousUrl;
   const token = findInvitation(plan, request, state, configured);
@@ -55,7 +57,7 @@ export function planNode(plan: Plan, request: NodeRequest): void {
     throw new UsageError(
       "this machine has no node; pass the coordinator's URL and your invitation file, or --no-start",
     );
-  if (token) checkInvitation(state, token);
+  if (token) checkInvitation(state, token, machine.variables.SECAGG_ID);
   const options = { ...findSavedOptions(plan, request, state), ...checkOptions(request.options, configured) };
 
   // An existing monitor port stays open, because a remote Prometheus may rely on it.
@@ -66,8 +68,11 @@ export function planNode(plan: Plan, request: NodeRequest): void {
     COORDINATOR_URL: serviceUrl(url),
     ...(isNewPort && !hasHost && { SECAGG_MONITOR_HOST: '127.0.0.1' }),
   };
-  const planVariables = (): void =>
+  const planVariables = (): void => {
     plan.edit(JOIN_VARIABLES, setVariables(text ?? '', changes), `set ${Object.keys(changes).join(' and ')}`, 0o600);
+    if (parseServiceUrl(url).authorization && text !== undefined && statSync(machine.at(JOIN_VARIABLES)).mode & 0o004)
+      plan.run('chmod', '600', JOIN_VARIABLES);
+  };
   const variables = { ...proxy, ...configured };
   // After an interrupted join, a new node would look like an existing one. A member moves only once `join` has succeeded.
   if (state.id === undefined) planVariables();
