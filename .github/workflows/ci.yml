@@ -11,7 +11,7 @@ on:
   workflow_call:
     inputs:
       skip-scheduled:
-        description: Omit the weekly tier, even if the calling workflow was started manually.
+        description: Omit the job `scheduled`, even if the calling workflow was started manually.
         type: boolean
         default: false
       skip-untested-systems:
@@ -107,14 +107,15 @@ jobs:
       - run: npm run soak
         if: ${{ !cancelled() }}
 
-  # These specs boot machines with systemd, so they skip themselves in the unprivileged container above.
+  # These specs boot machines with systemd, so they skip themselves in the unprivileged container above. A release
+  # also runs them, because the other specs replace systemd with a double.
   systemd:
-    if: github.event_name == 'schedule' || (github.event_name == 'workflow_dispatch' && !inputs.skip-scheduled)
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     runs-on: ubuntu-latest
     container:
       image: node:24-bookworm
       options: --init --privileged
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
         with:

@@ -18,7 +18,7 @@ type Variables = Record<string, string>;
 interface Workflow {
   readonly env: Variables;
   readonly permissions: Variables;
-  readonly jobs: Record<string, { permissions?: Variables; steps?: { name?: string; run?: string }[] }>;
+  readonly jobs: Record<string, { if?: string; permissions?: Variables; steps?: { name?: string; run?: string }[] }>;
 }
 
 const readText = (...path: string[]) => readFileSync(join(...path), 'utf8');
@@ -53,6 +53,15 @@ describe('the release workflow', () => {
     expect(Object.values(jobs).filter((job) => /(macos|windows)-latest/.test(JSON.stringify(job)))).toMatchObject([
       { if: '${{ !inputs.skip-untested-systems }}' },
     ]);
+  });
+
+  it.each(['TEST_REQUIRE_SYSTEMD'])('runs the job with %s for a tag and in a dry run', (variable) => {
+    const { jobs } = parse(readText(workspace, '.github/workflows/ci.yml')) as Workflow;
+    const [job] = Object.values(jobs).filter((candidate) => JSON.stringify(candidate).includes(variable));
+    expect(job.if?.split(' || ')).toEqual(
+      expect.arrayContaining(["github.ref_type == 'tag'", "github.event_name == 'workflow_dispatch'"]),
+    );
+    expect(job).not.toHaveProperty('continue-on-error');
   });
 
   it('publishes every image of the Dockerfile', () => {
