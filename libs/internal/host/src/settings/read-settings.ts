@@ -199,9 +199,10 @@ class SettingsReader {
    * Resolves a path against the configuration file's directory. Older releases used the working directory, so a path
    * that exists only there is rejected to avoid starting with an empty data directory.
    */
-  private resolvePath(value: string, { path }: Setting, directory: string): string {
+  private resolvePath(value: string, { path, variable }: Setting, directory: string): string {
     const found = resolve(directory, value);
-    if (!isAbsolute(value) && !existsSync(found) && existsSync(resolve(value)))
+    const isOverridden = variable !== undefined && Boolean(this.environment[variable]);
+    if (!isOverridden && !isAbsolute(value) && !existsSync(found) && existsSync(resolve(value)))
       this.problem(
         path,
         `${value} exists in the working directory, but relative paths are resolved against the configuration ` +
