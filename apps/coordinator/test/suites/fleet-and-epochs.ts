@@ -147,5 +147,22 @@ export function testFleetAndEpochs(store: Store): void {
     it('returns no work to an unknown party', async () => {
       expect(await running.client.work('stranger', { waitMs: 50 })).toBeUndefined();
     });
+
+    it('holds an idle poll, and then returns an unacknowledged certificate', async () => {
+      const { client } = running;
+      const [identity] = fleet.routers;
+      const member = new HttpMember(fleet.view, identity);
+      const serving = member.serve(() => running.origin);
+      await until(async () => (await client.currentEpoch()) !== undefined);
+      member.stop();
+      await serving;
+
+      const startMs = performance.now();
+      const reply = await client.work(identity.id, { waitMs: 300 });
+      expect(performance.now() - startMs).toBeGreaterThan(250);
+      expect(reply?.work).toMatchObject({ items: [], epoch_certificates: [expect.anything()] });
+      expect(await client.work(identity.id, { waitMs: 50, seen: reply?.hash })).toBeUndefined();
+      expect((await client.work(identity.id, { waitMs: 50, seen: 'earlier' }))?.hash).toBe(reply?.hash);
+    });
   });
 }

@@ -127,18 +127,22 @@ const ROLES = {
   committee: { poll: 'work', level: 'info', text: 'not serving on the committee' },
 } as const;
 
-/** Waits until the roster gives this node the role. */
+/**
+ * Waits until the roster gives this node the role.
+ * @param isExempt ends the wait if the node can proceed without the role
+ */
 export async function untilOnRoster(
   { context, contact, config, fleet, log, now }: Node,
   role: keyof typeof ROLES,
   viewNow: () => FleetView,
   signal: AbortSignal,
+  isExempt: () => boolean = () => false,
 ): Promise<void> {
   const { poll, level, text } = ROLES[role];
   const joinsByMs = performance.now() + JOINING_MS;
   for (let lastMessage: string | undefined, polls = 1; ; polls++) {
     const problem = certificateProblem(viewNow(), context.identity, role, now());
-    if (problem === undefined) return;
+    if (problem === undefined || isExempt()) return;
     contact.polls.ended(poll);
     const isJoining = performance.now() < joinsByMs && isAwaitingApproval(config, problem);
     if (!isJoining && problem.detail !== lastMessage) {
