@@ -85,6 +85,13 @@ describe('AutoEpochs', () => {
     expect(await check(7000)).toEqual([1, 2, 3, 4]);
   });
 
+  it('doubles the timeout only up to 16 times its setting', async () => {
+    const { check } = setUp();
+    for (const second of [0, 1, 3, 7, 15, 31]) await check(1000 * second);
+    expect(await check(46_999)).toHaveLength(6);
+    expect(await check(47_000)).toHaveLength(7);
+  });
+
   it('replaces an epoch only on expiry, policy change or member revocation', () => {
     const { fleet, state } = setUp();
     fleet.startEpoch(start);

@@ -67,7 +67,10 @@ function createAutoEpochs({ config, runtime, clusters, presence, observer }: Sha
  * Returns the default renewal lead time. A round must fit in one epoch, so the next epoch has to be ready while the
  * longest round still fits in the current one.
  */
-function computeRenewalLead({ epochLifetimeMs, epochSetupTimeoutMs }: Config, durationsMs: readonly number[]): number {
+export function computeRenewalLead(
+  { epochLifetimeMs, epochSetupTimeoutMs }: Pick<Config, 'epochLifetimeMs' | 'epochSetupTimeoutMs'>,
+  durationsMs: readonly number[],
+): number {
   const longest = Math.max(0, ...durationsMs);
   return Math.min(
     Math.floor(epochLifetimeMs / 2),

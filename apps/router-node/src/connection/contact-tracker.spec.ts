@@ -59,6 +59,20 @@ describe('after a response with Retry-After: 120', () => {
     expect(await measureWait()).toBe(120_600);
   });
 
+  it('honours the header for at most two minutes', async () => {
+    const error = new SecaggError('unavailable', 'busy', { retryAfterMs: 3_600_000 });
+    await contact.track(Promise.reject(error)).catch(() => null);
+    expect(await measureWait()).toBeLessThanOrEqual(121_000);
+  });
+
+  it.each([200, 60_000])('limits its own delay to a retryMaxMs of %i', async (retryMaxMs) => {
+    const startMs = Date.now();
+    const waited = new ContactTracker(() => Date.now(), retryMaxMs).backOff(30, controller.signal);
+    await Promise.all([waited, jest.runAllTimersAsync()]);
+    expect(Date.now() - startMs).toBeGreaterThan(retryMaxMs / 2);
+    expect(Date.now() - startMs).toBeLessThanOrEqual(retryMaxMs);
+  });
+
   it("waits for less than a quarter of a round's step", async () => {
     contact.waits.beginRound(announce());
     expect(await measureWait()).toBe(3000);

@@ -5,6 +5,7 @@ import { type ProblemCode, SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { pollPlan } from '../rounds/plan-poller';
 import { CoordinatorContact } from './coordinator-contact';
+import { DenialBreaker } from './denial-breaker';
 
 const POLLS = ['documents', 'rounds', 'work'] as const;
 const ALERT_THRESHOLD = 20;
@@ -104,4 +105,19 @@ it.each([
   await respondWith(error, 3 * MINUTE_MS);
   await respondWith(undefined, 16_000);
   expect(succeeded).toEqual(new Set(POLLS));
+});
+
+it.each([
+  [1000, [1, 4, 18, 72, 72]],
+  [MINUTE_MS, [60, 240, 360, 360, 360]],
+  [HOUR_MS, [360, 360, 360, 360, 360]],
+])('with retryMaxMs %i, pauses for %j seconds', async (retryMaxMs, expected) => {
+  stop.abort();
+  const breaker = new DenialBreaker(retryMaxMs);
+  const sentAtS: number[] = [];
+  for (let second = 0; second <= 1800; second++) {
+    await breaker.send(() => (sentAtS.push(second), Promise.reject(deny('revoked')))).catch(() => undefined);
+    jest.advanceTimersByTime(1000);
+  }
+  expect(sentAtS.slice(1, 6).map((second, i) => second - sentAtS[i])).toEqual(expected);
 });

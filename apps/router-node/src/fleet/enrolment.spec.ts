@@ -1,13 +1,13 @@
 import { generateIdentityKey } from '@secagg/crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { systemRandom } from '@secagg/host';
-import { invite } from '@secagg/protocol';
+import { invite, LocalFleet } from '@secagg/protocol';
 import { createClusterHash, partyId, SecaggError, type Signed } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { pino } from 'pino';
 import { CoordinatorContact } from '../connection/coordinator-contact';
 import { FleetTracker } from '../connection/fleet-tracker';
-import { Enrolment } from './enrolment';
+import { Enrolment, untilOnRoster } from './enrolment';
 
 const log = pino({ level: 'silent' });
 
@@ -62,4 +62,29 @@ it('sends one request for each denied read of the first documents', async () => 
   const fleet = new FleetTracker(new Uint8Array(32), { fleet: read } as never, contact, log, Date.now);
   expect(await countRequests(fleet)).toBe(13);
   expect(read).toHaveBeenCalledTimes(13);
+});
+
+it('checks for its admission every minute, even with a long retryMaxMs', async () => {
+  const local = new LocalFleet({
+    routers: 1,
+    committee: { size: 1, threshold: 1 },
+    random: systemRandom,
+    nowMs: Date.now(),
+  });
+  const identity = { id: partyId.parse('berlin'), secretKey: generateIdentityKey(systemRandom).secretKey };
+  const refresh = jest.fn(() => Promise.resolve());
+  const contact = new CoordinatorContact(Date.now, HOUR_MS);
+  const node = {
+    context: { identity },
+    contact,
+    config: { retryMaxMs: HOUR_MS },
+    fleet: { refresh },
+    log,
+    now: Date.now,
+  };
+  const stop = new AbortController();
+  untilOnRoster(node as never, 'router', () => local.coordinator.state.view, stop.signal).catch(() => undefined);
+  await jest.advanceTimersByTimeAsync(10 * MINUTE_MS);
+  stop.abort();
+  expect(refresh).toHaveBeenCalledTimes(10);
 });

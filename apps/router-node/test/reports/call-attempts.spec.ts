@@ -1,6 +1,6 @@
 /** Checks that a call enters rounds once, however many attempts LiteLLM logs. */
 import { createPayload } from '@secagg/test-support/mock-gateway';
-import { ORDINARY, SharingStore } from '../support/sharing-store';
+import { ORDINARY, PAIR, SharingStore } from '../support/sharing-store';
 import { useTestFolder } from '../support/test-directory';
 
 const NO_SHARING = { shareModels: undefined };
@@ -28,13 +28,15 @@ async function count(...batches: object[][]) {
   return { samples, successes };
 }
 
-it.each([
+const ORDERS: [string, object[][]][] = [
   ['in one batch', [[failure, retry, success]]],
   ['in reverse order', [[success, retry, failure]]],
   ['separately', [[failure], [retry], [success]]],
   ['after the success', [[success], [failure], [retry]]],
   ['twice', [[success], [failure], [success, failure, retry], [retry, failure]]],
-])('counts one failure if the attempts arrive %s', async (_, batches) => {
+];
+
+it.each(ORDERS)('counts one failure if the attempts arrive %s', async (_, batches) => {
   expect(await count(...batches)).toEqual({ samples: 1, successes: 0 });
   expect((await store.service.status()).rowCounts.laterAttempts).toBe(2);
 });
@@ -61,10 +63,12 @@ it('counts the next attempt if the first is skipped', async () => {
   expect(await count([attempt(0, 400), success])).toEqual({ samples: 1, successes: 1 });
 });
 
-it.each([
+const OTHER_CALLS: [string, object][] = [
   ['another key', attempt(4, 200, { metadata: { user_api_key_hash: 'other' } })],
   ['a call ten minutes later', attempt(601, 200)],
-])('counts the same call id of %s separately', async (_, other) => {
+];
+
+it.each(OTHER_CALLS)('counts the same call id of %s separately', async (_, other) => {
   expect(await count([failure], [other])).toEqual({ samples: 2, successes: 1 });
 });
 
@@ -72,6 +76,63 @@ it('gives a call one draw for shared comparisons', async () => {
   await store.restart({ shareDailyRequests: 50 });
   expect((await count([failure], [success])).samples).toBe(0);
   expect(await store.jobs.describe()).toMatchObject({ eligibleToday: 1, drawn: 1 });
+});
+
+describe('if every call is drawn for a comparison', () => {
+  const ALWAYS_DRAW = { shareDailyRequests: 50 };
+  const verdicts = (samples: number) => ({ [PAIR]: expect.objectContaining({ samples, quality_samples: samples }) });
+  beforeEach(() => store.restart(ALWAYS_DRAW));
+
+  /** Reports the batches, completes their comparisons, and returns the sums of the next round. */
+  async function compare(...batches: object[][]) {
+    for (const batch of batches)
+      for (const { id } of (await store.report(batch)).draws)
+        await store.jobs.settle({ id, outcome: { quality: 1, usd: 0 } });
+    return store.runRound();
+  }
+
+  it.each<[string, object[][]]>([...ORDERS, ['after the drawn retry', [[retry], [failure], [success]]]])(
+    'counts only one verdict if the attempts arrive %s',
+    async (_, batches) => {
+      expect(await compare(...batches)).toEqual(verdicts(1));
+      expect(await store.jobs.describe()).toMatchObject({ drawn: 1 });
+    },
+  );
+
+  it('retains a pending comparison if the failure arrives before the verdict', async () => {
+    const { draws } = await store.report([success]);
+    await store.report([failure]);
+    await store.jobs.settle({ id: draws[0].id, outcome: { quality: 1, usd: 0 } });
+    expect(await store.runRound()).toEqual(verdicts(1));
+  });
+
+  it('counts no late failure after the comparison has failed', async () => {
+    const { draws } = await store.report([success]);
+    await store.jobs.settle({ id: draws[0].id, outcome: { failure: 'denied', usd: 0 } });
+    expect(await compare([failure])).toEqual({});
+  });
+
+  it.each([
+    ['failure', failure, success],
+    ['success', success, failure],
+  ])('adds nothing after a restart if a round compared the %s', async (_, first, second) => {
+    expect(await compare([first])).toEqual(verdicts(1));
+    await store.restart(ALWAYS_DRAW);
+    expect(await compare([second])).toEqual({});
+  });
+
+  it('links a retry that runs for an hour', async () =>
+    expect(await compare([{ ...success, endTime: success.endTime + 3600 }], [failure])).toEqual(verdicts(1)));
+
+  it('draws the next attempt if the first is skipped', async () =>
+    expect(await compare([attempt(0, 400), success])).toEqual(verdicts(1)));
+
+  it.each(OTHER_CALLS)('draws the same call id of %s separately', async (_, other) =>
+    expect(await compare([other], [failure])).toEqual(verdicts(2)),
+  );
+
+  it('withdraws the verdict if the hook has routed the drawn attempt', async () =>
+    expect(await compare([success], [{ ...success, secagg: { ranking_id: 'private' } }], [failure])).toEqual({}));
 });
 
 it('limits the draws of a key whatever end users it names', async () => {
