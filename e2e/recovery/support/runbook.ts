@@ -13,10 +13,15 @@ const sections = ['docs/guide/recover.md', 'docs/reference/upgrading.md'].flatMa
   readFileSync(join(__dirname, '../../..', page), 'utf8').split(/^#{2,} /m),
 );
 
+const readSection = (heading: string): string => sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
+
+/** Returns the reasons, such as `key_mismatch`, that the text under a heading tells the reader to look for. */
+export const readReasons = (heading: string): string[] =>
+  [...readSection(heading).matchAll(/`([a-z]+(?:_[a-z]+)+)`/g)].map(([, reason]) => reason);
+
 /** Returns the shell examples under a heading, up to the next heading of any level. */
 export function readExamples(heading: string): Step[][] {
-  const section = sections.find((text) => text.startsWith(`${heading}\n`));
-  const blocks = [...(section ?? '').matchAll(/^```sh\n(.*?)\n```$/gms)];
+  const blocks = [...readSection(heading).matchAll(/^```sh\n(.*?)\n```$/gms)];
   if (blocks.length === 0) throw new Error(`the runbook has no commands under "${heading}"`);
   return blocks.map(([, block]) => parseExample(block));
 }
