@@ -117,7 +117,7 @@ const ROUNDS: readonly AdviceCase[] = [
   {
     reason: 'ready_for_round',
     commands: ['round start'],
-    cause: ({ clock }) => clock.advance(HOUR_MS),
+    cause: (fleet) => fleet.skipTo(Date.now() + HOUR_MS),
     finish: finishOpenRound,
     isFix: true,
   },
@@ -133,7 +133,7 @@ const ROUNDS: readonly AdviceCase[] = [
         command: null,
       });
       await observeAll(fleet, 700);
-      fleet.clock.advance(HOUR_MS);
+      await fleet.skipTo(Date.now() + HOUR_MS);
     },
     finish: finishOpenRound,
     isFix: true,
@@ -159,7 +159,7 @@ const ROUNDS: readonly AdviceCase[] = [
   {
     reason: 'result_overdue',
     commands: ['round start'],
-    cause: ({ clock }) => clock.advance(20 * MINUTE_MS),
+    cause: (fleet) => fleet.skipTo(Date.now() + 20 * MINUTE_MS),
     isFix: true,
   },
   {

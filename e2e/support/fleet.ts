@@ -328,7 +328,7 @@ export class Fleet {
    * Advances the clock, and waits until every connected node has polled again. A skip makes all nodes appear inactive,
    * and a period that the coordinator chooses without a node's mark can start too early for that node.
    */
-  private async skipTo(timeMs: number): Promise<void> {
+  async skipTo(timeMs: number): Promise<void> {
     this.clock.advanceTo(timeMs);
     await withCoordinator(this.url, { directory: this.directory }, (client) => {
       const haveAllPolled = async (): Promise<boolean> => {
