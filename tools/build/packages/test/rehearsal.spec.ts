@@ -1,5 +1,5 @@
 /**
- * Runs the README's trial and then the rehearsal of "Run a fleet", in terminals and from the packed package. Each
+ * Runs the README's trial and then "Rehearse the deployment", in terminals and from the packed package. Each
  * machine is a directory, and nginx terminates TLS. The tests run in order.
  *
  * The commands differ from the printed ones only in their addresses, their period and the package's path.
@@ -34,10 +34,8 @@ const TRAFFIC = {
 };
 
 /** Omits the preparation of the machines, which systemd.scheduled.spec.ts runs. */
-const readSection = (heading: string): string[] =>
-  readGuideCommands('run-a-fleet', heading).filter((line) => !/^#| service install /.test(line));
 const [ENTER, INIT, MAINTAIN, SERVE, JOIN, STATUS, SEND, RESULT, NEXT_RESULT, SCRAPE, CLEAN_UP, ...UNTESTED] =
-  readSection('Rehearse the deployment');
+  readGuideCommands('rehearse', 'Run the rehearsal');
 
 const project = usePackedProject(['secagg']);
 const clock = new ShiftedClock();
@@ -238,7 +236,7 @@ it('tests every command of the rehearsal', () => expect(UNTESTED).toEqual([]));
     // Production has a directory of its own.
     workingDirectories.set('operator', resolveOn('operator', 'production'));
     mkdirSync(resolveOn('operator'));
-    await run('operator', readSection('Choose the policy')[0]);
+    await run('operator', readGuideCommands('run-a-fleet', 'Choose the policy')[0]);
     await startCoordinator();
     await startNode('berlin');
     await start('operator', MAINTAIN).waitFor(/approved berlin/);

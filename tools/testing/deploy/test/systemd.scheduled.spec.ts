@@ -68,7 +68,7 @@ describeWithSystemd()('the production deployment', () => {
 
   it('prepares a rehearsal with the same commands as a restore', () => {
     const listCommands = (text: string): string[] => text.split('\n').filter((line) => !line.startsWith('#'));
-    expect(listCommands(readBlocks(RUN, 'Rehearse the deployment')[0])).toEqual(
+    expect(listCommands(readBlocks('guide/rehearse', 'Prepare the machines')[0])).toEqual(
       [prepareMaintainer, prepareServer, prepareNode].flatMap(listCommands),
     );
   });
