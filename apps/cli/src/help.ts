@@ -1,7 +1,9 @@
 /** The overview in `secagg --help`, and the examples in each command's own `--help`. */
+import { existsSync } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { type Command } from 'commander';
 import { getFullName } from './command';
+import { MANUAL_PATH } from './deploy-files';
 import { getExecutable } from './executable';
 
 /** The one-line summary of every top-level command, by heading and in the order of the overview. */
@@ -97,6 +99,8 @@ export function addGroupedCommands(program: Command, commands: readonly Command[
   const missing = commands.find((command) => command.parent === null);
   if (missing) throw new Error(`the command ${missing.name()} has no summary; add it to apps/cli/src/help.ts`);
   addExamples(program);
+  if (existsSync(MANUAL_PATH))
+    program.addHelpText('after', `\nThe manual, which messages cite as docs/, is in ${MANUAL_PATH}`);
   program.commandsGroup('Start:').helpCommand('help [command]', "show a command's arguments and options");
   program.configureHelp({ subcommandTerm: (command) => command.name() });
 }

@@ -5,6 +5,7 @@ import { type Actor, type Remedy, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { clusterName, getDefaultFleet } from './authority/directory/fleet-lookup';
 import { olderNode } from './status/conditions';
+import { adaptRemedy } from './installed/advice';
 import { getExecutable } from './executable';
 
 /** The roles of a person who looks at a node. */
@@ -27,7 +28,7 @@ export function listFleetRoles(fleet: string | null | undefined): Actor[] {
  */
 function renderForReader(problem: Due, actors: readonly Actor[], selection: readonly string[] = []): Due {
   if (!problem.remedies?.every(({ actor }) => ACTORS.includes(actor))) return problem;
-  const remedies = (problem.remedies as readonly Remedy[]).map((remedy) => selectNode(remedy, selection));
+  const remedies = (problem.remedies as readonly Remedy[]).map((remedy) => selectNode(adaptRemedy(remedy), selection));
   const { reason, severity, detail, cluster } = problem;
   const condition = { reason, severity, detail, remedies, supersedes: [] };
   return { ...renderCondition(condition, { actors, quote: shellQuote }), cluster };

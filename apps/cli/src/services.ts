@@ -1,7 +1,7 @@
 /** Helpers that make requests to a service and then close the connection. */
 import { CoordinatorClient, type CoordinatorClientOptions, parseServiceUrl, RouterNodeClient } from '@secagg/client';
 import { wipe } from '@secagg/crypto';
-import { readCertificates, readTokenFile, settingName, type TypedOption } from '@secagg/host';
+import { readCertificates, readCoordinatorTrust, readTokenFile, settingName, type TypedOption } from '@secagg/host';
 import { signRead } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { isReadDenied } from '@secagg/schema/internal';
@@ -78,7 +78,7 @@ export const withCoordinator = <Reply>(
   ask: (client: CoordinatorClient) => Promise<Reply>,
 ): Promise<Reply> =>
   withCredentials(credentials, (authentication) => {
-    const ca = url === undefined ? readNodeCa() : undefined;
+    const ca = (url === undefined ? readNodeCa() : undefined) ?? readCoordinatorTrust();
     return withClient(new CoordinatorClient({ url: coordinatorUrl(url), ca, ...authentication }), ask);
   });
 
@@ -89,7 +89,7 @@ export const withProofServer = <Reply>(
   ask: (server: RouterNodeClient) => Promise<Reply>,
 ): Promise<Reply> =>
   withCredentials({ tokenFile: file }, (authentication) =>
-    withClient(new RouterNodeClient({ url, ...authentication }), ask),
+    withClient(new RouterNodeClient({ url, ca: readCoordinatorTrust(), ...authentication }), ask),
   );
 
 export interface NodeAddress {

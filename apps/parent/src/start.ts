@@ -22,6 +22,7 @@ import {
   settingName,
   type Settings,
   startService,
+  readCoordinatorTrust,
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
 import { createParentMetrics } from '@secagg/metrics';
@@ -51,7 +52,7 @@ function readTokens({ tokenFile, cohorts, groupAccess }: Config): { own?: string
   };
 }
 
-async function open({ config, logger: log, tasks, start }: ServiceContext<Config>) {
+async function open({ config, logger: log, tasks, start, ownsProcess }: ServiceContext<Config>) {
   const { id, dataDir, groupAccess, totalEveryMs, totalRetentionMs } = config;
   const { secretKey } = readIdentity(config);
   const tokens = readTokens(config);
@@ -61,8 +62,9 @@ async function open({ config, logger: log, tasks, start }: ServiceContext<Config
   const store = await readStoredState(join(dataDir, 'parent.db'), async () => ParentStore.open(dataDir, groupAccess));
   const metrics = createParentMetrics();
   const onRejected = ({ code }: SecaggError) => metrics.messageRefused(code);
+  const ca = ownsProcess ? readCoordinatorTrust() : undefined;
   const clients = config.cohorts.map(
-    ({ coordinatorUrl: url }, i) => new CoordinatorClient({ url, token: tokens.cohorts[i] }),
+    ({ coordinatorUrl: url }, i) => new CoordinatorClient({ url, ca, token: tokens.cohorts[i] }),
   );
   const cohorts = clients.map(
     (client, i) => new Cohort(config.cohorts[i], { client, store, now: Date.now, log, onRejected }),

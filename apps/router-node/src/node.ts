@@ -9,6 +9,7 @@ import {
   type ServiceContext,
   systemRandom,
   type Traces,
+  readCoordinatorTrust,
 } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext } from '@secagg/protocol';
@@ -74,7 +75,8 @@ export function createNode(
     onCertificates: certificates.record,
     signRead: (target, atMs) =>
       signRead({ authorityKey, party: identity.id, secretKeys: [identity.secretKey, identity.nextKey] }, target, atMs),
-    ca,
+    // A node inside another program trusts only what that program does.
+    ca: ca ?? (ownsProcess ? readCoordinatorTrust() : undefined),
     environment: config.standalone ? {} : environment,
   });
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);

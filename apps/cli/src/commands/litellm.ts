@@ -5,6 +5,7 @@ import { ConfigError, formatSetVariable } from '@secagg/host';
 import { command, group } from '../command';
 import { replaceFile } from '../files';
 import { HOOK_PATH } from '../deploy-files';
+import { withRightsOfConfiguration } from '../installed/configuration-rights';
 import { findLocalNode } from '../node/local-node';
 import { CommandResult, CommandError } from '../output';
 import { getServiceUrl, type SetUp } from '../service-set-up';
@@ -55,9 +56,9 @@ const initCommand = () =>
   command('init', 'write the hook secagg_router.py and print the settings that enable it', NODE_FORMS['litellm init'])
     .argument('[directory]', "the directory that contains the proxy's config.yaml (default: the current directory)")
     .option('--force', 'replace an existing secagg_router.py that has different contents')
-    .action((directory, { force }) => {
+    .action(async (directory, { force }) => {
       const { path, written } = installHook(directory ?? '.', force === true);
-      const node = findJoinedNode();
+      const node = await withRightsOfConfiguration(process.env.SECAGG_CONFIG, findJoinedNode);
       const config = node ? REPORTING_CONFIG : ROUTING_CONFIG;
       const text = [
         written ? `Wrote ${path}.` : `${path} is already up to date.`,

@@ -4,6 +4,8 @@ import { shellQuote } from '@secagg/host';
 import { type InvitationToken } from '@secagg/schema';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { signNextRoster } from '../authority/signing/documents';
+import { getInstalledUnit } from '../installed/advice';
+import { EXECUTABLE } from '../installer/layout';
 import { command, group } from '../command';
 import { approve } from '../authority/membership/approval-steps';
 import { getInvitedId, INVITATION_FILE } from '../invitation-format/invitation-file';
@@ -95,9 +97,11 @@ const inviteCommand = () =>
       const paragraphs = [
         `Send each node's owner the invitation file, as you would send a password. It expires at ${expires}.`,
         ...invited.map(({ token }) => describeInvitation(token, join, options.preapprove && options.dir)),
-        'That command runs the node in a terminal. For a service, the owner follows docs/guide/join-a-fleet.md instead.',
+        getInstalledUnit()
+          ? 'docs/guide/join-a-fleet.md describes that command, the option --ca, and other ways to run a node.'
+          : 'That command runs the node in a terminal. For a service, the owner follows docs/guide/join-a-fleet.md instead.',
         options.preapprove
-          ? 'secagg fleet maintain admits the routers.'
+          ? `${getInstalledUnit() ?? 'secagg fleet maintain'} admits the routers.`
           : `When they have run it, admit them with: ${suggest({ args: [], options }, 'routers approve --all', ...coordinator)}`,
         ...warnings.map((warning) => `Warning: ${warning}.`),
       ];
@@ -116,6 +120,9 @@ function describeInvitation(token: InvitationToken, join: string, directory: Fle
   const source = path ? `send ${path}` : `save this line as ${file}\n  ${formatShortInvitation(token)}`;
   // The name of the directory selects a line of the shared file.
   const selection = file === INVITATION_FILE ? ` --dir ${id}` : '';
-  const line = `${join} ${shellQuote(`@${file}`)} --start${selection}`;
+  const install = `${join.replace('secagg join', `${EXECUTABLE} service install node`)} ${shellQuote(`@${file}`)}`;
+  const line = getInstalledUnit()
+    ? `${selection && `SECAGG_ID=${id} `}${install}`
+    : `${join} ${shellQuote(`@${file}`)} --start${selection}`;
   return `${id}: ${source}\nNext to the file, its owner runs:\n  ${line}`;
 }

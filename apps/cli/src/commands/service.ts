@@ -27,7 +27,7 @@ const createInstallCommand = () =>
       asIs,
     )
     .argument('[invitation]', 'for a node, its invitation file, as @FILE', asIs)
-    .option('--ca <file>', 'certificate of a private certificate authority, for the services and login shells')
+    .option('--ca <file>', 'certificate of a private certificate authority, for the services and every secagg command')
     .option('--no-start', 'prepare the machine, even without a fleet, but neither start nor enable the service')
     .option(...dryRunOption)
     .option('--host <name>', "install the nginx site for this name, or renew the site's certificate")

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
 import { identityPublicKey, wipe } from '@secagg/crypto';
-import { nextIdentityFile, readCertificates, settingName } from '@secagg/host';
+import { nextIdentityFile, readCertificates, readCoordinatorTrust, settingName } from '@secagg/host';
 import { type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
 import { signRead } from '@secagg/protocol/internal';
 import { type PartyId, partyId, SecaggError } from '@secagg/schema';
@@ -17,6 +17,7 @@ import { readLocalSetUp } from '../node/node-directory';
 import { CommandError } from '../output';
 import { findReaderKeys } from '../reader-keys';
 import { getServiceUrl, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
+import { withRightsOfConfiguration } from '../installed/configuration-rights';
 import { withClient } from '../services';
 
 interface KeyPair {
@@ -29,9 +30,12 @@ interface OwnerOptions {
   readonly coordinator?: string;
 }
 
+const findConfiguration = (file: string): string | undefined =>
+  ['coordinator.json', 'router-node.json'].map((name) => join(dirname(file), name)).find(existsSync);
+
 /** Returns the settings of the service that uses this key file, if they are next to it or in the environment. */
 function findService(file: string): SetUp | undefined {
-  const config = ['coordinator.json', 'router-node.json'].map((name) => join(dirname(file), name)).find(existsSync);
+  const config = findConfiguration(file);
   const candidates = [...(config === undefined ? [] : [readServiceSetUp({}, config)]), readLocalSetUp()];
   const setUp = candidates.find(({ identityKeyFile: used }) => used !== undefined && resolve(used) === resolve(file));
   return setUp && { ...setUp, port: setUp.port ?? 8400 };
@@ -95,7 +99,10 @@ async function checkRoster(client: CoordinatorClient, authorityKey: Uint8Array, 
  * @throws CommandError if the old key may still be in use
  * @throws SecaggError if the coordinator does not respond, or belongs to another fleet
  */
-export async function checkOldKeyUnused(file: string, keys: KeyPair, options: OwnerOptions): Promise<void> {
+export const checkOldKeyUnused = (file: string, keys: KeyPair, options: OwnerOptions): Promise<void> =>
+  withRightsOfConfiguration(findConfiguration(file), () => queryCoordinator(file, keys, options));
+
+async function queryCoordinator(file: string, keys: KeyPair, options: OwnerOptions): Promise<void> {
   const service = findService(file);
   const authorityFile = service?.authorityKeyFile ?? join(dirname(file), 'authority.pub');
   const authorityKey = existsSync(authorityFile) ? readAuthorityKey(authorityFile) : readTrustedKey(undefined);
@@ -105,7 +112,7 @@ export async function checkOldKeyUnused(file: string, keys: KeyPair, options: Ow
   const reader = party ? { authorityKey, party, secretKeys: [keys.secretKey, keys.nextKey] } : findReaderKeys({}).keys;
   const client = new CoordinatorClient({
     url,
-    ca: caFile === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), caFile),
+    ca: caFile === undefined ? readCoordinatorTrust() : readCertificates(settingName('coordinatorCaFile'), caFile),
     signRead: reader && ((target, atMs) => signRead(reader, target, atMs)),
   });
   try {

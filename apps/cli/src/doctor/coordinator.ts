@@ -1,7 +1,14 @@
 /** Checks the coordinator, and this party against the fleet's documents. */
 import { CoordinatorClient, type Overview } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { CONTACT_CONDITIONS, contactProblem, readCertificates, settingName, toFleetCondition } from '@secagg/host';
+import {
+  CONTACT_CONDITIONS,
+  contactProblem,
+  readCertificates,
+  readCoordinatorTrust,
+  settingName,
+  toFleetCondition,
+} from '@secagg/host';
 import {
   certificateProblem,
   clusterUnknown,
@@ -54,7 +61,7 @@ export async function checkCoordinator(
   { identity, authorityKey }: Keys,
 ): Promise<Finding[]> {
   const { coordinatorCaFile: file } = setUp;
-  const ca = file === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), file);
+  const ca = file === undefined ? readCoordinatorTrust() : readCertificates(settingName('coordinatorCaFile'), file);
   let datedMs: number | undefined;
   const keys =
     identity && authorityKey

@@ -89,7 +89,9 @@ const COMMANDS: Readonly<Record<string, Entry | undefined>> = {
   'cluster apply': { ...AUTHORITY, inputs: [0] },
   watch: NODE_SETTINGS,
   unwatch: NODE_SETTINGS,
-  join: { place: 'dir', sources: [], inputs: [1] },
+  join: (line) => ({ place: 'dir', sources: [], inputs: line.get(1)?.startsWith('@') ? [1] : [] }),
+  // The maintainer's directory is moved, so a copy cannot stand in for it.
+  service: (line) => ({ sources: [], inputs: ['ca', 'cert', ...(line.get(0) === 'maintainer' ? [] : [1, 2])] }),
   start: { place: 'dir', sources: [] },
   identity: { place: 0, sources: [] },
   'login add': { place: 'file', sources: [] },

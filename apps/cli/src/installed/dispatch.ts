@@ -6,7 +6,6 @@ import { InvalidArgumentError } from 'commander';
 import { describeFailure } from '../failure';
 import { createOwnerError } from '../installer/accounts';
 import { EXECUTABLE } from '../installer/layout';
-import { getLocalMachine } from '../installer/system/local-machine';
 import { CommandError, type Output, sanitiseOutput, UsageError } from '../output';
 import { parseText } from '../parse';
 import { createProgram } from '../program';
@@ -17,7 +16,7 @@ import { findTraits, INPUT_OPTIONS, type Traits } from './command-traits';
 import { FileTransfer } from './file-transfer';
 import { findControl } from './path-control';
 import { findControllers, findSelectedService, hasOwnTarget, selectInstalled, SERVICE_PATHS } from './selection';
-import { type Host, listServices, readUnitStates, type Service } from './services';
+import { getLocalHost, type Host, listServices, readUnitStates, type Service } from './services';
 import { reportOnEach } from './several-services';
 import { type InstalledTarget } from './target';
 import { runWorker } from './worker';
@@ -41,8 +40,7 @@ export async function dispatchFromProcess(args: readonly string[]): Promise<bool
   ignoreBrokenPipe();
   // Hide an invitation from the process list.
   if (args[0] === 'join') process.title = 'secagg join';
-  const host = { ...getLocalMachine(), uid: process.getuid?.() ?? -1 };
-  const status = await dispatch(host, process.argv[1], args, createProcessOutput());
+  const status = await dispatch(getLocalHost(), process.argv[1], args, createProcessOutput());
   if (status !== undefined) process.exitCode = status;
   return status !== undefined;
 }
@@ -57,8 +55,7 @@ export async function dispatch(
   const output = sanitiseOutput(terminal);
   const program = createProgram(output);
   const line = CommandLine.parse(program, args);
-  // The installer needs root's rights, and gives them up itself in a service's directory.
-  if (!line || line.name.startsWith('service ')) return undefined;
+  if (!line) return undefined;
   const traits = findTraits(line);
   if (host.uid !== 0 && (!traits?.roles || hasOwnTarget(host.variables, line, traits))) return undefined;
   const isJson = line.has('json') || args.includes('--json');
@@ -106,10 +103,15 @@ async function runOnSelected(request: Request, output: Output): Promise<number |
   }
   // A service reads neither the fleet directory nor its working directory.
   if (!traits || traits.sources.join() === 'service') return undefined;
+  const hasFile = listFiles(line, traits).some(({ path }) => findControl(services, path));
+  // The installer needs root's rights, and gives them up itself in the directory of the service that it installs.
+  if (line.name.startsWith('service '))
+    return hasFile
+      ? run(request, line, { variables: host.variables, workingDirectory: process.cwd() }, output)
+      : undefined;
   // The target is root's own, but the command must not open a service's files on the side.
   const hasFleet = findControllers(host, services, 'fleet').length > 0;
   const hasService = findControllers(host, services, 'service').length > 0;
-  const hasFile = listFiles(line, traits).some(({ path }) => findControl(services, path));
   if (!here && !hasFleet && !hasService && !hasFile) return undefined;
   const hidden = [...(hasFleet ? ['SECAGG_FLEET_DIR'] : []), ...(hasService ? SERVICE_PATHS : [])];
   const variables = { ...host.variables, ...Object.fromEntries(hidden.map((name) => [name, undefined])) };
@@ -143,9 +145,9 @@ function listFiles(line: CommandLine, { inputs = [], outputs = [] }: Traits): Fi
   return (['input', 'output', 'edit'] as const).flatMap((use) =>
     uses[use].flatMap((parameter) => {
       const value = line.get(parameter) ?? line.getDefault(parameter);
-      const prefix = line.name === 'join' ? '@' : '';
-      if (typeof value !== 'string' || !value.startsWith(prefix) || [prefix, '-'].includes(value)) return [];
-      return isUrl(value) ? [] : { parameter, path: parseText(value.slice(prefix.length)), use, prefix };
+      if (typeof value !== 'string' || ['', '-', '@'].includes(value) || isUrl(value)) return [];
+      const prefix = value.startsWith('@') && ['join', 'service install'].includes(line.name) ? '@' : '';
+      return { parameter, path: parseText(value.slice(prefix.length)), use, prefix };
     }),
   );
 }
@@ -176,7 +178,8 @@ async function run(request: Request, line: CommandLine, assignment: Assignment, 
     if (service && !target && !findControl(services, '.') && findControl(services, 'fleet'))
       variables.SECAGG_FLEET_DIR ||= files.locate('fleet');
     const usesSudo = /^\S*\/secagg( |$)/.test(host.variables.SUDO_COMMAND ?? '');
-    const context = { target, workingDirectory, columns, usesSudo };
+    const unit = service?.isInstalled ? service.service : undefined;
+    const context = { target, unit, workingDirectory, columns, usesSudo };
     const readsStandardInput = traits?.readsStandardInput ?? line.toArguments().includes('-');
     const job = { script, args: line.toArguments(), account, variables, context, files, readsStandardInput };
     return await runWorker(job, output);

@@ -10,10 +10,13 @@ import {
   UNIT_DIRECTORY,
 } from '../installer/layout';
 import { parseVariableList } from '../installer/system/environment-file';
+import { getLocalMachine } from '../installer/system/local-machine';
 import { type Account, type Machine } from '../installer/system/machine';
 
 /** The part of the operating system that the selection of a service needs. */
 export type Host = Pick<Machine, 'variables' | 'at' | 'run' | 'actAs'> & { readonly uid: number };
+
+export const getLocalHost = (): Host => ({ ...getLocalMachine(), uid: process.getuid?.() ?? -1 });
 
 interface Layout extends Role {
   /** The file or directory that distinguishes a service from a unit that is only prepared. */

@@ -20,6 +20,8 @@ export interface InstalledTarget {
 export interface WorkerContext {
   /** Absent if the user has selected the target. */
   readonly target?: InstalledTarget;
+  /** The installed unit in whose directory the command works. */
+  readonly unit?: string;
   readonly workingDirectory: string;
   /** See `Output.columns`. */
   readonly columns?: number;

@@ -9,6 +9,7 @@ import { type MaintainerRequest, planMaintainer } from './maintainer/maintainer'
 import { type NodeRequest, planNode } from './node/node';
 import { type NextStep, Plan } from './plan';
 import { type CommonRequest } from './preparation';
+import { planProfileCleanup } from './private-ca';
 import { planRemoval } from './removal';
 import { checkLocation, checkSystem } from './requirements';
 import { warnOfSharedUser } from './shared-user';
@@ -41,6 +42,7 @@ export interface ServiceReport extends WithWarnings {
 export const install = (machine: Machine, request: InstallRequest, isDryRun: boolean): Promise<ServiceReport> =>
   execute(machine, isDryRun, (plan) => {
     checkLocation(machine);
+    planProfileCleanup(plan);
     if (request.role === 'node') planNode(plan, request);
     else if (request.role === 'coordinator') planCoordinator(plan, request);
     else if (request.role === 'maintainer') planMaintainer(plan, request);
@@ -48,7 +50,9 @@ export const install = (machine: Machine, request: InstallRequest, isDryRun: boo
     warnOfSharedUser(plan, request.role);
     if (request.role && !request.start && !isStarted(machine, ROLES[request.role].service))
       plan.next = {
-        purpose: 'restore any files and data (docs/guide/recover.md), and then repeat this command without --no-start',
+        purpose:
+          'rehearse the deployment (docs/guide/rehearse.md) or restore your files (docs/guide/recover.md), and then ' +
+          'install the service without --no-start',
       };
     plan.finish = async () => void (plan.tlsExpires = await reportTls(plan, request, isDryRun));
   });

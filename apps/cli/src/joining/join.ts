@@ -7,13 +7,21 @@ import { type InvitationToken, SecaggError } from '@secagg/schema';
 import { parseWatchKeys, type WatchList } from '@secagg/schema/internal';
 import { isOutcomeUnknown } from '../failure';
 import { describeSharing } from '../features/sharing/describe-sharing';
-import { listSharingOptions, type OptIn, planOptIn, type SharingOptions } from '../features/sharing/opt-in';
+import {
+  listChangedSharingOptions,
+  listSharingOptions,
+  type OptIn,
+  planOptIn,
+  type SharingOptions,
+} from '../features/sharing/opt-in';
 import { withFileLock } from '../files';
+import { createTakenNameError } from './rejoin';
 import { getInvitedId } from '../invitation-format/invitation-file';
 import {
   describeCeiling,
   getConfigPath,
   isStandalone,
+  type NodeSettings,
   readNodeSettings,
   STANDALONE_DIRECTORY,
   writeNodeSettings,
@@ -64,7 +72,11 @@ export async function prepareJoin(
   client: CoordinatorClient,
   request: JoinRequest & { readonly options: JoinOptions },
 ): Promise<{ plan: JoinPlan; watched: WatchList; optIn: OptIn | undefined }> {
-  const plan = await planJoin(client, request);
+  const plan = await planJoin(client, request).catch((error: unknown) => {
+    // A private fleet's coordinator rejects the read itself, and advises only a replacement.
+    const isTaken = error instanceof SecaggError && error.code === 'duplicate';
+    throw isTaken ? createTakenNameError(getInvitedId(request.token)) : error;
+  });
   const watched = await fetchWatchList(client, plan, request.options);
   return { plan, watched, optIn: planOptIn(request.directory, request.options, watched) };
 }
@@ -125,6 +137,15 @@ const needsFleet = (directory: string, options: JoinOptions): boolean =>
     !isDeepStrictEqual(options.signalMeasures, readNodeSettings(directory)?.signalMeasures)) ||
   options.unit !== undefined ||
   listSharingOptions(options).length > 0;
+
+/** Lists the options that would change a setting, and that have to be checked against the fleet first. */
+export const listOptionsForFleet = (settings: NodeSettings | undefined, options: JoinOptions): string[] => [
+  ...(options.signalMeasures === undefined || isDeepStrictEqual(options.signalMeasures, settings?.signalMeasures)
+    ? []
+    : ['signalMeasures']),
+  ...(options.unit === undefined || options.unit === settings?.privacyUnit ? [] : ['unit']),
+  ...listChangedSharingOptions(options, settings),
+];
 
 /** Applies the options to a node that has already joined, without contacting the coordinator. */
 function updateMember(url: string, directory: string, options: JoinOptions): Joined {

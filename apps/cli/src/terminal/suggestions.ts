@@ -3,6 +3,7 @@ import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
 import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
 import { getExecutable } from '../executable';
+import { getInstalledUnit } from '../installed/advice';
 import { getInstalledTarget } from '../installed/target';
 import { toFlag } from '../parse';
 import { type Invocation } from './form';
@@ -45,8 +46,12 @@ export const suggestForService = (invocation: Invocation, command: string, ...ar
     ...repeatOptions(invocation, 'tokenFile'),
   );
 
-export const suggestService = (service: 'coordinator' | 'router-node', config: string): string =>
-  formatWithVariable('SECAGG_CONFIG', config, `${getExecutable()} ${service}`);
+export function suggestService(service: 'coordinator' | 'router-node', config: string): string {
+  const unit = getInstalledUnit();
+  // A fleet directory also has a coordinator's files, which the maintainer's unit does not run.
+  if (unit && service === 'router-node') return `systemctl restart ${unit}`;
+  return formatWithVariable('SECAGG_CONFIG', config, `${getExecutable()} ${service}`);
+}
 
 /** Shortens the commands that a service suggests, because a service knows only the hash of a cluster. */
 export const nameClusterOptions = (text: string): string =>

@@ -73,6 +73,7 @@ onLinux('a private certificate authority', () => {
     writeFileSync(cert, save(pem, readFileSync(key, 'utf8')));
     await machine.install('node', [], { ...PREPARE, ca: cert });
     expect(machine.listFiles()['/etc/ssl/secagg-ca.pem']).toBe(`644 ${pem}`);
+    expect(machine.has('/etc/profile.d')).toBe(false);
   });
 
   it('must be a certificate', () =>
@@ -153,6 +154,14 @@ onLinux('a machine of 0.15.0', () => {
     expect([...machine.running]).toEqual([]);
     machine.run(['systemctl', 'start', NAMES[0]]);
     expect([...machine.running]).toEqual([NAMES[0]]);
+  });
+
+  it("removes only the fleet's authority from the login profile, and warns once", async () => {
+    const profile = '/etc/profile.d/secagg.sh';
+    machine.write(profile, 'export OWN=1\nexport NODE_EXTRA_CA_CERTS=/etc/ssl/secagg-ca.pem\n');
+    expect((await machine.install()).warnings).toEqual([expect.stringContaining('must now set NODE_EXTRA_CA_CERTS')]);
+    expect(machine.read(profile)).toBe('export OWN=1\n');
+    expect((await machine.install()).warnings).toBeUndefined();
   });
 
   it('restarts nothing with --no-start', async () => {

@@ -211,6 +211,20 @@ needsLinux(describe, 'systemd')('installing a node', () => {
         .finally(() => machine.outcomes.clear());
     });
 
+    it('rejects an option that it cannot apply without the invitation', () =>
+      machine.expectRejected('a change of --signal-measures needs', 'node', [], { signalMeasures: ['latency'] }));
+
+    it('rejects an option that it cannot apply without the coordinator', () =>
+      machine.expectRejected('--unit needs the coordinator', 'node', [unreachable, getFile('berlin')], {
+        unit: 'example',
+      }));
+
+    it('is not advised to replace itself after a join elsewhere', async () => {
+      await secagg('fleet', 'maintain', '--once', '--dir', fleet);
+      const { err } = await secagg('join', url, `@${getFile('berlin')}`, '--dir', machine.at('/root/berlin'));
+      expect(err).toMatch(/different key; if that node is yours, .*--dir .*service install node.*; only to .*revoke/);
+    });
+
     it('rejects an option that join.env would undo', () =>
       machine.expectRejected('JOIN_OPTIONS would override --port', 'node', [], { port: 8800 }));
 

@@ -101,6 +101,7 @@ export {
   rejectLongDashes,
   splitList,
 } from './settings/text-value';
+export { readCoordinatorTrust } from './installed-ca';
 export { getInstalledCommand } from './installed-command';
 export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, shellQuote } from './shell-quote';
 export { BackgroundTasks } from './tasks/background-tasks';

@@ -1,4 +1,5 @@
 /** Publishes fleet documents to coordinators and nodes, which accept them through the same API. */
+import { readCoordinatorTrust } from '@secagg/host';
 import { CoordinatorClient, parseServiceUrl, RouterNodeClient } from '@secagg/client';
 import { type FleetDocuments, type FleetView } from '@secagg/protocol';
 import { type FreshnessProof, rosterMessage, SecaggError } from '@secagg/schema';
@@ -50,7 +51,8 @@ export async function publishTo(
     }
   };
   const outcomes = urls.map(async (url): Promise<[string, string]> => {
-    const client = token === undefined ? new CoordinatorClient({ url }) : new RouterNodeClient({ url, token });
+    const ca = readCoordinatorTrust();
+    const client = token === undefined ? new CoordinatorClient({ url, ca }) : new RouterNodeClient({ url, ca, token });
     return [parseServiceUrl(url).shown, await withClient(client, give)];
   });
   return Object.fromEntries(await Promise.all(outcomes));

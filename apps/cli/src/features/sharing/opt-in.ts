@@ -55,6 +55,16 @@ const REQUIRED_OPTIONS = ['gateway', 'judge', 'traffic', 'dailyRequests'] as con
 export const listSharingOptions = (options: SharingOptions): Option[] =>
   (Object.keys(SETTING_BY_OPTION) as Option[]).filter((option) => options[option] !== undefined);
 
+/** Lists the options whose values differ from the node's settings. */
+export function listChangedSharingOptions(options: SharingOptions, settings: NodeSettings = {}): Option[] {
+  const given = listSharingOptions(options);
+  const changes = parseChanges(given, options);
+  return given.filter((option) => {
+    const setting = SETTING_BY_OPTION[option];
+    return String(changes[setting]) !== String(settings[setting]);
+  });
+}
+
 export interface OptIn {
   readonly warnings: readonly string[];
   /** Writes the gateway key and the token, and returns the settings to change. */

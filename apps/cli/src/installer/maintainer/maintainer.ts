@@ -10,7 +10,6 @@ import { createOwnerError, inspectDirectory } from '../accounts';
 import { COORDINATOR_SETTINGS, ROLES } from '../layout';
 import { type Plan } from '../plan';
 import { type CommonRequest, planPreparation } from '../preparation';
-import { CA_FILE, CA_PROFILE } from '../private-ca';
 import { locateProxyFile, planProxy } from '../proxy-variables';
 import { isStarted, readLog, readProperty, readUnitVariables } from '../system/systemd';
 import { planStart } from '../units';
@@ -40,12 +39,7 @@ export function planMaintainer(plan: Plan, request: MaintainerRequest): void {
     planStart(plan, ROLE.service, 'log');
     plan.add([], () => reportFailedPass(plan));
   }
-  const lacksCa =
-    (request.ca !== undefined || plan.exists(CA_PROFILE)) && machine.variables.NODE_EXTRA_CA_CERTS !== CA_FILE;
-  plan.next = {
-    purpose: 'check the fleet when its coordinator runs',
-    command: `${lacksCa ? `. ${CA_PROFILE} && ` : ''}cd ${ROLE.directory} && secagg status`,
-  };
+  plan.next = { purpose: 'check the fleet when its coordinator runs', command: 'secagg status' };
 }
 
 /** The maintainer keeps running if it cannot use the coordinator, for example without the right certificate authority. */

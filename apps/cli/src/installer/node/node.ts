@@ -89,7 +89,7 @@ export function planNode(plan: Plan, request: NodeRequest): void {
   Object.assign(plan.paths, { directory: ROLE.directory, variables: JOIN_VARIABLES });
   if (request.start) planStart(plan, ROLE.service, hasJoined ? 'port' : 'log');
   plan.next = hasJoined
-    ? { purpose: 'check the node', command: `cd ${ROLE.directory} && runuser -u ${ROLE.user} -- secagg status` }
+    ? { purpose: 'check the node', command: 'secagg status' }
     : { purpose: 'watch the node join', command: 'journalctl -fu secagg-join' };
 }
 

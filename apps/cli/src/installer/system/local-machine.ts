@@ -28,18 +28,26 @@ function run([program, ...args]: readonly string[], { account, variables, input 
   return { status: signal ? 1 : NOT_FOUND, stdout: '', stderr: error?.message ?? `it was killed by ${signal}` };
 }
 
-function actAs<Result>({ uid, gid }: Account, act: () => Result): Result {
-  if (!isRoot()) return act();
+/** Changes root's effective user and groups. Returns a function that changes them back. */
+export function assumeAccount({ uid, gid }: Account): () => void {
   const [ownGid, groups] = [process.getegid?.() ?? 0, process.getgroups?.() ?? []];
-  try {
-    process.setgroups?.([gid]);
-    process.setegid?.(gid);
-    process.seteuid?.(uid);
-    return act();
-  } finally {
+  process.setgroups?.([gid]);
+  process.setegid?.(gid);
+  process.seteuid?.(uid);
+  return () => {
     process.seteuid?.(0);
     process.setegid?.(ownGid);
     process.setgroups?.(groups);
+  };
+}
+
+function actAs<Result>(account: Account, act: () => Result): Result {
+  if (!isRoot()) return act();
+  const restore = assumeAccount(account);
+  try {
+    return act();
+  } finally {
+    restore();
   }
 }
 

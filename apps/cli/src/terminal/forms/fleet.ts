@@ -1,6 +1,6 @@
 /** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
-import { dirname } from 'node:path';
-import { formatWithVariable } from '@secagg/host';
+import { dirname, resolve } from 'node:path';
+import { formatWithVariable, shellQuote } from '@secagg/host';
 import { type ChangedWatch } from '../../authority/clusters/changes';
 import { type FleetDirectory } from '../../authority/directory/fleet-directory';
 import { clusterName, getDefaultFleet } from '../../authority/directory/fleet-lookup';
@@ -13,6 +13,8 @@ import { type RouterList } from '../../authority/membership/router-list';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { type Publication } from '../../authority/publishing/publish';
 import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
+import { canInstallServices } from '../../installed/advice';
+import { EXECUTABLE } from '../../installer/layout';
 import { repeatLocation, suggest, suggestElsewhere, suggestService } from '../suggestions';
 
 /** The result of any command that changes the fleet. The form shows all other fields as they are. */
@@ -102,6 +104,12 @@ function suggestServerCommand(config: string, invocation: Invocation, { isCopied
 function startFleet({ invitations, coordinator }: InitialisedFleet, invocation: Invocation): Step {
   if (invitations && invocation.options.dev)
     return ['start the fleet', suggest(invocation, 'fleet up', invocation.args[0])];
+  if (invitations && coordinator && canInstallServices())
+    return [
+      'install the maintainer, and then the coordinator on its server (docs/guide/run-a-fleet.md). For a rehearsal, ' +
+        'follow docs/guide/rehearse.md instead',
+      `${EXECUTABLE} service install maintainer ${shellQuote(resolve(getDirectory(invocation).path))}`,
+    ];
   if (invitations && coordinator)
     return [
       `copy only ${dirname(coordinator)} to a server, keep \`secagg fleet maintain\` running on this ` +
