@@ -122,8 +122,11 @@ export function extractEdits(unit: string, installed: string, exists: (path: str
     );
     const values = restate(name, { own, shipped, original });
     if (!values) lost.push(...original.map((value) => `${name}=${value}`));
-    for (const value of values ?? [])
-      sections.set(section, `${sections.get(section) ?? `${section}\n`}${name}=${value}\n`);
+    const lines = (values ?? []).map((value) => `${name}=${value}\n`);
+    // Resetting a list of directories also resets their mode.
+    if (values?.includes(''))
+      lines.push(...(ownUnit.get(`${key}Mode`)?.values ?? []).map((mode) => `${name}Mode=${mode}\n`));
+    if (lines.length > 0) sections.set(section, (sections.get(section) ?? `${section}\n`) + lines.join(''));
   }
   return { dropIn: [...sections.values()].join(''), lost };
 }

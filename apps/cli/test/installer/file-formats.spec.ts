@@ -74,6 +74,11 @@ describe('an edited unit', () => {
     );
   });
 
+  it('retains the mode of another state directory', () =>
+    expect(toDropIn(shipped.replace('StateDirectory=secagg-coordinator', 'StateDirectory=own'))).toBe(
+      '[Service]\nStateDirectory=\nStateDirectory=own\nStateDirectoryMode=0700\n',
+    ));
+
   it('retains the quotes of a variable', () =>
     expect(toDropIn(shipped.replace('NODE_ENV', `"A=1 \\" 2" B='3 4' NODE_ENV`))).toBe(
       `[Service]\nEnvironment="A=1 \\" 2"\nEnvironment=B='3 4'\n`,
