@@ -183,8 +183,8 @@ it('pools rounds, and exports them for a spreadsheet', async () => {
 });
 
 it("runs a member's checks", async () => {
-  for (const command of readGuideCommands('join-a-fleet', 'Check the node').slice(1))
-    await run(command.replace('runuser -u secagg -- ', 'SECAGG_CONFIG=router-0/router-node.json npx '));
+  for (const command of readGuideCommands('join-a-fleet', 'Check the node'))
+    await run(`SECAGG_CONFIG=router-0/router-node.json npx ${command}`);
   expect(await runAll(readGuideCommands('connect-a-gateway', 'Check what counts'))).toContain(
     'in the catalogue, 0 not',
   );
@@ -217,7 +217,9 @@ it('verifies the regressions, and backs up both services', async () => {
   const [ofNode] = readGuideCommands('join-a-fleet', 'Keep it running');
   const data = 'fleet/parties/coordinator/data';
   expect(await run(`secagg backup ${data} coordinator.backup`)).toContain('"coordinator"');
-  expect(await run(ofNode.replace('/var/lib/secagg-join', 'router-0'))).toContain('"router-node"');
+  expect(await run(ofNode.replace('/var/lib/secagg-join', 'router-0').replace('/root/', ''))).toContain(
+    '"router-node"',
+  );
 });
 
 it("predicts the standard errors of the guide's fleet", async () => {

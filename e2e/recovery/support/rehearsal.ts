@@ -118,6 +118,7 @@ export class Rehearsal {
     const line = printed
       .replaceAll('/var/lib/secagg-coordinator', 'data')
       .replaceAll('/var/lib/secagg-join', NODE)
+      .replaceAll('/var/lib/secagg-maintainer/', '')
       .replaceAll('/root/', '')
       .replaceAll('/etc/secagg/', '');
     if (!line.startsWith('secagg ')) return execFileSync('sh', ['-c', line], { cwd: directory, encoding: 'utf8' });
@@ -165,7 +166,9 @@ export class Rehearsal {
       return role === 'maintainer' ? this.run('maintainer', `mv ${args.split(' ')[0]} fleet`) : '';
     const unit = role === 'node' ? 'join' : role;
     await this.controlService('stop', unit);
-    if (role === 'node' && args !== '') await this.run('node', `secagg join ${args} --dir ${NODE}`);
+    // A node that has joined needs no invitation file.
+    const source = args.startsWith('--') ? `${this.fleet.url} @absent.txt ` : '';
+    if (role === 'node' && args !== '') await this.run('node', `secagg join ${source}${args} --dir ${NODE}`);
     return this.controlService('start', unit);
   }
 

@@ -31,8 +31,7 @@ describeWithSystemd()('the production deployment', () => {
   const [startNode] = readBlocks(JOIN, 'Start the node');
   const installNode = startNode.split('\n')[1];
   const install = (machine: string): Promise<string> => fleet.followSection(machine, RUN, 'Install the package');
-  const runDoctor = (): Promise<string> =>
-    run('server', 'cd /etc/secagg; SECAGG_CONFIG=coordinator.json runuser -u secagg -- secagg doctor || true');
+  const runDoctor = (): Promise<string> => run('server', 'secagg doctor || true');
   const copyLatestBackup = (): Promise<string> =>
     run('server', `cp "$(ls ${BACKUPS}/* | tail -n 1)" coordinator.backup`);
 
@@ -118,10 +117,45 @@ describeWithSystemd()('the production deployment', () => {
     expect(await fleet.followSection('berlin', JOIN, 'Check the node')).toContain('node berlin: well');
   });
 
-  step("tells root how to select the service's node", async () => {
-    const error = await run('berlin', 'cd /var/lib/secagg-join && ! secagg status 2>&1');
-    expect(error).toContain('the user secagg');
-    expect(await run('berlin', `${/SECAGG_CONFIG=\S+ secagg status/.exec(error)?.[0]}`)).toContain('node berlin');
+  step('works on the installed service of every role, and names it', async () => {
+    for (const [machine, role] of Object.entries({ berlin: 'node', server: 'coordinator', maintainer: 'maintainer' })) {
+      expect(await run(machine, 'secagg status 2>&1')).toMatch(new RegExp(`^secagg: using the installed ${role} `));
+      expect(await run(machine, 'secagg doctor')).not.toContain('FAULT');
+      const result = await run(machine, `secagg round result --round ${first.signal.aggregation_round}`);
+      expect(JSON.parse(result)).toEqual(first);
+      expect(await run(machine, 'cd / && ! runuser -u nobody -- secagg status 2>&1')).toContain('with sudo');
+    }
+  });
+
+  step('accepts the forms of earlier guides', async () => {
+    const asUser = 'runuser -u secagg -- secagg';
+    expect(await run('berlin', `cd /var/lib/secagg-join && ${asUser} doctor && ${asUser} status`)).toContain(
+      'node berlin: well',
+    );
+    expect(await run('berlin', 'SECAGG_CONFIG=/var/lib/secagg-join/router-node.json secagg status')).toContain(
+      'berlin',
+    );
+    expect(await run('server', `cd /etc/secagg && SECAGG_CONFIG=coordinator.json ${asUser} doctor`)).toContain(
+      '/var/lib/secagg-coordinator is writable',
+    );
+  });
+
+  step("trusts the fleet's authority only in secagg", async () => {
+    const asNobody = (command: string): Promise<string> =>
+      run('berlin', `cd / && runuser -u nobody -- bash -lc '${command}' 2>&1 || true`);
+    expect(await asNobody(`secagg status https://${HOST}`)).toContain("only this fleet's members");
+    expect(await asNobody(`node -e "fetch(\\"https://${HOST}\\")"`)).toContain('UNABLE_TO_VERIFY');
+  });
+
+  step('gives the maintainer no file of root through a link', async () => {
+    const link = `${FLEET_DIRECTORY}/.gitignore`;
+    await run('maintainer', `(umask 077 && echo only-for-root > /srv/note) && mv ${link} gitignore`);
+    await run('maintainer', `runuser -u secagg-maintainer -- ln -s /srv/note ${link}`);
+    const invite = '! secagg routers invite tokyo --preapprove 2>&1';
+    expect([await run('maintainer', invite), await fleet.operate(invite)]).toEqual(
+      Array(2).fill(expect.stringContaining('EACCES')),
+    );
+    await run('maintainer', `! grep -rs only-for-root ${FLEET_DIRECTORY} && mv -T gitignore ${link}`);
   });
 
   step('accepts the monitor tokens, and reloads without /bin/kill', async () => {
@@ -248,6 +282,7 @@ describeWithSystemd()('the production deployment', () => {
     await followWith(await usePostgres('moved'), 'Move to PostgreSQL');
     const afterMove = await fleet.expectNewRound();
     await expect(run('server', 'secagg backup /var/lib/secagg-coordinator stale.backup')).rejects.toThrow('neither');
+    expect(await run('server', 'secagg backup --postgres manual.backup && stat -c %U manual.backup')).toMatch(/root$/);
     await run('server', 'systemctl start secagg-backup');
     await copyLatestBackup();
     await followWith(await usePostgres('restored'), 'Restore PostgreSQL');

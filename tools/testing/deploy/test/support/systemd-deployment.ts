@@ -111,7 +111,7 @@ class SystemdDeployment {
         .replaceAll('secagg.example', HOST)
         .replace(/--nodes \S+/, `--nodes ${MEMBERS.join()} ${SHORT_PERIOD}`)
         .replace(/\b(berlin|router-0)\b(?!,)/g, machine);
-      outputs.push(await (named === 'maintainer' ? this.operate(script) : this.machines.run(named ?? machine, script)));
+      outputs.push(await this.machines.run(named ?? machine, script));
     }
     return outputs.join('\n');
   }
@@ -121,7 +121,7 @@ class SystemdDeployment {
     return this.follow(machine, readBlocks(page, heading).join('\n'));
   }
 
-  /** Runs a script in the maintainer's directory, or in root's until that exists. */
+  /** Runs a script in the maintainer's directory, as every release allows, or in root's until that exists. */
   operate(script: string): Promise<string> {
     return this.machines.run('maintainer', `[ ! -d ${MAINTAINER_HOME} ] || cd ${MAINTAINER_HOME}\n${script}`);
   }
