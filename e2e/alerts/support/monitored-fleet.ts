@@ -19,7 +19,7 @@ interface Setup {
 }
 
 export class MonitoredFleet extends Fleet {
-  readonly recording = new Recording(this.at('replay.json'));
+  recording = new Recording(this.at('replay.json'));
   /** The monitor URL of every service that has ever run, because Prometheus also scrapes a stopped one. */
   private readonly targets = new Map<string, string>();
 
@@ -55,6 +55,11 @@ export class MonitoredFleet extends Fleet {
 
   async listMembers(): Promise<string[]> {
     return (await this.client.overview()).epoch?.members.map(({ party }) => party) ?? [];
+  }
+
+  /** Returns the host and the port that Prometheus scrapes. */
+  getTarget(instance: string): string {
+    return new URL(this.targets.get(instance) as string).host;
   }
 
   scrape(instance: string): Promise<Scrape> {
@@ -105,7 +110,7 @@ export class MonitoredFleet extends Fleet {
   }
 
   /** Returns the settings of a new monitor port. */
-  private async addTarget(instance: string): Promise<Environment> {
+  async addTarget(instance: string): Promise<Environment> {
     const port = await freePort();
     this.targets.set(instance, `http://127.0.0.1:${port}`);
     return { SECAGG_MONITOR_HOST: '127.0.0.1', SECAGG_MONITOR_PORT: String(port) };

@@ -1,6 +1,6 @@
 /**
  * Records the scrapes of real services, and replays them through promtool with the shipped rules. The replay has one
- * sample per minute, and repeats each scrape until the time of the next one.
+ * sample per step, and repeats each scrape until the time of the next one.
  */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ const BOARD_FILE = join(__dirname, '../../../deploy/grafana/secagg.json');
 
 export const rules = readFileSync(RULES_FILE, 'utf8');
 export const { panels } = JSON.parse(readFileSync(BOARD_FILE, 'utf8')) as {
-  panels: readonly { title: string; targets?: readonly { expr: string }[] }[];
+  panels: readonly { type: string; title: string; targets?: readonly { expr: string }[] }[];
 };
 
 /** Maps each series, such as `name{label="value"}`, to its value. */
@@ -31,11 +31,17 @@ export async function scrape(url: string): Promise<Scrape> {
 }
 
 export class Recording {
-  private readonly minutes: Scrape[] = [];
+  private readonly steps: Scrape[] = [];
   private startMs: number | undefined;
 
-  /** @param file where to write promtool's input */
-  constructor(private readonly file: string) {}
+  /**
+   * @param file where to write promtool's input
+   * @param stepMinutes the interval of the samples and of the rules. A long recording needs a longer one.
+   */
+  constructor(
+    private readonly file: string,
+    private readonly stepMinutes = 1,
+  ) {}
 
   /** @param scrapes the scrapes by instance, which is `coordinator` or the id of a node */
   add(nowMs: number, scrapes: ReadonlyMap<string, Scrape>): void {
@@ -49,9 +55,9 @@ export class Recording {
         samples.set(labelled, series.includes('_timestamp_seconds') ? value - startMs / 1000 : value);
       }
     }
-    const minute = Math.floor((nowMs - startMs) / MINUTE_MS);
-    while (this.minutes.length < minute) this.minutes.push(this.minutes.at(-1) as Scrape);
-    this.minutes.push(samples);
+    const step = Math.floor((nowMs - startMs) / (this.stepMinutes * MINUTE_MS));
+    while (this.steps.length < step) this.steps.push(this.steps.at(-1) as Scrape);
+    this.steps.push(samples);
   }
 
   /**
@@ -60,7 +66,7 @@ export class Recording {
    * @param matchers PromQL label matchers that select the alerts to check
    */
   expectAlerts(expected: readonly string[], matchers = ''): Promise<void> {
-    const fired = `count_over_time(ALERTS{alertstate="firing",${matchers}}[${this.minutes.length}m])`;
+    const fired = `count_over_time(ALERTS{alertstate="firing",${matchers}}[${this.steps.length * this.stepMinutes}m])`;
     const samples = expected.map((alert) => {
       const [name, reason] = alert.split(' ');
       return { labels: `{alertname="${name}"${reason ? `,reason="${reason}"` : ''}}`, value: 1 };
@@ -79,16 +85,24 @@ export class Recording {
 
   private async replay(expr: string, expected: readonly { labels: string; value: number }[]): Promise<void> {
     const words = new Set(`${rules} ${expr}`.match(/\w+/g));
-    const recorded = new Set([...new Set(this.minutes)].flatMap((samples) => [...samples.keys()]));
+    const recorded = new Set([...new Set(this.steps)].flatMap((samples) => [...samples.keys()]));
     const input = [...recorded]
       .filter((series) => words.has(getMetricName(series)))
-      .map((series) => ({ series, values: this.minutes.map((samples) => samples.get(series) ?? 'stale').join(' ') }));
-    const check = { expr, eval_time: `${this.minutes.length - 1}m`, exp_samples: expected };
-    const tests = [{ interval: '1m', input_series: input, promql_expr_test: [check] }];
-    writeFileSync(this.file, JSON.stringify({ rule_files: [RULES_FILE], tests }));
+      .map((series) => ({ series, values: this.steps.map((samples) => samples.get(series) ?? 'stale').join(' ') }));
+    const check = { expr, eval_time: `${(this.steps.length - 1) * this.stepMinutes}m`, exp_samples: expected };
+    const interval = `${this.stepMinutes}m`;
+    const tests = [{ interval, input_series: input, promql_expr_test: [check] }];
+    writeFileSync(this.file, JSON.stringify({ rule_files: [RULES_FILE], evaluation_interval: interval, tests }));
     const { stdout, stderr } = await promisify(execFile)('promtool', ['test', 'rules', this.file]).catch(
       (error: { stdout: string; stderr: string }) => error,
     );
     expect(stdout + stderr).toContain('SUCCESS');
   }
+}
+
+/** Returns a recording in which Prometheus scrapes only one service, whose present state lasts for an hour. */
+export function recordAnHour(file: string, nowMs: number, instance: string, samples: Scrape): Recording {
+  const recording = new Recording(file);
+  for (const minutes of [0, 60]) recording.add(nowMs + minutes * MINUTE_MS, new Map([[instance, samples]]));
+  return recording;
 }

@@ -109,6 +109,7 @@ const COORDINATOR_ONLY = {
   federation_participation_rate: 'gauge',
   federation_enrolments_waiting: 'gauge',
   federation_nodes_active: 'gauge',
+  federation_nodes_missing: 'gauge',
   federation_certificates_due: 'gauge',
   federation_backup_problem: 'gauge',
   federation_backup_age_seconds: 'gauge',

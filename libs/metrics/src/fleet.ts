@@ -13,6 +13,10 @@ export type SuspicionCounts = ReadonlyMap<string, { readonly suspected: number; 
 /** Creates the coordinator's fleet metrics. They report only counts of routers, because there may be thousands. */
 export function fleetMetrics(instruments: Instruments) {
   const active = instruments.gauge('federation_nodes_active', 'Routers seen by any replica in the last two minutes');
+  const missing = instruments.gauge(
+    'federation_nodes_missing',
+    'Nodes on the roster that no replica has seen in the last two minutes',
+  );
   const rate = instruments.gauge(
     'federation_participation_rate',
     'Contributions in the last completed round divided by the active routers of the cluster, from 0 to 1',
@@ -60,6 +64,7 @@ export function fleetMetrics(instruments: Instruments) {
   );
   return {
     nodesActive: (count: number) => active.set(count),
+    nodesMissing: (count: number) => missing.set(count),
     participation: (cluster: string, value: number) => rate.set({ cluster }, value),
     certificatesDue: (count: number) => due.set(count),
     enrolmentsWaiting: (count: number) => waiting.set(count),

@@ -1,17 +1,18 @@
 /** Checks the coordinator's daily backup, if its timer is installed. */
-import { existsSync, lstatSync } from 'node:fs';
-import { backupFailed, backupOverdue, getErrorMessage, readBackupTimer } from '@secagg/host';
+import { existsSync } from 'node:fs';
+import { backupOverdue, getErrorMessage, isBackupTimerEnabled, readBackupTimer } from '@secagg/host';
+import { getInstalledTarget } from '../installed/target';
 import { BACKUP_SERVICE, BACKUP_TIMER, UNIT_DIRECTORY } from '../installer/layout';
 import { getLocalMachine } from '../installer/system/local-machine';
 import { type Machine } from '../installer/system/machine';
-import { isStarted, readProperty } from '../installer/system/systemd';
+import { readProperty } from '../installer/system/systemd';
+import { checkBackupUnits } from '../status/local-units';
 import { backupUnchecked } from './conditions';
 import { type Finding, ok, report } from './finding';
 
 export function checkBackupTimer(machine: Machine = getLocalMachine()): Finding[] {
   if (!existsSync(machine.at(`${UNIT_DIRECTORY}/${BACKUP_TIMER}`))) return [];
-  const link = machine.at(`${UNIT_DIRECTORY}/timers.target.wants/${BACKUP_TIMER}`);
-  if (!lstatSync(link, { throwIfNoEntry: false }))
+  if (!isBackupTimerEnabled(machine.at('/')))
     return [report(backupUnchecked({ detail: `${BACKUP_TIMER} is disabled`, isDisabled: true }), 'operator')];
   // The checks are independent, because an ordinary user cannot query systemd on a machine without D-Bus.
   return [checkUnits, checkAge].flatMap((check) => {
@@ -25,10 +26,10 @@ export function checkBackupTimer(machine: Machine = getLocalMachine()): Finding[
 }
 
 function checkUnits(machine: Machine): Finding[] {
-  if (readProperty(machine, BACKUP_SERVICE, 'ActiveState') === 'failed')
-    return [report(backupFailed({ detail: 'the latest daily backup failed' }), 'operator')];
-  if (isStarted(machine, BACKUP_TIMER)) return [];
-  return [report(backupFailed({ detail: `${BACKUP_TIMER} is enabled, but has stopped` }), 'operator')];
+  const readState = (unit: string): string =>
+    getInstalledTarget()?.states[unit] ?? readProperty(machine, unit, 'ActiveState');
+  const states = Object.fromEntries([BACKUP_SERVICE, BACKUP_TIMER].map((unit) => [unit, readState(unit)]));
+  return checkBackupUnits(machine.at('/'), states).map((condition) => report(condition, 'operator'));
 }
 
 /** The files are the evidence, because systemd forgets a failure at a reboot. */

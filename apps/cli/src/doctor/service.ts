@@ -7,6 +7,7 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { ConfigError, HostFault, readIdentityFile, readPublicKey, settingName, takeStoreKey } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
 import { version } from '../../package.json';
+import { checkLocalMaintainer } from '../status/local-units';
 import { checkBackupTimer } from './backup-timer';
 import { checkCoordinator, COORDINATOR_TITLE } from './coordinator';
 import {
@@ -61,6 +62,7 @@ export async function examine(
     ...port.found,
     ...(isNode(setUp) || (getInstalledTarget()?.role ?? 'coordinator') !== 'coordinator' ? [] : checkBackupTimer()),
     ...(url === undefined ? [] : await checkCoordinator(url, { ...setUp, owner: getOwner(setUp) }, keys)),
+    ...(hasTarget ? [] : checkLocalMaintainer().map((condition) => report(condition, 'authority'))),
     ...fleet,
   ];
 }

@@ -8,3 +8,31 @@ export const olderNode = defineCondition({
   detail: () => 'the node runs an earlier release, which shows some problems only on its page',
   remedies: () => [{ actor: 'node_owner', text: 'open its page, or upgrade the node' }],
 });
+
+export const maintainerStopped = defineCondition({
+  reason: 'maintainer_stopped',
+  summary: '[The maintainer](fleet.md#the-maintainer) is installed on this machine, but is not running.',
+  severity: 'due',
+  detail: () => 'the maintainer on this machine is not running, so nothing is admitted or renewed',
+  remedies: () => [
+    {
+      actor: 'authority',
+      text: 'run `systemctl start secagg-maintainer` as root; if it exits, `journalctl -u secagg-maintainer` has the cause',
+    },
+  ],
+});
+
+export const maintainerFailing = defineCondition({
+  reason: 'maintainer_failing',
+  summary: 'The maintainer on this machine keeps exiting, is stuck, or has failed in its latest pass.',
+  severity: 'due',
+  detail: ({ cause }: { cause: string }) => `the maintainer on this machine is failing: ${cause}`,
+  remedies: () => [
+    {
+      actor: 'authority',
+      text:
+        'correct any error that `journalctl -u secagg-maintainer` shows; if the problem remains, run ' +
+        '`systemctl restart secagg-maintainer` as root',
+    },
+  ],
+});

@@ -1,10 +1,12 @@
 /** Finds the service to check, and fetches the report for its kind. */
 import { type Overview, ParentClient, type ParentCohorts, type RouterNodeStatus } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { SecaggError } from '@secagg/schema';
 import { findLocalNode } from '../node/local-node';
 import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, ExitWithStatus, type Output } from '../output';
 import { listSelection, readToken, withClient, withCoordinator } from '../services';
+import { addConditions, checkLocalUnits } from './local-units';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
 import { reportFleet, reportParent } from './fleet-report';
 
@@ -15,9 +17,14 @@ const CONFIG_IGNORED =
   'to check the configured service, pass its URL or run secagg doctor';
 
 /** Tries one kind of service at a time. */
-const fetchReport = (url: string, file?: string, token?: string): Promise<CommandResult<ServiceStatus>> =>
+const fetchReport = (
+  url: string,
+  conditions: readonly Condition[],
+  file?: string,
+  token?: string,
+): Promise<CommandResult<ServiceStatus>> =>
   withCoordinator(url, { tokenFile: file }, (client) => client.overview())
-    .then(reportFleet)
+    .then((overview) => reportFleet(addConditions(overview, conditions)))
     .catch(
       ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.status()).then(reportParent)),
     )
@@ -36,11 +43,14 @@ export async function fetchStatus(
   const token = file === undefined ? undefined : readToken(file);
   const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
   const local = hasFleet ? undefined : findLocalNode();
-  const report = local ? fetchLocalNodeReport(local, file) : fetchReport(coordinatorUrl(url), file, token);
+  const conditions = url === undefined ? checkLocalUnits() : [];
+  const report = local ? fetchLocalNodeReport(local, file) : fetchReport(coordinatorUrl(url), conditions, file, token);
   const ignoresConfig = url === undefined && hasFleet && Boolean(process.env.SECAGG_CONFIG);
   const result = await report.catch((error: unknown) => {
     // A failure must remain a single line, because scripts parse it.
     if (ignoresConfig && error instanceof Error) error.message += ` (${CONFIG_IGNORED})`;
+    const stopped = conditions.find(({ reason }) => reason === 'maintainer_stopped');
+    if (stopped && error instanceof Error) error.message += `; also, ${stopped.detail}`;
     throw new ExitWithStatus(1, error);
   });
   if (ignoresConfig) output.err(`warning: ${CONFIG_IGNORED}`);

@@ -2,6 +2,7 @@
 import { FreshnessLog, type Part } from '@secagg/host';
 import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
 import { findOnlineKey, measureLifetimes } from '@secagg/protocol/internal';
+import { listNodes } from '../fleet/contacts';
 import { listDueCertificates } from '../fleet/fleet-actions';
 import { assessHealth } from '../fleet/health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
@@ -82,6 +83,8 @@ function refreshPresenceGauges({ runtime, presence, metrics }: SharedParts): voi
   const { state } = runtime.journal;
   const nowMs = runtime.now();
   metrics.nodesActive(presence.routerActivity.countActive(nowMs));
+  const isMissing = (party: string): boolean => presence.contacts.get(party, nowMs).isConnected === false;
+  metrics.nodesMissing(listNodes(state.view).filter(isMissing).length);
   presence.memberLiveness.updateIdleMembers(state, nowMs);
   metrics.committee(presence.memberLiveness.getStatistics(state, nowMs));
 }

@@ -59,7 +59,13 @@ export {
   listLostBackups,
   parseBackupName,
 } from './backups/backup-files';
-export { BACKUP_DIRECTORY, type BackupTimer, hasBackupFailed, readBackupTimer } from './backups/backup-timer';
+export {
+  BACKUP_DIRECTORY,
+  type BackupTimer,
+  hasBackupFailed,
+  isBackupTimerEnabled,
+  readBackupTimer,
+} from './backups/backup-timer';
 export { createDirectories, renameFile, syncPath } from './disk';
 export {
   createTermsRecord,

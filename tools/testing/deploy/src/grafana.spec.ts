@@ -10,7 +10,6 @@ import { findExecutable, run, readDeployText } from './files';
 interface Panel {
   readonly type: string;
   readonly title: string;
-  readonly gridPos: { readonly y: number };
   readonly targets?: readonly { readonly expr: string; readonly instant?: boolean }[];
   readonly options?: { readonly textMode?: string };
 }
@@ -36,6 +35,16 @@ const series: Readonly<Record<string, string>> = {
   [`secure_agg_failures_total{${coordinator('a')}, reason="expired"}`]: perMinute(1),
   ...histogram('secure_agg_contribution_validation_seconds', coordinator('a'), { 0.5: 60, 1: 120 }),
   [`router_node_well{${router('r')}}`]: always(0),
+  'up{job="secagg-coordinator", instance="a"}': always(1),
+  [`up{${router('dead')}}`]: always(0),
+  'up{job="shop", instance="other"}': always(0),
+  'federation_nodes_missing{job="secagg-coordinator", instance="a"}': always(2),
+  'federation_backup_problem{job="secagg-coordinator", instance="a", reason="backup_failed"}': always(1),
+  'federation_backup_age_seconds{job="secagg-coordinator", instance="a"}': always(90_000),
+  'secure_agg_freshness_age_seconds{job="secagg-coordinator", instance="a"}': always(7200),
+  [`secure_agg_tls_expires_in_seconds{${router('r')}, certificate="server"}`]: always(-5),
+  [`router_below_fleet{${router('r')}, model="small", measure="quality"}`]: always(1),
+  [`router_slower_than_fleet{${router('r')}, model="small", task="code"}`]: always(1),
   // The second coordinator has not refreshed this value since the previous round.
   [`federation_last_round_timestamp_seconds{${coordinator('a')}}`]: always(28_500),
   [`federation_last_round_timestamp_seconds{${coordinator('b')}}`]: always(24_900),
@@ -57,9 +66,10 @@ const series: Readonly<Record<string, string>> = {
   [`secure_agg_signal_keys{${coordinator('a')}, state="published"}`]: always(20),
   [`secure_agg_signal_keys{${coordinator('b')}, state="published"}`]: always(20),
   [`secure_agg_signal_keys{${coordinator('a')}, state="withheld"}`]: always(4),
-  [`secure_agg_privacy_budget_remaining_epsilon{${coordinator('a')}}`]: always(1.5),
-  [`secure_agg_privacy_budget_remaining_epsilon{${coordinator('b')}}`]: always(1.5),
-  [`secure_agg_privacy_budget_spent_epsilon{${coordinator('a')}}`]: always(4.5),
+  [`secure_agg_privacy_budget_used_ratio{${coordinator('a', '0123456789abcdef')}}`]: always(0.25),
+  [`secure_agg_privacy_budget_used_ratio{${router('r')}, cluster="x"}`]: always(0.5),
+  [`secure_agg_privacy_budget_used_ratio{${router('s')}, cluster="x"}`]: always(0.75),
+  [`secure_agg_privacy_request_epsilon{${coordinator('a')}}`]: always(0.5),
   // One coordinator's rounds take 1 to 2 seconds, and an equal number at the other take 2 to 5 seconds.
   ...histogram('federation_round_duration_seconds', coordinator('a'), { 1: 0, 2: 2, 5: 2 }),
   ...histogram('federation_round_duration_seconds', coordinator('b'), { 1: 0, 2: 0, 5: 2 }),
@@ -75,6 +85,7 @@ const series: Readonly<Record<string, string>> = {
   ...histogram('http_request_duration_seconds', `${router('r')}, operation="get-signal"`, { 0.5: 0, 1: 60 }),
   // Another application has a metric with the same name.
   ...histogram('http_request_duration_seconds', 'job="shop", operation="checkout"', { 0.5: 0, 1: 600 }),
+  ...histogram('http_request_duration_seconds', `${router('r')}, operation="idle"`, { 0.5: 0, 1: 0 }),
   [`process_resident_memory_bytes{${router('r')}}`]: always(1e8),
   'process_resident_memory_bytes{job="node", instance="r"}': always(1e9),
   [`router_observations_waiting{${router('r')}, catalogue="1"}`]: always(10),
@@ -125,6 +136,17 @@ const series: Readonly<Record<string, string>> = {
 
 /** The expected results for each panel, in the order of its queries. */
 const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
+  'Services down': [
+    [
+      ['{instance="dead"}', 1],
+      ['{instance="nodes not polling"}', 2],
+    ],
+  ],
+  'Services with a problem': [['a', 'r', 's'].map((instance): Sample => [`{instance="${instance}"}`, 1])],
+  'Age of latest backup': [[['{}', 90_000]]],
+  'Age of freshness statement': [[['{}', 7200]]],
+  'Success or quality below the fleet': [[['{model="small", measure="quality"}', 1]]],
+  'Slower than the fleet': [[['{model="small", task="code"}', 1]]],
   'Age of latest result': [[['{cluster="x"}', 300]]],
   'Rounds waiting for': [[['{cluster="x", reason="interval"}', 1]]],
   'Committee members online': [[['{}', 6]]],
@@ -173,9 +195,15 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
     [['{cluster="x", model="small", task="chat"}', 6]],
   ],
   'Pairs missing from these panels': [[['{cluster="x"}', 2]]],
-  'Privacy budget (epsilon)': [[['{cluster="x"}', 1.5]], [['{cluster="x"}', 4.5]]],
+  'Privacy budget used': [
+    [
+      ['{job="secagg-coordinator", cluster="0123456789ab"}', 0.25],
+      ['{job="secagg-router-node", cluster="x"}', 0.75],
+    ],
+  ],
+  'Highest epsilon of one request': [[['{job="secagg-coordinator", cluster="x"}', 0.5]]],
   'Median round duration': [[['{cluster="x"}', 2]]],
-  'Time until documents expire': [[['{document="certificate"}', 3600]]],
+  'Time until documents expire': [[['{document="certificate"}', 3600]], [['{certificate="server"}', 60]]],
   'Services not ready': [[['{job="secagg-router-node", reason="clock"}', 2]]],
   'Rejections and failures per hour': [
     [
@@ -262,13 +290,10 @@ it("never combines the tasks of a model's estimates", () => {
   expect(estimates.filter((query) => !/by \([^)]*\btask\b/.test(query))).toEqual([]);
 });
 
-it('shows the four main signals in the first row', () =>
-  expect(panels.filter(({ gridPos }) => gridPos.y === 1).map(({ title }) => title)).toEqual([
-    'Rounds published and failed per hour',
-    'Contribution validation time',
-    'Privacy budget (epsilon)',
-    'Participants in latest round',
-  ]));
+it('shows a day beside a year on a logarithmic scale', () =>
+  expect(panels.find(({ title }) => title === 'Time until documents expire')).toMatchObject({
+    fieldConfig: { defaults: { custom: { scaleDistribution: { type: 'log' } } } },
+  }));
 
 // With a range query, Grafana would show the last value of the whole day.
 it.each(healthPanels)('queries only the present in $title', ({ targets }) =>
@@ -289,6 +314,9 @@ it('labels a lower bound of the mean latency, and draws it dashed', () =>
 
   it('shows no earlier health after the series have ended', () =>
     expectResults(healthPanels, MINUTES + 10, {
+      'Services down': [[]],
+      'Services with a problem': [[]],
+      'Age of latest backup': [[]],
       'Age of latest result': [[]],
       'Rounds waiting for': [[['{reason="No data"}', 0]]],
       'Committee members online': [[]],

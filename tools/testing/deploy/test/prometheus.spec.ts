@@ -1,6 +1,6 @@
 /**
  * Runs a real Prometheus with the rules in deploy/prometheus against a real fleet. Checks that injected failures fire
- * alerts and that every Grafana query returns data.
+ * alerts. e2e/alerts/board.spec.ts checks the Grafana dashboard.
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -15,7 +15,7 @@ import { operatorRequestMessage, type PartyId, signedMessage } from '@secagg/sch
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { findExecutable, readDeployText } from '../src/files';
-import { Prometheus } from './support/prometheus';
+import { Prometheus } from '@secagg/testbed/prometheus';
 
 jest.setTimeout(600_000);
 
@@ -33,14 +33,6 @@ const WATCHED = [
   'SecaggNotReady',
   'SecaggFailedAuthentications',
   'SecaggObservationsLost',
-];
-/** Panels that have no data for a healthy fleet that has only just started, and whose round has no scores or speeds. */
-const EMPTY_PANELS = [
-  'Services not ready',
-  'Rejections and failures per hour',
-  'Unhealthy models',
-  'Fleet quality by model and task',
-  'Median speed by model and task',
 ];
 
 let directory: string;
@@ -63,21 +55,6 @@ async function startFleet(): Promise<Service[]> {
 }
 
 const findServices = (role: string): Service[] => services.filter((service) => service.role === role);
-
-/** Routes a request with a price and a scored model, so that the routing panels have data. */
-async function routeScoredRequest({ url }: Service): Promise<void> {
-  const client = new RouterNodeClient({ url });
-  const [model, task] = ['scored', 'general'];
-  await client.postObservations(
-    Array.from({ length: 50 }, () => ({ model, task, success: true, latency_s: 1, quality: 0.8 })),
-  );
-  const prices = { [model]: { input_usd_per_token: 1e-6, output_usd_per_token: 1e-6 } };
-  await eventually('the node estimates quality', async () => {
-    await client.rank({ task, candidates: [model], default_model: model, prices });
-    return (await client.rankUsage()).quality !== null;
-  });
-  await client.close();
-}
 
 const killService = ({ pid }: Service): void => {
   try {
@@ -114,21 +91,6 @@ const killService = ({ pid }: Service): void => {
       const firing = await prometheus.firing();
       return WATCHED.every((alert) => !firing.has(alert));
     });
-  });
-
-  it('returns data for every Grafana query', async () => {
-    await routeScoredRequest(findServices('router-node')[0]);
-    const board = JSON.parse(readDeployText('grafana/secagg.json')) as {
-      panels: { title: string; targets?: { expr: string; legendFormat?: string }[] }[];
-    };
-    for (const { title, targets = [] } of board.panels)
-      for (const { expr, legendFormat } of targets) {
-        const query = expr.replaceAll('$cluster', '.*');
-        if (EMPTY_PANELS.includes(title)) await prometheus.query(query);
-        // This round has no histograms, so no value is only a lower bound. grafana.spec.ts covers that case.
-        else if (legendFormat?.endsWith('(at least)')) expect(await prometheus.query(query)).toEqual([]);
-        else await eventually(`${title}: ${query}`, async () => (await prometheus.query(query)).length > 0);
-      }
   });
 
   it('fires SecaggFailedAuthentications after repeated invalid signatures', async () => {

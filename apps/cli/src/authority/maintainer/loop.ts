@@ -5,6 +5,7 @@ import { describeFailure } from '../../failure';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
 import { runPass } from './pass';
+import { recordPass } from './pass-record';
 import { type Output } from '../../output';
 import { withCoordinator } from '../../services';
 
@@ -49,12 +50,13 @@ export async function maintainUntil(
       );
       if (hasFailed) output.out('resumed maintenance');
       hasFailed = false;
+      recordPass(process.env, undefined);
     } catch (error) {
       if (signal?.aborted) return;
       hasFailed = true;
-      warnings.add(
-        `maintenance failed, retrying every ${POLL_INTERVAL_MS / 1000} s: ${describeFailure(error).message}`,
-      );
+      const { message } = describeFailure(error);
+      warnings.add(`maintenance failed, retrying every ${POLL_INTERVAL_MS / 1000} s: ${message}`);
+      recordPass(process.env, message);
     }
     for (const warning of warnings) if (!previous.has(warning)) output.err(warning);
     previous = warnings;

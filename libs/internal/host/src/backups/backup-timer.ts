@@ -20,13 +20,18 @@ export interface BackupTimer {
   readonly summary: string;
 }
 
+const findEnabledTime = (root: string): Date | undefined =>
+  lstatSync(join(root, TIMER_LINK), { throwIfNoEntry: false })?.mtime;
+
+export const isBackupTimerEnabled = (root: string): boolean => findEnabledTime(root) !== undefined;
+
 /**
  * Returns undefined unless the timer is enabled.
  * @param root the root of the machine's file system
  * @throws Error if this user cannot read the backups' directory
  */
 export function readBackupTimer(root: string, nowMs: number): BackupTimer | undefined {
-  const enabledAt = lstatSync(join(root, TIMER_LINK), { throwIfNoEntry: false })?.mtime;
+  const enabledAt = findEnabledTime(root);
   if (!enabledAt) return undefined;
   const directory = join(root, BACKUP_DIRECTORY);
   const backups = existsSync(directory) ? listBackups(directory) : [];

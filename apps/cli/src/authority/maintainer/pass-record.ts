@@ -1,0 +1,35 @@
+/** Lets `secagg status` see how the installed maintainer's latest pass ended, because the process survives failures. */
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { type Environment } from '@secagg/host';
+
+/** The `RuntimeDirectory` of secagg-maintainer.service. It is in memory, and systemd deletes it when the service stops. */
+export const RUNTIME_DIRECTORY = '/run/secagg-maintainer';
+const FILE = 'pass.json';
+
+export interface PassRecord {
+  readonly endedAtMs: number;
+  /** Absent if the pass succeeded. */
+  readonly error?: string;
+}
+
+/** Writes the record if the process runs under the shipped unit. Never throws, because maintenance matters more. */
+export function recordPass(environment: Environment, error: string | undefined): void {
+  const directory = environment.RUNTIME_DIRECTORY?.split(':').find(
+    (path) => basename(path) === basename(RUNTIME_DIRECTORY),
+  );
+  if (directory === undefined) return;
+  const file = join(directory, FILE);
+  try {
+    writeFileSync(`${file}.new`, JSON.stringify({ endedAtMs: Date.now(), error } satisfies PassRecord));
+    renameSync(`${file}.new`, file);
+  } catch {
+    // The status reports a record that is no longer updated.
+  }
+}
+
+/** Returns undefined until the first pass has ended. */
+export function readPassRecord(directory: string): PassRecord | undefined {
+  const file = join(directory, FILE);
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PassRecord) : undefined;
+}

@@ -1,0 +1,64 @@
+/** Detects the problems of this machine's units, which the coordinator would notice only hours or days later. */
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Overview } from '@secagg/client';
+import { type Condition, renderCondition } from '@secagg/conditions';
+import { backupFailed, isBackupTimerEnabled, shellQuote } from '@secagg/host';
+import { getDefaultFleet } from '../authority/directory/fleet-lookup';
+import { readPassRecord, RUNTIME_DIRECTORY } from '../authority/maintainer/pass-record';
+import { getInstalledTarget, type InstalledTarget } from '../installed/target';
+import { BACKUP_SERVICE, BACKUP_TIMER, ROLES, UNIT_DIRECTORY } from '../installer/layout';
+import { maintainerFailing, maintainerStopped } from './conditions';
+
+type UnitStates = InstalledTarget['states'];
+
+const MAINTAINER = ROLES.maintainer.service;
+/** A pass starts every five seconds, and its requests time out. */
+const MAX_PASS_INTERVAL_MS = 600_000;
+
+export const checkLocalMaintainer = (): Condition[] =>
+  checkMaintainer('/', getDefaultFleet().path, getInstalledTarget()?.states);
+
+export const checkLocalUnits = (): Condition[] => [
+  ...checkLocalMaintainer(),
+  ...checkBackupUnits('/', getInstalledTarget()?.states),
+];
+
+/** Puts the conditions first, apart from those that the coordinator reports itself. */
+export function addConditions(overview: Overview, conditions: readonly Condition[]): Overview {
+  const added = conditions
+    .filter(({ reason }) => overview.due.every((problem) => problem.reason !== reason))
+    .map((condition) => renderCondition(condition, { actors: ['operator', 'authority'], quote: shellQuote }));
+  return { ...overview, due: [...added, ...overview.due] };
+}
+
+/**
+ * Reports nothing unless `fleetDirectory` belongs to the installed maintainer.
+ * @param root the root of the machine's file system
+ */
+export function checkMaintainer(root: string, fleetDirectory: string, states: UnitStates = {}): Condition[] {
+  const unit = join(root, UNIT_DIRECTORY, MAINTAINER);
+  if (!existsSync(unit) || !isSameDirectory(fleetDirectory, join(root, ROLES.maintainer.directory, 'fleet'))) return [];
+  const runtime = join(root, RUNTIME_DIRECTORY);
+  // The state is unknown if the user has selected the directory. The units of earlier releases leave no other sign.
+  const hasLeft = /^RuntimeDirectory=/m.test(readFileSync(unit, 'utf8')) && !existsSync(runtime);
+  const state = states[MAINTAINER] ?? (hasLeft ? 'inactive' : 'active');
+  if (state === 'activating') return [maintainerFailing({ cause: 'it has exited, and systemd is restarting it' })];
+  if (state !== 'active') return [maintainerStopped()];
+  const pass = readPassRecord(runtime);
+  if (pass?.error !== undefined) return [maintainerFailing({ cause: pass.error })];
+  if (!pass || Date.now() - pass.endedAtMs <= MAX_PASS_INTERVAL_MS) return [];
+  return [maintainerFailing({ cause: `it has finished no pass since ${new Date(pass.endedAtMs).toISOString()}` })];
+}
+
+const isSameDirectory = (a: string, b: string): boolean =>
+  existsSync(a) && existsSync(b) && realpathSync(a) === realpathSync(b);
+
+/** Reports nothing if the timer is disabled, or if the states are unknown. */
+export function checkBackupUnits(root: string, states: UnitStates = {}): Condition[] {
+  const timer = states[BACKUP_TIMER];
+  if (timer === undefined || !isBackupTimerEnabled(root)) return [];
+  if (states[BACKUP_SERVICE] === 'failed') return [backupFailed({ detail: 'the latest daily backup failed' })];
+  const isStarted = ['active', 'activating', 'reloading'].includes(timer);
+  return isStarted ? [] : [backupFailed({ detail: `${BACKUP_TIMER} is enabled, but has stopped` })];
+}

@@ -1,0 +1,83 @@
+/**
+ * Runs a real fleet through a month of daily rounds and backups, in which the maintainer renews every document. The
+ * clock skips the idle time, so each scrape is taken once the services have caught up, and lasts until the next one.
+ */
+import { utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+import { DAY_MS } from '@secagg/schema/internal';
+import { needsLinux, needsProgram } from '@secagg/test-support/platform';
+import { pollUntil } from '@secagg/test-support/wait';
+import { BackupMachine } from './support/backup-machine';
+import { MonitoredFleet } from './support/monitored-fleet';
+import { MINUTE_MS, Recording } from './support/recording';
+
+jest.setTimeout(1_800_000);
+
+const DAYS = 30;
+/** Equals the shortest `for` duration of the alerts about expiry. */
+const STEP_MINUTES = 15;
+/** Only guards against hangs. */
+const WAIT_LIMIT_MS = 180_000;
+
+needsProgram(needsLinux(describe, 'systemd'), 'promtool')('a healthy fleet whose certificates live six days', () => {
+  const events = new Set<string>();
+  let fleet: MonitoredFleet;
+  let machine: BackupMachine;
+
+  async function listProblems(): Promise<unknown[]> {
+    const statuses = await Promise.all([fleet.client.overview(), ...fleet.ids.map((id) => fleet.status(id))]);
+    return statuses.flatMap(({ due = [] }) => due).filter(({ severity }) => severity !== 'note');
+  }
+
+  /** Does the maintainer's work until every status is well, and records a scrape. */
+  async function catchUp(): Promise<void> {
+    let problems: unknown[] = [];
+    await pollUntil(async () => {
+      for (const event of (await fleet.operate('fleet maintain --once')).events as string[]) events.add(event);
+      await fleet.waitForPolls();
+      return (problems = await listProblems()).length === 0;
+    }, WAIT_LIMIT_MS);
+    expect(problems).toEqual([]);
+    await fleet.record();
+  }
+
+  async function backUp(): Promise<void> {
+    expect(await machine.runJob(fleet.clock.environment)).toBeUndefined();
+    // The file system does not follow the test's clock.
+    const now = new Date(fleet.clock.nowMs);
+    utimesSync(join(machine.backups, machine.list().at(-1) as string), now, now);
+  }
+
+  beforeAll(async () => {
+    fleet = new MonitoredFleet();
+    fleet.recording = new Recording(fleet.at('replay.json'), STEP_MINUTES);
+    machine = new BackupMachine(fleet.at('machine'));
+    fleet.program = findShippedProgram;
+    await fleet.create({ options: '--every-s 86400', environment: machine.environment });
+    fleet.program = undefined;
+    await fleet.operate('fleet renew --days 6');
+    await fleet.addNodes();
+    await catchUp();
+    for (let round = 0; round < DAYS; round++) {
+      const dueMs = Date.parse((await fleet.client.overview()).clusters[0].next as string);
+      fleet.clock.advanceTo(dueMs - DAY_MS / 24);
+      await backUp();
+      await catchUp();
+      for (const id of fleet.ids) await fleet.observe(id, 1000);
+      fleet.clock.advanceTo(dueMs);
+      await fleet.finishRound(await fleet.waitForRound(round));
+      fleet.clock.advance(MINUTE_MS);
+      await catchUp();
+    }
+  });
+  afterAll(() => fleet.close());
+
+  it('has renewed its documents and rotated its backups', () => {
+    const renewed = ['policy', 'coordinator', ...fleet.ids].map((name) => `renewed ${name}`);
+    expect([...events]).toEqual(expect.arrayContaining([...renewed, 'signed freshness']));
+    expect(machine.list()).toHaveLength(7);
+  });
+
+  it('raises no alert', () => fleet.recording.expectAlerts([]));
+});
