@@ -21,7 +21,7 @@ import {
 } from './conditions';
 import { type Finding, ok, report, toReportedFindings } from './finding';
 import { adviseOnMissingNode } from '../node/local-node';
-import { isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
+import { hasOnlyDataDirectory, isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
 import { getInstalledTarget } from '../installed/target';
 import { describeFailure } from '../failure';
 import { findMemberNode, getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
@@ -72,6 +72,7 @@ const getOwner = (setUp: SetUp): Owner => (isConfigured(setUp) && !isNode(setUp)
 
 /** Checks the coordinator of the fleet directory, unless the environment selects a service. */
 async function checkFleetDirectory(setUp: SetUp): Promise<Finding[]> {
+  if (hasOnlyDataDirectory(setUp) && !getDefaultFleet().findRecord()) return [reportNothingSet()];
   if (isConfigured(readServiceSetUp(process.env))) return [];
   const url = getDefaultFleet().findRecord()?.coordinator;
   if (url === undefined) return isConfigured(setUp) ? [] : [reportNothingSet()];

@@ -132,9 +132,11 @@ describe("when SECAGG_DATA_DIR is outside the node's directory", () => {
   });
 });
 
-it("reports that a container's node has not joined yet", async () => {
+it.each(['status', 'doctor'])("reports in %s that a container's node has not joined yet", async (line) => {
   process.env.SECAGG_DATA_DIR = join(root, 'node/data');
-  expect((await secagg('status')).err).toContain('has joined its fleet; its log shows why it has not');
+  const { status, out, err } = await secagg(line);
+  expect(status).not.toBe(0);
+  expect(out + err).toContain('has joined its fleet; its log shows why it has not');
 });
 
 it('lets SECAGG_ID select one of several nodes', () => {
