@@ -33,13 +33,18 @@ spec:
             - name: secagg
               image: BACKUP_IMAGE
               workingDir: /backups
-              # Files older than a week are deleted only after a backup has succeeded.
+              # After a backup has succeeded, the job deletes the same database's files that are older than a week.
+              # A file's name ends with a digest of the identity in it, which differs if the database was replaced.
               command:
                 - sh
                 - -ec
                 - |
-                  secagg backup --postgres "coordinator-$(date -u +%Y%m%dT%H%M%SZ).backup"
-                  find . -maxdepth 1 -name 'coordinator-*.backup*' -mtime +6 -print -delete
+                  name="coordinator-$(date -u +%Y%m%dT%H%M%SZ)"
+                  secagg backup --postgres "$name.backup"
+                  rows=$(pg_restore --data-only --table=snapshots --file=- "$name.backup")
+                  id=$(printf '%s\n' "$rows" | grep '^identity' | md5sum | cut -c1-8)
+                  mv "$name.backup" "$name-$id.backup"
+                  find . -maxdepth 1 \( -name "coordinator-*-$id.backup" -o -name 'coordinator-*.new' \) -mtime +6 -print -delete
               env:
                 - { name: DATABASE_URL, valueFrom: { secretKeyRef: { name: secagg-database, key: url } } }
               securityContext:

@@ -18,8 +18,19 @@ needsProgram(describe, 'promtool')('a monitored fleet', () => {
     await fleet.waitForSample('router-0', 'router_node_well', 0);
     await fleet.pass(FAULT_MINUTES, { canPoll: false });
     await fleet.recording.expectPages(['SecaggCoordinatorDown']);
+    await expect(fleet.secagg('status')).rejects.toThrow('unavailable');
     // The node is not well, but a specific alert already gives the reason.
     await fleet.recording.expectAlerts(['SecaggNotReady coordinator_unreachable'], 'instance="router-0"');
+  });
+
+  it('raises tickets, and no page, if one committee member stops', async () => {
+    await fleet.startHealthy();
+    const [member] = await fleet.listMembers();
+    await fleet.stopNode(member);
+    await fleet.pass(80, { stepMinutes: 5 });
+    const reasons = (await fleet.client.overview()).due.map(({ reason }) => reason);
+    expect(reasons).toContainEqual(expect.stringMatching(/^(members_silent|seat_empty)$/));
+    await fleet.recording.expectAlerts(['SecaggCommitteeMemberAway', 'SecaggInstanceDown']);
   });
 
   it('pages for the committee if most of its members stop', async () => {
