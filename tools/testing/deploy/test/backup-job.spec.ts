@@ -34,7 +34,8 @@ if (!server) console.error('PostgreSQL is not installed: skipping the tests of t
   /** Creates the coordinator's tables that the job needs. */
   function createDatabase(identity: string): string {
     const url = postgres.createDatabase();
-    const tables = 'CREATE TABLE journal (); CREATE TABLE schema_migrations (); CREATE TABLE snapshots (name text, body bytea)';
+    const tables =
+      'CREATE TABLE journal (); CREATE TABLE schema_migrations (); CREATE TABLE snapshots (name text, body bytea)';
     execFileSync('psql', ['-Xc', `${tables}; INSERT INTO snapshots VALUES ('${IDENTITY_ROW}', '${identity}')`, url]);
     return url;
   }

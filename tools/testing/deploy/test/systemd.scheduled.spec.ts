@@ -198,10 +198,19 @@ describeWithSystemd()('the production deployment', () => {
     await expect(run('server', 'systemctl start secagg-backup')).rejects.toThrow('failed');
     expect(await run('server', `ls ${BACKUPS}`)).toBe(before);
     expect(await run('server', 'journalctl --sync && journalctl -u secagg-backup')).toContain('free up space');
+    expect(await run('server', 'curl -fsS 127.0.0.1:9400/metrics')).toContain('{reason="backup_failed"} 1');
+    expect(await run('server', 'secagg status || true')).toContain('backup_failed');
     const diagnosis = await runDoctor();
     expect(diagnosis).toMatch(/FAULT +backup_failed/);
     await run('server', `umount ${BACKUPS} && ${/systemctl start [^`]+/.exec(diagnosis)?.[0]}`);
     expect(await runDoctor()).not.toContain('FAULT');
+  });
+
+  step('reports a stopped maintainer on its machine', async () => {
+    const status = await run('maintainer', 'systemctl stop secagg-maintainer && secagg status || true');
+    expect(status).toContain('maintainer_stopped');
+    await run('maintainer', String(/systemctl start [^`]+/.exec(status)?.[0]));
+    expect(await run('maintainer', 'secagg status || true')).not.toContain('maintainer_');
   });
 
   step('makes a missed backup after a reboot', async () => {
