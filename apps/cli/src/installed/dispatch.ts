@@ -10,6 +10,7 @@ import { CommandError, type Output, sanitiseOutput, UsageError } from '../output
 import { parseText } from '../parse';
 import { createProgram } from '../program';
 import { createProcessOutput } from '../run';
+import { STOP_SIGNALS } from '../stop-signals';
 import { isUrl } from '../verification/proof-source';
 import { CommandLine, type Parameter } from './command-line';
 import { findTraits, INPUT_OPTIONS, type Traits } from './command-traits';
@@ -81,11 +82,14 @@ function runOnInstalled(request: Request, service: Service, output: Output, isJs
   const { host, services, traits } = request;
   const { name: role, service: unit, directory, user } = service;
   if (!service.variables) throw new CommandError(`cannot read the settings of ${unit}, because systemctl show failed`);
-  const notice = `using the installed ${role} (${unit}), as the user ${user}`;
+  const states = readUnitStates(host, service);
+  const stopped =
+    states[unit] === 'active' ? '' : `; the unit is ${states[unit]}, and journalctl -u ${unit} has its log`;
+  const notice = `using the installed ${role} (${unit}), as the user ${user}${stopped}`;
   output.err(isJson ? JSON.stringify({ notice }) : `secagg: ${notice}`);
   const line = request.parse();
   if (role === 'node' && traits?.place !== undefined) line.set(traits.place, directory);
-  const target = { role, unit, directory, states: readUnitStates(host, service) };
+  const target = { role, unit, directory, states };
   const variables = getInstalledVariables(host, services, service);
   return run(request, line, { service, variables, workingDirectory: directory, target }, output);
 }
@@ -166,6 +170,9 @@ async function run(request: Request, line: CommandLine, assignment: Assignment, 
   if (service) checkAccess(host, script, service);
   const account = service?.account ?? ROOT;
   const files = new FileTransfer(host, services, account);
+  // The worker receives these signals, and this process must outlive it to delete the copies.
+  const ignore = (): void => undefined;
+  for (const signal of STOP_SIGNALS) process.on(signal, ignore);
   try {
     const variables = { ...assignment.variables };
     for (const name of ['SECAGG_FLEET_DIR', ...SERVICE_PATHS, ...INPUT_VARIABLES]) {
@@ -185,12 +192,16 @@ async function run(request: Request, line: CommandLine, assignment: Assignment, 
     return await runWorker(job, output);
   } finally {
     files.close();
+    for (const signal of STOP_SIGNALS) process.off(signal, ignore);
   }
 }
 
 function replacePaths(line: CommandLine, traits: Traits, files: FileTransfer): void {
-  const place = traits.place === undefined ? undefined : line.get(traits.place);
-  if (traits.place !== undefined && place) line.set(traits.place, files.locate(parseText(place)));
+  // A node's settings retain the path of its price file, so a copy would not do.
+  for (const parameter of [traits.place ?? [], 'prices'].flat()) {
+    const path = line.get(parameter);
+    if (path) line.set(parameter, files.locate(parseText(path)));
+  }
   for (const { parameter, path, use, prefix } of listFiles(line, traits)) {
     // See authority/clusters/configuration.ts.
     if (use === 'edit') files.addEdited(`${path}.before`);

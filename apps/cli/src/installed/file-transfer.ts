@@ -50,7 +50,7 @@ export class FileTransfer {
   }
 
   /** Returns true if the command's user does not control the path, and therefore receives a copy. */
-  isForeign(path: string): boolean {
+  private isForeign(path: string): boolean {
     return (findControl(this.services, path)?.service.account.uid ?? this.host.uid) !== this.account.uid;
   }
 
@@ -65,12 +65,13 @@ export class FileTransfer {
     const copy = this.locateCopy(path);
     const stats = this.asController(path, (found) => statSync(found, { throwIfNoEntry: false }));
     if (!stats) return copy;
+    const flags = findControl(this.services, path) ? READ_WITHOUT_WAITING : constants.O_RDONLY;
     this.asUser(() => mkdirSync(stats.isDirectory() ? copy : dirname(copy), { recursive: true }));
     if (stats.isDirectory())
       for (const name of this.asController(path, (found) => readdirSync(found))) this.addInput(join(path, name));
     else
       copyContent(
-        this.asController(path, (found) => openSync(found, 'r')),
+        this.asController(path, (found) => openSync(found, flags)),
         () => this.asUser(() => openSync(copy, 'w', 0o600)),
         // The command rejects a secret that other users can read.
         (file) => fchmodSync(file, stats.mode & 0o777),

@@ -1,11 +1,11 @@
 /** Decides whether a service's user can influence where a path leads. Root must not open such a path. */
 import { lstatSync, readlinkSync, realpathSync, type Stats } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
+import { type Account } from '../installer/system/machine';
 import { type Host, type Service } from './services';
 
 /** Linux rejects a path with more links. */
 const MAX_LINKS = 40;
-const SEARCHABLE_BY_OTHERS = 0o011;
 
 export interface Control {
   readonly service: Service;
@@ -26,7 +26,7 @@ export function findControl(services: readonly Service[], path: string, isConfig
     const entry = join(directory, name);
     const stats = inspect(entry);
     const isOwnedBy = ({ account }: Service): boolean =>
-      stats?.uid === account.uid && (isConfiguration || !stats.isFile()) && isReachable(directory);
+      stats?.uid === account.uid && (isConfiguration || !stats.isFile()) && isReachable(directory, account);
     const service =
       unprivileged.find((known) => known.directory === entry || resolveDirectory(known) === entry) ??
       unprivileged.find(isOwnedBy);
@@ -72,7 +72,8 @@ function resolveDirectory({ directory }: Service): string {
 }
 
 /** A copy in a private directory, such as /root, retains its owner, although that user can no longer change it. */
-function isReachable(directory: string): boolean {
-  const isSearchable = ((inspect(directory)?.mode ?? 0) & SEARCHABLE_BY_OTHERS) !== 0;
-  return isSearchable && (directory === '/' || isReachable(dirname(directory)));
+function isReachable(directory: string, account: Account): boolean {
+  const { mode = 0, gid } = inspect(directory) ?? {};
+  const isSearchable = (mode & (gid === account.gid ? 0o011 : 0o001)) !== 0;
+  return isSearchable && (directory === '/' || isReachable(dirname(directory), account));
 }

@@ -45,12 +45,12 @@ export interface Service extends Role {
   readonly environmentFiles: readonly string[];
 }
 
-const hasUnit = (at: Host['at'], { service }: Role): boolean => existsSync(at(`${UNIT_DIRECTORY}/${service}`));
-const hasFiles = (at: Host['at'], layout: Role): boolean => hasUnit(at, layout) || existsSync(at(layout.directory));
+const hasUnit = (host: Host, { service }: Role): boolean => existsSync(host.at(`${UNIT_DIRECTORY}/${service}`));
+const hasFiles = (host: Host, layout: Role): boolean => hasUnit(host, layout) || existsSync(host.at(layout.directory));
 
 /** Lists the services whose unit or directory exists. Their `directory` is a path on the host. */
 export function listServices(host: Host): Service[] {
-  return LAYOUTS.filter((layout) => hasFiles(host.at, layout)).flatMap(({ evidence, ...layout }) => {
+  return LAYOUTS.filter((layout) => hasFiles(host, layout)).flatMap(({ evidence, ...layout }) => {
     const unit = showUnit(host, layout.service, ['LoadState', 'User', 'Group', 'Environment', 'EnvironmentFiles']);
     const isLoaded = unit?.LoadState?.[0] === 'loaded';
     const user = isLoaded ? unit.User?.[0] || 'root' : layout.user;
@@ -63,7 +63,7 @@ export function listServices(host: Host): Service[] {
       directory: host.at(layout.directory),
       user,
       account,
-      isInstalled: hasUnit(host.at, layout) && mayExist(settings ?? host.at(evidence)),
+      isInstalled: hasUnit(host, layout) && mayExist(settings ?? host.at(evidence)),
       variables,
       environmentFiles: (unit?.EnvironmentFiles ?? []).flatMap(
         (line) => /^(.+) \(ignore_errors=/.exec(line)?.[1] ?? [],

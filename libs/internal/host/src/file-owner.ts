@@ -1,5 +1,5 @@
 /** Explains permission errors with numeric user ids, because a container does not know the names of its host's users. */
-import { accessSync, constants, type Stats, statSync } from 'node:fs';
+import { accessSync, constants, lstatSync, type Stats, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { shellQuote } from './shell-quote';
 
@@ -10,6 +10,9 @@ export const formatMode = (mode: number): string => (mode & 0o777).toString(8).p
 export function describeForeignOwner(path: string, owner: number): string | undefined {
   const uid = process.geteuid?.();
   if (uid === undefined || uid === owner) return undefined;
+  // An intruder in a service could plant a link, so that an administrator hands over its target.
+  const link = findOwnLink(resolve(path), uid);
+  if (link) return `the link ${link} leads to a file of uid ${owner}; remove that link unless you have created it`;
   return (
     `it belongs to uid ${owner}, but this process runs as uid ${uid}; run the process as the owner, or change the ` +
     `owner with chown ${uid} ${shellQuote(path)} (for a mounted file, use its path on the host)`
@@ -30,6 +33,12 @@ export function describeDeniedAccess(error: unknown): string | undefined {
     foreign ??
     `${subject} belongs to uid ${stats.uid} and has mode ${formatMode(stats.mode)}, and this process runs as uid ${uid}`
   );
+}
+
+function findOwnLink(path: string, uid: number): string | undefined {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  if (stats?.isSymbolicLink() && stats.uid === uid) return path;
+  return dirname(path) === path ? undefined : findOwnLink(dirname(path), uid);
 }
 
 function findNearestVisible(path: string): { readonly path: string; readonly stats: Stats } | undefined {
