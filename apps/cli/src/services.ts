@@ -76,10 +76,11 @@ export const withCoordinator = <Reply>(
   url: string | undefined,
   credentials: Credentials,
   ask: (client: CoordinatorClient) => Promise<Reply>,
+  onCertificates?: CoordinatorClientOptions['onCertificates'],
 ): Promise<Reply> =>
   withCredentials(credentials, (authentication) => {
     const ca = (url === undefined ? readNodeCa() : undefined) ?? readCoordinatorTrust();
-    return withClient(new CoordinatorClient({ url: coordinatorUrl(url), ca, ...authentication }), ask);
+    return withClient(new CoordinatorClient({ url: coordinatorUrl(url), ca, onCertificates, ...authentication }), ask);
   });
 
 /** Requests a proof that coordinators and nodes serve at the same path. */

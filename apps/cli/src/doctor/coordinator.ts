@@ -6,6 +6,7 @@ import {
   contactProblem,
   readCertificates,
   readCoordinatorTrust,
+  ReceivedCertificates,
   settingName,
   toFleetCondition,
 } from '@secagg/host';
@@ -28,6 +29,7 @@ import { type SetUp as ServiceSetUp } from '../service-set-up';
 import { withClient } from '../services';
 import { clockOff, noSpareRouter, type Owner, scheduleDoesNotFit } from './conditions';
 import { type Finding, ok, report, toOwnFinding, toReportedFindings } from './finding';
+import { checkTls } from './tls';
 
 export const COORDINATOR_TITLE = 'Secagg coordinator';
 const once = { attempts: 1 };
@@ -67,13 +69,15 @@ export async function checkCoordinator(
     identity && authorityKey
       ? { authorityKey, party: identity.id, secretKeys: [identity.secretKey, identity.nextKey] }
       : findReaderKeys({}).keys;
+  const certificates = new ReceivedCertificates();
   const client = new CoordinatorClient({
     url,
     ca,
+    onCertificates: certificates.record,
     onDate: (ms) => (datedMs = ms),
     signRead: keys && ((target, atMs) => signRead(keys, target, atMs)),
   });
-  return withClient(client, async () => {
+  const findings = await withClient(client, async () => {
     const askedMs = Date.now();
     const { title, version } = await client.service(once);
     const clock = { datedMs, askedMs, answeredMs: Date.now() };
@@ -105,6 +109,7 @@ export async function checkCoordinator(
     if (!(error instanceof SecaggError)) throw error;
     return [report(contactProblem(error), setUp.owner)];
   });
+  return [...findings, ...checkTls(certificates.list(), setUp.owner)];
 }
 
 /** The resolution of the Date header. */

@@ -37,6 +37,7 @@ import {
   setUpSchema,
 } from '../service-set-up';
 import { listSelection, type NodeAddress, readToken, withClient } from '../services';
+import { checkOwnSite, omitRepeatedTls } from './tls';
 
 export const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
 
@@ -53,18 +54,19 @@ export async function examine(
   const own = port.runs && !isNode(setUp) ? getServiceUrl(setUp) : undefined;
   const url = coordinator ?? setUp.coordinatorUrl ?? own;
   const fleet = settings.length > 0 || url !== undefined || hasProxy ? [] : await checkFleetDirectory(setUp);
-  return [
+  const isServer = !isNode(setUp) && (getInstalledTarget()?.role ?? 'coordinator') === 'coordinator';
+  return omitRepeatedTls([
     ok('versions', `secagg ${version}, Node ${process.versions.node}`),
     ...(start.length > 0 ? checkSettings(start, getOwner(setUp)) : []),
     ...settings,
     ...found,
     ...checkDataDirectory(setUp),
     ...port.found,
-    ...(isNode(setUp) || (getInstalledTarget()?.role ?? 'coordinator') !== 'coordinator' ? [] : checkBackupTimer()),
+    ...(isServer ? [...checkBackupTimer(), ...(await checkOwnSite())] : []),
     ...(url === undefined ? [] : await checkCoordinator(url, { ...setUp, owner: getOwner(setUp) }, keys)),
     ...(hasTarget ? [] : checkLocalMaintainer().map((condition) => report(condition, 'authority'))),
     ...fleet,
-  ];
+  ]);
 }
 
 /** A configured service that is not a node is a coordinator. */

@@ -5,10 +5,11 @@ import { SecaggError } from '@secagg/schema';
 import { findLocalNode } from '../node/local-node';
 import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, ExitWithStatus, type Output } from '../output';
-import { listSelection, readToken, withClient, withCoordinator } from '../services';
+import { listSelection, readToken, withClient } from '../services';
 import { addConditions, checkLocalUnits } from './local-units';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
 import { reportFleet, reportParent } from './fleet-report';
+import { fetchOverviewWithTls } from './tls-problems';
 
 export type ServiceStatus = Overview | ParentCohorts | RouterNodeStatus;
 
@@ -23,7 +24,7 @@ const fetchReport = (
   file?: string,
   token?: string,
 ): Promise<CommandResult<ServiceStatus>> =>
-  withCoordinator(url, { tokenFile: file }, (client) => client.overview())
+  fetchOverviewWithTls(url, file)
     .then((overview) => reportFleet(addConditions(overview, conditions)))
     .catch(
       ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.status()).then(reportParent)),

@@ -204,7 +204,7 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     });
 
     it('checks a new certificate authority, even without an invitation', async () => {
-      const failure = { cause: 'tls', code: 'unavailable', message: 'unable to verify the first certificate' };
+      const failure = { cause: 'tls', code: 'unavailable', message: 'rejected; to trust a private CA, set a variable' };
       machine.outcomes.set('/opt/secagg/bin/secagg --join', { stdout: JSON.stringify({ failure }) });
       await machine
         .expectRejected('to --ca', 'node', [], { ca: createCertificate().cert })

@@ -5,8 +5,8 @@ const TRUST_ADVICE =
   'to trust a private CA, or that of a proxy that inspects TLS, set NODE_EXTRA_CA_CERTS to its certificate file; ' +
   "Node.js ignores the system's store";
 const OWN_CA_ADVICE =
-  'to trust another CA, such as that of a proxy that inspects TLS, append its certificate to coordinatorCaFile or ' +
-  'the option ca, which replaces all other CAs';
+  'to trust another CA, such as that of a proxy that inspects TLS, append its root certificate to the CAs that ' +
+  "this client was given, with coordinatorCaFile, the option ca or the installer's --ca";
 
 /**
  * Describes the gap in a chain. A client cannot know whether an issuer that it lacks is an intermediate or a root.

@@ -40,14 +40,14 @@ export const tlsCaEnds = defineCondition<Ending & { readonly owner: 'node_owner'
   summary: "The root certificate of the coordinator's TLS chain [expires soon](alerts.md#secaggtlsendssoon).",
   severity: 'due',
   detail: (facts) =>
-    `the root certificate with which this service or command verifies the coordinator's TLS certificate ` +
-    `${describeExpiry(facts)}; no client can connect with it after that time`,
+    `the trusted root certificate of the coordinator's TLS chain ${describeExpiry(facts)}; ` +
+    'a client that has only this copy cannot connect after that time',
   remedies: ({ owner }) => [
     { actor: 'operator', text: "renew the certificate authority's certificate, and send it to every member" },
     {
       actor: owner,
       text:
-        "then repeat the service's installation with the new file as --ca, or update the file that " +
+        "then repeat each service's installation with the new file as --ca, or update the file that " +
         `${settingName('coordinatorCaFile')} or NODE_EXTRA_CA_CERTS names and restart the service`,
     },
   ],

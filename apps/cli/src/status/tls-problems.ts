@@ -1,0 +1,17 @@
+/** Adds the expiry of the TLS certificates that this command has received to a coordinator's overview. */
+import { type Overview } from '@secagg/client';
+import { renderCondition } from '@secagg/conditions';
+import { checkExpiries, ReceivedCertificates, shellQuote } from '@secagg/host';
+import { withCoordinator } from '../services';
+
+/** A coordinator behind another proxy does not know its certificate, and none knows this machine's copy of the root. */
+export async function fetchOverviewWithTls(url: string, tokenFile: string | undefined): Promise<Overview> {
+  const certificates = new ReceivedCertificates();
+  const overview = await withCoordinator(url, { tokenFile }, (client) => client.overview(), certificates.record);
+  // The coordinator does not show the contacts to a member.
+  const owner = overview.contacts ? 'operator' : 'node_owner';
+  const own = checkExpiries(certificates.list(), Date.now(), owner)
+    .filter(({ detail }) => !overview.due.some((reported) => reported.detail === detail))
+    .map((condition) => renderCondition(condition, { actors: [owner], quote: shellQuote }));
+  return { ...overview, due: [...overview.due, ...own] };
+}
