@@ -25,6 +25,10 @@ export interface RequestExpectations {
   readonly isJoined?: boolean;
   /** Returns true if the model may end its turn without text. It is called only if an answer is empty. */
   readonly mayBeSilent?: () => boolean;
+  /** True if the requested format may never have reached the model, which may then put its JSON in a code block. */
+  readonly mayBeFenced?: boolean;
+  /** Returns true if the count of tokens shows that the model wrote no text. It is called only for a placeholder. */
+  readonly hasNoText?: () => boolean;
 }
 
 interface Part {
@@ -54,6 +58,8 @@ const CALL: ReadonlySet<unknown> = new Set(['function', 'function_call', 'tool_c
 const REASONING_TYPES: ReadonlySet<unknown> = new Set(['reasoning', 'thinking', 'redacted_thinking']);
 /** The placeholders that LiteLLM and OpenInference substitute for redacted text. */
 const REDACTED: ReadonlySet<unknown> = new Set(['redacted-by-litellm', '__REDACTED__']);
+/** Matches a text that is one Markdown code block. The closing fence is optional, because the text may be truncated. */
+const CODE_BLOCK = /^```(?:json)?[ \t]*\r?\n([^]*?)(\n[ \t]*```)?$/i;
 
 /** The fields in which a message can have its answer. */
 const CONTENT_FIELDS = ['content', 'text', 'parts', 'tool_calls', 'function_call', 'refusal'];
@@ -114,7 +120,24 @@ export function isUseless(response: unknown, expected: RequestExpectations): boo
 export const listFinishReasons = (response: unknown): unknown[] =>
   parseAnswers(response)?.flatMap(({ finishReasons }) => finishReasons) ?? [];
 
-function fails(parts: readonly Part[], expected: RequestExpectations, isBadCall: (call: ToolCall) => boolean): boolean {
+const isRedacted = (value: unknown): boolean => REDACTED.has(value);
+
+/** Returns true if a placeholder has replaced the conversation, as LiteLLM's single user message does. */
+export function hasRedactedPrompt(messages: unknown): boolean {
+  const [message, ...others] = asList(messages);
+  const { content, parts } = asObject(message) ?? {};
+  return others.length === 0 && isRedacted(content ?? asObject(asList(parts)[0])?.content);
+}
+
+function fails(
+  recorded: readonly Part[],
+  expected: RequestExpectations,
+  isBadCall: (call: ToolCall) => boolean,
+): boolean {
+  // Redaction also replaces an empty text.
+  const parts = recorded.map((part) =>
+    isRedacted(part.text) ? { text: expected.hasNoText?.() ? '' : undefined } : part,
+  );
   if (parts.some(({ call }) => call && isBadCall(call))) return true;
   if (expected.mayOmitPart || parts.some(({ text }) => text === undefined)) return false;
   const answer = expected.json ? parts.filter(({ isCommentary }) => !isCommentary) : parts;
@@ -127,16 +150,24 @@ function fails(parts: readonly Part[], expected: RequestExpectations, isBadCall:
 function hasJson(parts: readonly Part[], last: string, expected: RequestExpectations): boolean {
   const text = parts.map((part) => part.text).join('');
   if (isJson(text, expected) || (expected.isConverted && last !== text && isJson(last, expected))) return true;
+  if (expected.mayBeFenced && isFencedJson(text, expected)) return true;
   // Broken JSON can end with a valid inner object, so a text that starts like JSON must be valid as a whole.
   const object = expected.isJoined && !startsLikeJson(text) ? findTrailingObject(text) : undefined;
   return object !== undefined && isJson(object, expected);
+}
+
+function isFencedJson(text: string, expected: RequestExpectations): boolean {
+  const [, json = '', closingFence] = CODE_BLOCK.exec(text.trim()) ?? [];
+  if (json.trim() === '') return false;
+  if (closingFence !== undefined) return isJson(json, {});
+  return expected.mayBeShortened === true && !expected.isWhole?.(text) && isJson(json, { mayBeShortened: true });
 }
 
 const startsLikeJson = (value: unknown): boolean => typeof value === 'string' && value.trimStart().startsWith('{');
 
 /** Returns true for valid JSON, and for empty input, because a tool without parameters may be called with none. */
 function isJson(value: unknown, { mayBeShortened = false, isWhole }: RequestExpectations): boolean {
-  if (typeof value !== 'string' || value.trim() === '' || REDACTED.has(value)) return true;
+  if (typeof value !== 'string' || value.trim() === '' || isRedacted(value)) return true;
   checkJsonStructure(value, 'the JSON in the response');
   const syntax = checkSyntax(value);
   return syntax === 'valid' || (mayBeShortened && syntax === 'truncated' && !isWhole?.(value));

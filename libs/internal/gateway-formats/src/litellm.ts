@@ -3,6 +3,7 @@ import { SecaggError } from '@secagg/schema';
 import { readPayloadKeyHash } from './caller';
 import { classifyError, type ReportedError } from './error-kinds';
 import {
+  hasRedactedPrompt,
   isUnfinished,
   isUseless,
   listFinishReasons,
@@ -28,9 +29,9 @@ import { isCallType, isInteraction, isPassThrough, nameUnknownOperation } from '
 import { findFinishStatus } from './provider-codes';
 import { type CallTimes, idsOfLitellm, isCallId, type Row } from './rows';
 import { type FormatSettings } from './settings';
-import { followsToolResult, isEndOfClaudeTurn } from './silent-turns';
+import { followsToolResult, isEndOfClaudeTurn, namesClaude } from './silent-turns';
 import { epochSeconds } from './timestamps';
-import { readPayloadCost } from './token-usage';
+import { hasMediaTokens, readCount, readPayloadCost } from './token-usage';
 import { listUnknownReasons } from './unknown-names';
 
 interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'> {
@@ -72,7 +73,11 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }
     times,
     requester: toRequesterId(payload.end_user) ?? toRequesterId(metadata?.user_api_key_hash),
     // LiteLLM reports no meaningful cost for a failed call.
-    given: { cost_usd: isAnswered ? readCost(payload, tokens) : undefined, tokens },
+    given: {
+      cost_usd: isAnswered ? readCost(payload, tokens) : undefined,
+      // With `disable_token_counter`, LiteLLM reports 0 for a stream without usage.
+      tokens: isAnswered && tokens === 0 ? undefined : tokens,
+    },
   });
   // Other senders of this format may omit the call id, or use a response id for it.
   const lacksResponseId = isLoggedByLitellm(payload) ? isCallId(id, callId, !isAnswered) : !isAnswered && id === callId;
@@ -185,13 +190,23 @@ function readExpectations(payload: JsonObject): RequestExpectations {
   const response = asObject(payload.response);
   // The Responses and Messages APIs have their own parameters for the format, and can answer with several texts.
   const nativeFormat = asObject(parameters.text)?.format ?? asObject(parameters.output_config)?.format;
+  const formats = [parameters.response_format, nativeFormat]
+    .flatMap((format) => asText(asObject(format)?.type) ?? [])
+    .filter((type) => type.startsWith('json'));
   return {
     tools: parameters.tools,
-    // LiteLLM 1.82 logs the parameters of the Responses API only if the response repeats them.
-    mayAddTools: () => mayAddTools(parameters, payload.messages) || mayAddTools(response, undefined),
-    json: [parameters.response_format, nativeFormat].some((format) =>
-      asText(asObject(format)?.type)?.startsWith('json'),
-    ),
+    mayAddTools: () =>
+      mayAddTools(parameters, payload.messages) ||
+      // LiteLLM 1.82 logs the parameters of the Responses API only if the response repeats them.
+      mayAddTools(response, undefined) ||
+      (hasRedactedPrompt(payload.messages) && !isChatCall(payload.call_type)),
+    json: formats.length > 0,
+    // Claude has no mode for JSON without a schema, so LiteLLM drops that format.
+    mayBeFenced: formats.every((type) => type === 'json_object') && namesClaude([payload.model]),
+    // LiteLLM reports 0 for both counts if the usage is unknown.
+    hasNoText: () => asNumber(payload.completion_tokens) === 0 && readCount(payload.prompt_tokens) > 0,
+    // Redaction removes audio and images without leaving a placeholder.
+    mayOmitPart: hasMediaTokens(payload),
     isJoined: nativeFormat !== undefined && Array.isArray(response?.choices),
     isUnlimited: isUnlimited(payload),
     mayBeSilent: () => mayBeSilent(payload),
@@ -199,27 +214,29 @@ function readExpectations(payload: JsonObject): RequestExpectations {
 }
 
 /** The rows of the hook and of `@secagg/ai-sdk` omit the conversation, and state the fact instead. */
-function mayBeSilent({ model, response, completion_tokens: tokens, secagg, messages }: JsonObject): boolean {
+function mayBeSilent(payload: JsonObject): boolean {
+  const { model, response, completion_tokens: tokens, secagg, messages, model_parameters: parameters } = payload;
   const finishReasons = listFinishReasons(response);
-  return (
-    isEndOfClaudeTurn({ models: [model], finishReasons, outputTokens: asNumber(tokens) }) &&
-    (asObject(secagg)?.follows_tool_result === true || followsToolResult(messages))
-  );
+  if (!isEndOfClaudeTurn({ models: [model], finishReasons, outputTokens: asNumber(tokens) })) return false;
+  if (hasRedactedPrompt(messages)) return asList(asObject(parameters)?.tools).length > 0;
+  return asObject(secagg)?.follows_tool_result === true || followsToolResult(messages);
 }
+
+const isChatCall = (type: unknown): boolean => type === 'acompletion' || type === 'completion';
 
 /** Clients of earlier releases do not report the caller's limit, and LiteLLM logs it reliably only for chat calls. */
 function isUnlimited({ secagg, call_type: type, model_parameters: logged }: JsonObject): boolean {
   const hook = asObject(secagg);
   const parameters = asObject(logged);
   if (hook) return hook.has_output_limit === false;
-  return (type === 'acompletion' || type === 'completion') && parameters !== undefined && !setsOutputLimit(parameters);
+  return isChatCall(type) && parameters !== undefined && !setsOutputLimit(parameters);
 }
 
 /** LiteLLM reports 0 if it knows no price. A model counts as free only if the price list has an entry with a mode. */
 function readCost(payload: JsonObject, tokens: number | undefined): number | undefined {
   const cost = readPayloadCost(payload) || asNumber(payload.response_cost);
-  if (cost !== 0 || !tokens) return cost;
   const entry = asObject(asObject(payload.model_map_information)?.model_map_value);
+  if (cost !== 0 || (!tokens && !entry)) return cost;
   const isFree =
     entry?.input_cost_per_token === 0 && entry.output_cost_per_token === 0 && asText(entry.mode) !== undefined;
   return isFree && !payload.response_cost_failure_debug_info ? 0 : undefined;

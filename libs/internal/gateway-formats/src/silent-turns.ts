@@ -19,10 +19,14 @@ const RESULT_ROLES: ReadonlySet<unknown> = new Set(['tool', 'function']);
 /** The parts of a message in Anthropic's API and in OpenTelemetry's conventions. */
 const RESULT_PARTS: ReadonlySet<unknown> = new Set(['tool_result', 'tool_call_response']);
 
+/** Returns true if one of these values is the name of a Claude model. */
+export const namesClaude = (models: readonly unknown[]): boolean =>
+  models.some((model) => /claude/i.test(asText(model) ?? ''));
+
 /** Returns true if the model is Claude, and nothing in the report contradicts a normal end of its turn. */
 export function isEndOfClaudeTurn({ models, finishReasons, outputTokens = MIN_OUTPUT_TOKENS }: EmptyAnswer): boolean {
   const names = models.flatMap((model) => asText(model) ?? []);
-  const isClaude = names.length === 0 ? finishReasons.includes('end_turn') : names.some((name) => /claude/i.test(name));
+  const isClaude = names.length === 0 ? finishReasons.includes('end_turn') : namesClaude(names);
   const verdict = judgeFinishReasons(finishReasons);
   const hasStopped = (verdict === 'stop' || verdict === 'neutral') && !finishReasons.some(announcesToolCalls);
   return isClaude && hasStopped && outputTokens >= MIN_OUTPUT_TOKENS;

@@ -110,6 +110,12 @@ export function readPayloadUsage(payload: JsonObject): TokenUsage {
   return toTokenUsage({ input, output, total, ...readUsageDetails(usage) });
 }
 
+/** Returns true if LiteLLM's logging payload counts tokens of audio or images in the output. */
+export function hasMediaTokens(payload: JsonObject): boolean {
+  const details = asObject(findUsage(payload).completion_tokens_details);
+  return readCount(details?.audio_tokens) + readCount(details?.image_tokens) > 0;
+}
+
 /** The size of the prompt is known only if the observation has both the total and the length of the answer. */
 export function readObservationUsage(observation: RewardObservation): TokenUsage | undefined {
   const output = countOutputTokens(observation);

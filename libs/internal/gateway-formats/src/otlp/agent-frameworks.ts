@@ -62,7 +62,7 @@ export const AGENT_FRAMEWORKS: Readonly<Record<string, Instrumentation>> = {
     mayHaveResponded: (attributes) => hasFirstChunk(attributes) || attributes.has('gen_ai.response.id'),
     readAttempt: (span, attributes, times) =>
       attributes.has(PYDANTIC_ATTEMPT) ? linkByParent(span, times) : linkToOwnChildren(span, times),
-    isEarlierAttempt: (attributes) => attributes.has(PYDANTIC_ATTEMPT),
+    isSeparateFromParent: (attributes) => attributes.has(PYDANTIC_ATTEMPT),
   },
   "OpenInference for OpenAI's Agents SDK": {
     isTested: true,

@@ -162,7 +162,7 @@ export function findRejectedPlace(value: unknown): SpanPlace | undefined {
 function readPlace(span: JsonObject, attributes: Attributes): SpanPlace | undefined {
   const id = toSpanId(span.traceId, span.spanId);
   if (!id || !hasTimes(span)) return undefined;
-  const parent = findSpanRules(attributes).isEarlierAttempt?.(attributes) ? undefined : hexId(span.parentSpanId);
+  const parent = findSpanRules(attributes).isSeparateFromParent?.(attributes) ? undefined : hexId(span.parentSpanId);
   const { start, end } = readTimes(span);
   return { trace: id[0], span: id[1], parent, start, end };
 }

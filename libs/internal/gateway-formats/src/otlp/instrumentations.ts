@@ -5,8 +5,9 @@
 import { listFinishReasons } from '../failures';
 import { asNumber, asObject, asText, isTrue } from '../fields';
 import { AGENT_FRAMEWORKS } from './agent-frameworks';
-import { AI_SDK_SCOPE, NAMES, SCOPE_ATTRIBUTE } from './conventions';
-import { type Attributes, findScalar, readStructure } from './format';
+import { AI_SDK_SCOPE, SCOPE_ATTRIBUTE } from './conventions';
+import { type Attributes, readStructure } from './format';
+import { GATEWAYS } from './gateways';
 import { LITELLM } from './litellm-spans';
 import { LOGFIRE } from './logfire';
 import { linkByParent, linkByPrompt } from './span-attempt';
@@ -176,17 +177,7 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     // It records the response only when the call ends.
     isStopped: (call) => lacksUsage(call) && !call.attributes.has('gen_ai.response.id'),
   },
-  OpenRouter: {
-    scopes: ['openrouter'],
-    // The phases of a call are child spans that name the operation, but no model.
-    isAuxiliary: (_, attributes) => findScalar(attributes, NAMES.model) === undefined,
-    mayHaveResponded: () => true,
-  },
-  'Envoy AI Gateway': {
-    scopes: ['envoyproxy/ai-gateway'],
-    // Requests that only count tokens, such as `CountTokens` and `Tokenize`, have the kind `LLM`.
-    isAuxiliary: ({ name }) => /^\w*Token/.test(asText(name) ?? ''),
-  },
+  ...GATEWAYS,
   ...LOGFIRE,
   ...AGENT_FRAMEWORKS,
   // LiteLLM also writes its attributes to the spans of other tracers, whose own rules take precedence.

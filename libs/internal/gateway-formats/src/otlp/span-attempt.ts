@@ -13,6 +13,12 @@ export const linkByParent = (span: JsonObject, times: CallTimes): CallAttempt | 
 export const linkToOwnChildren = (span: JsonObject, times: CallTimes): CallAttempt | undefined =>
   toAttempt(span.traceId, span.spanId, times);
 
+/** Marks a span as a retry or a fallback, without linking it to any other span. */
+export function declareRetry(span: JsonObject, times: CallTimes): CallAttempt | undefined {
+  const attempt = toAttempt(span.traceId, span.spanId, times);
+  return attempt && { ...attempt, isRetry: true };
+}
+
 /** Links a span to its previous sibling if that sibling had an error. */
 export function linkInSequence(span: JsonObject, attributes: Attributes, times: CallTimes): CallAttempt | undefined {
   const attempt = linkByParent(span, times);

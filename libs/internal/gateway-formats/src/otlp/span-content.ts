@@ -98,9 +98,12 @@ export const requestsBackground = (attributes: Attributes): boolean => isTrue(re
 export const requestsSeveralChoices = (attributes: Attributes): boolean =>
   (asNumber(attributes.get('gen_ai.request.choice.count')) ?? 1) > 1 || setsSeveralChoices(readParameters(attributes));
 
+/** Returns the type of the requested `response_format`, such as `json_object`. */
+export const readFormatType = (attributes: Attributes): string | undefined =>
+  asText(asObject(readParameters(attributes)?.response_format)?.type);
+
 export function readRequestExpectations(attributes: Attributes): RequestExpectations {
   const parameters = readParameters(attributes);
-  const format = asText(asObject(parameters?.response_format)?.type);
   const toolLists = [
     readFlattenedList(attributes, 'llm.tools.').map(({ tool }) =>
       parseStructure(attributes, asObject(tool)?.json_schema, 'llm.tools'),
@@ -122,7 +125,7 @@ export function readRequestExpectations(attributes: Attributes): RequestExpectat
     json:
       attributes.get('gen_ai.output.type') === 'json' ||
       attributes.has('ai.response.object') ||
-      format?.startsWith('json') === true,
+      readFormatType(attributes)?.startsWith('json') === true,
   };
 }
 

@@ -13,11 +13,22 @@ const OPERATIONS: ReadonlySet<string> = new Set([
   ...DECLARED_OPERATIONS,
 ]);
 
+/** The paths on which Anthropic, Gemini, Vertex AI, Bedrock and OpenAI only count tokens. */
+const TOKEN_COUNT_PATH = /(?:\/count[_-]tokens(?::rawPredict)?|:countTokens|\/responses\/input_tokens)\/?$/;
+
 const generatesText = (operation: string): boolean => OPERATIONS.has(operation) || isCallType(operation);
 
 /** Returns false for spans of embeddings, agents, tools and workflows, which may also name a model and a provider. */
 export const isModelCall = (span: JsonObject, attributes: Attributes): boolean =>
-  hasKindOfModelCall(attributes) && !findSpanRules(attributes).isAuxiliary?.(span, attributes);
+  hasKindOfModelCall(attributes) &&
+  !countsTokens(attributes) &&
+  !findSpanRules(attributes).isAuxiliary?.(span, attributes);
+
+/** agentgateway gives such a request the operation `chat`, and its tracer can have any name. */
+function countsTokens(attributes: Attributes): boolean {
+  const [path] = asText(findScalar(attributes, ['http.path', 'url.path']))?.split('?', 1) ?? [''];
+  return TOKEN_COUNT_PATH.test(path) && !asNumber(findScalar(attributes, NAMES.output));
+}
 
 function hasKindOfModelCall(attributes: Attributes): boolean {
   const kind = attributes.get('openinference.span.kind');

@@ -1,12 +1,19 @@
 /** Decides whether the span of a model call is a success, a failure, or no evidence about the model. */
 import { classifyError, findRaisedFinishReason, isTimeout, type ReportedError } from '../error-kinds';
-import { isCutByRequest, isUnfinished, isUseless, listFinishReasons, type RequestExpectations } from '../failures';
+import {
+  hasRedactedPrompt,
+  isCutByRequest,
+  isUnfinished,
+  isUseless,
+  listFinishReasons,
+  type RequestExpectations,
+} from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, CALL_TAG_ATTRIBUTES } from '../internal-calls';
 import { announcesToolCalls, findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
 import { type ReportedRow, type SkipReason, type SpanEvidence } from '../rows';
 import { type FormatSettings } from '../settings';
-import { followsToolResult, isEndOfClaudeTurn } from '../silent-turns';
+import { followsToolResult, isEndOfClaudeTurn, namesClaude } from '../silent-turns';
 import { listUnknownReasons } from '../unknown-names';
 import { NAMES, readReasoningTokens, type Usage } from './conventions';
 import { type Attributes, findScalar, readStructure } from './format';
@@ -14,6 +21,7 @@ import { findSpanRules, type SpanRules } from './instrumentations';
 import {
   listWholeTexts,
   readAnswer,
+  readFormatType,
   readPrompt,
   readRawMessages,
   readRawResponse,
@@ -151,19 +159,26 @@ function readExpectations(
     mayAddTools: () => rules.omitsTools?.(attributes) === true || requested.mayAddTools?.() === true,
     mayOmitPart: mayOmitPart(reasons, answer, call, rules),
     mayBeSilent: () => mayBeSilent([...reasons, ...listFinishReasons(answer)], call),
+    mayBeFenced: readFormatType(attributes) === 'json_object' && namesClaude(listProviderModels(attributes)),
+    hasNoText: () => rules.isEmpty(call),
     mayBeShortened: true,
     isWhole,
     isConverted: true,
   };
 }
 
-function mayBeSilent(finishReasons: readonly unknown[], { attributes, usage }: CallSpan): boolean {
-  // The requested or the returned model can be the operator's own name. Only LiteLLM states which is the provider's.
+/** The requested or the returned model can be the operator's own name. Only LiteLLM states which is the provider's. */
+function listProviderModels(attributes: Attributes): unknown[] {
   const providerModel = findScalar(attributes, ['litellm.provider.model']);
-  const models = providerModel === undefined ? NAMES.model.map((name) => attributes.get(name)) : [providerModel];
+  return providerModel === undefined ? NAMES.model.map((name) => attributes.get(name)) : [providerModel];
+}
+
+function mayBeSilent(finishReasons: readonly unknown[], { attributes, usage }: CallSpan): boolean {
+  const models = listProviderModels(attributes);
   if (!isEndOfClaudeTurn({ models, finishReasons, outputTokens: usage.output })) return false;
+  const prompt = readPrompt(attributes);
   // OpenInference's flattened messages can omit the types of Anthropic's content blocks.
-  return followsToolResult(readPrompt(attributes)) || followsToolResult(readRawMessages(attributes));
+  return hasRedactedPrompt(prompt) || followsToolResult(prompt) || followsToolResult(readRawMessages(attributes));
 }
 
 /** Returns true if the finish reason or the number of tokens shows that the recorded answer may be incomplete. */

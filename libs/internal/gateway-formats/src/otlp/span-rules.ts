@@ -67,8 +67,8 @@ export interface Instrumentation {
   readonly hasReasonsPerPart?: boolean;
   /** Links the spans of a call's retries and fallbacks. Otherwise, sibling spans are separate calls. */
   readonly readAttempt?: (span: JsonObject, attributes: Attributes, times: CallTimes) => CallAttempt | undefined;
-  /** Returns true for an attempt whose parent span describes a later attempt, and not the same one. */
-  readonly isEarlierAttempt?: (attributes: Attributes) => boolean;
+  /** Returns true for an attempt whose parent span can describe another attempt, but never the same one. */
+  readonly isSeparateFromParent?: (attributes: Attributes) => boolean;
   /** True if only a call's last attempt has the cause of its error. */
   readonly recordsOnlyLastCause?: boolean;
 }
