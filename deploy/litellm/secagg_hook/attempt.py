@@ -16,6 +16,8 @@ import openai
 from starlette.exceptions import HTTPException
 from starlette.types import Message, Receive, Scope
 
+from .answer import Answer
+from .redaction import is_call_redacted, may_rewrite_log, requests_redaction
 from .response import ResponseObserver
 from .values import Json, as_object
 
@@ -116,6 +118,21 @@ class Attempt(ResponseObserver):
         self.score_id = secrets.token_hex(16) if choice and choice.scorer == "judge" else None
         # The request after all guardrails, as LiteLLM passed it to the provider. It is recorded only for the judge.
         self.sent: Json | None = None
+        # True once the request or a log event has shown that the call is redacted.
+        self.was_redacted = False
+
+    def observe(self, message: Message) -> None:
+        super().observe(message)
+        if message["type"] == "http.response.start" and self.status == 200 and (self.is_redacted or may_rewrite_log()):
+            self.answer = Answer()
+
+    @property
+    def is_redacted(self) -> bool:
+        """True if no text of this call may leave the hook."""
+        details = as_object(getattr(self.data.get("litellm_logging_obj"), "model_call_details", None))
+        if not self.was_redacted and (requests_redaction(self.data, {}, self.key) or is_call_redacted(details)):
+            self.was_redacted = True
+        return self.was_redacted
 
     def find_stream_failure(self) -> str | None:
         """Detects a stream that failed after its status was sent. A caller's disconnect is not a failure."""

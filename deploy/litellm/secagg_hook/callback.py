@@ -99,6 +99,10 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
             # LiteLLM adds this field after authentication.
             attempt.was_authorised = "proxy_server_request" in request_data
 
+    def redact_standard_logging_payload_from_model_call_details(self, model_call_details: Json) -> Json:
+        """Keeps the fields that the operator excludes from logs, because outcomes need them. See Reporter."""
+        return model_call_details
+
     async def async_log_success_event(self, kwargs: Json, response_obj: Any, start_time: Any, end_time: Any) -> None:
         with never_fail("report a call"):
             self.reporter.add_event(kwargs)

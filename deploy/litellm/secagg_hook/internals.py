@@ -58,7 +58,7 @@ INTERNALS = {
     "should_redact": Internal(
         "litellm.litellm_core_utils.redact_messages",
         "should_redact_message_logging",
-        "check the redaction settings, so the judge grades nothing",
+        "check all redaction settings, so it relies on the documented ones and the judge grades nothing",
     ),
 }
 JUDGE_INTERNALS = ("prepare_call", "should_redact")
@@ -100,7 +100,7 @@ def replace_internal(key: str, value: Any) -> None:
 def check_internals(has_judge: bool) -> None:
     """Logs one line for each missing name."""
     for key in INTERNALS:
-        if (key in JUDGE_INTERNALS and not has_judge) or (key == "policies" and not has_policy_engine()):
+        if (key == "prepare_call" and not has_judge) or (key == "policies" and not has_policy_engine()):
             continue
         try:
             _locate(key)

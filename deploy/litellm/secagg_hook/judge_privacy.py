@@ -10,13 +10,11 @@ import litellm
 from .attempt import Attempt
 from .caller import Caller
 from .diagnostics import report_problem, warn_once
-from .internals import find_internal
 from .judge_answer import render_answer
 from .judge_prompt import JudgePrompt, build_judge_prompt, count_bytes
 from .judge_rendering import list_turns, render_tools
-from .values import Json, as_list, as_object
-
-REDACTION_HEADERS = ("litellm-enable-message-redaction", "x-litellm-enable-message-redaction")
+from .redaction import list_logging_settings, requests_redaction, turns_off_logging
+from .values import Json, as_list
 
 
 def list_guardrails(attempt: Attempt) -> list[Any]:
@@ -53,8 +51,7 @@ def prepare_judge_prompt(body: Json, attempt: Attempt, max_answer_bytes: int) ->
     if attempt.sent is None:
         warn_once("secagg_router cannot see the prompts that models receive, so the judge grades nothing")
         return None
-    details = attempt.data["litellm_logging_obj"].model_call_details
-    if _is_private(attempt.data) or _is_private(attempt.sent) or find_internal("should_redact")(details):
+    if attempt.is_redacted or _is_private(attempt.data) or _is_private(attempt.sent):
         return None
     answer = render_answer(attempt.read_events(), bool(attempt.data.get("stream")))
     if answer is None or count_bytes(answer) > max_answer_bytes:
@@ -67,7 +64,7 @@ def prepare_judge_prompt(body: Json, attempt: Attempt, max_answer_bytes: int) ->
 
 
 def _is_private(fields: Json) -> bool:
-    return any(str(fields.get(name)).lower() in ("true", "1") for name in ("no-log", "turn_off_message_logging"))
+    return str(fields.get("no-log")).lower() in ("true", "1") or turns_off_logging(fields)
 
 
 def forbids_logging(caller: Caller) -> bool:
@@ -75,8 +72,5 @@ def forbids_logging(caller: Caller) -> bool:
     if litellm.turn_off_message_logging:
         warn_once("the judge grades nothing, because turn_off_message_logging is set")
         return True
-    sources = [caller.body, *(as_object(caller.body.get(name)) for name in ("metadata", "litellm_metadata"))]
-    for metadata in map(as_object, (caller.key.metadata, caller.key.team_metadata)):
-        entries = [*as_list(metadata.get("logging")), metadata.get("callback_settings")]
-        sources += [metadata, *(as_object(as_object(entry).get("callback_vars")) for entry in entries)]
-    return any(map(_is_private, sources)) or any(name in caller.headers for name in REDACTION_HEADERS)
+    body, key = caller.body, caller.key
+    return requests_redaction(body, caller.headers, key) or any(map(_is_private, list_logging_settings(body, key)))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import litellm
+
 from .attempt import FALLBACK_SETTINGS
 from .needs import OUTPUT_LIMITS
 from .values import Json, as_list, as_object
@@ -34,6 +36,11 @@ def is_caller_controlled(data: Json, row: Json) -> bool:
     if row["status"] == "failure" and any(name == "api_key" or name.startswith("mock_testing_") for name in fields):
         return True
     return str(row["error_information"]["error_code"]) in ("401", "403") and not fields.isdisjoint(CALLER_HEADERS)
+
+
+def is_unlogged(data: Json) -> bool:
+    """LiteLLM emits no log event for such a call, so the hook would report only its failures."""
+    return data.get("no-log") is True and not getattr(litellm, "global_disable_no_log_param", False)
 
 
 def is_caller_timeout(data: Json, error: Json) -> bool:

@@ -15,6 +15,7 @@ from .judge_call import Grading
 from .messages import excerpt_user_messages
 from .prices import describe_prices
 from .ranker import Ranker
+from .redaction import requests_redaction
 from .settings import BOOLEANS, Settings
 from .values import MAX_CANDIDATES, MAX_TOKENS, Json
 
@@ -134,7 +135,9 @@ class Planner:
         # The spending ceiling is a multiple of the default model's cost, even if that model cannot serve this call.
         deployments = [] if default in names else get_models().find_deployments(default)
         priced = [*candidates, Candidate(default, default, deployments)] if deployments else candidates
+        needs_text = not task and not requests_redaction(caller.body, caller.headers, caller.key)
         optional = {
+            "task": task,
             "exploration": self._settings.exploration,
             "caller": caller.id,
             "default_model": default if default in names or deployments else None,
@@ -142,7 +145,7 @@ class Planner:
         return {
             "candidates": names,
             "conversation": identify_conversation(caller.body, caller.headers),
-            **({"task": task} if task else {"messages": excerpt_user_messages(caller.body)}),
+            **({"messages": excerpt_user_messages(caller.body)} if needs_text else {}),
             **{name: value for name, value in optional.items() if value},
             **_describe_cost(priced[-MAX_CANDIDATES:], caller, self._settings),
         }

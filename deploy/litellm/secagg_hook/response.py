@@ -8,6 +8,7 @@ from typing import Any
 
 from starlette.types import Message
 
+from .answer import Answer
 from .values import Json, as_list, as_object, decode_object, filter_ids
 
 # This pattern is anchored to the start of an event, so that output and echoed metadata cannot fake a failure.
@@ -53,6 +54,8 @@ class ResponseObserver:
         self.last_content_at: float | None = None
         # The id under which the judge's score finds this call. While it is set, the whole response is retained.
         self.score_id: str | None = None
+        # Set it before the body starts, in order to collect the answer.
+        self.answer: Answer | None = None
         self._head = b""
         self._tail: list[bytes] = []
         self._tail_bytes = 0
@@ -76,19 +79,32 @@ class ResponseObserver:
                 self._record_content(chunk)
                 while not self.score_id and self._tail_bytes - len(self._tail[0]) >= STREAM_END_BYTES:
                     self._tail_bytes -= len(self._tail.pop(0))
+            elif self.answer and self.is_complete:
+                self.answer.add(decode_object(b"".join(self._tail)))
 
     def _record_content(self, chunk: bytes) -> None:
-        if self.first_content_at is None:
+        events: list[Json] = []
+        # Parsing all events would slow down every stream.
+        if self.first_content_at is None or self.answer:
             *lines, self._partial_line = (self._partial_line + chunk).split(b"\n")
-            if any(map(has_content, _decode_events(lines))):
+            events = _decode_events(lines)
+        if self.answer:
+            for event in events:
+                self.answer.add(event)
+        if self.first_content_at is None:
+            if any(map(has_content, events)):
                 self.first_content_at = self.last_content_at = time.time()
-        # Later events are not parsed, because that would slow down every stream.
         elif b"delta" in chunk or b"choices" in chunk:
             self.last_content_at = time.time()
 
     @property
     def has_final_event(self) -> bool:
         return bool(FINAL_EVENTS[self.route].search(b"".join(self._tail)))
+
+    def find_whole_answer(self) -> Answer | None:
+        """Returns the collected answer if the caller has received all of it."""
+        is_whole = self.answer and self.answer.choices and (self.is_complete or self.has_final_event)
+        return self.answer if is_whole else None
 
     def find_stop_reason(self) -> str | None:
         """Returns the reason with which a stream on /v1/messages ended."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from .redaction import PLACEHOLDER
 from .values import Json, as_list, as_object
 
 # These parameters refer to earlier turns, prompts or servers whose tools the request does not list.
@@ -16,7 +17,7 @@ def summarise_response(response: Any, keep_text: bool) -> Json | None:
     """Keeps the tool calls and the first character of the text. JSON output is kept whole, to be validated."""
 
     def shorten(text: Any) -> Any:
-        return text.strip()[:1] if isinstance(text, str) and not keep_text else text
+        return text.strip()[:1] if isinstance(text, str) and not keep_text and text != PLACEHOLDER else text
 
     def summarise_part(part: Json) -> Json:
         field = "refusal" if part.get("type") == "refusal" else "text"

@@ -30,7 +30,10 @@ class Mock(BaseHTTPRequestHandler):
         self.reply({"data": [], "models": self.server.rig.catalogue})
 
     def do_POST(self):
-        rig, body = self.server.rig, json.loads(self.rfile.read(int(self.headers["content-length"])))
+        rig, content = self.server.rig, self.rfile.read(int(self.headers["content-length"]))
+        body = json.loads(content)
+        if self.path.startswith("/v1/"):
+            rig.node_bytes += content
         if self.path == "/v1/rank":
             rig.rankings.append(body)
             best = rig.best if rig.best in body["candidates"] else body["candidates"][0]
@@ -51,6 +54,9 @@ class Mock(BaseHTTPRequestHandler):
 
     def answer(self, rig, body):
         rig.calls.append(body)
+        if rig.script:
+            self.reply(*rig.script(self.path, body))
+            return
         if body["model"] in rig.silent:
             # This returns when the proxy closes the connection.
             self.rfile.read(1)
@@ -90,6 +96,8 @@ class ProxyRig:
     def reset(self):
         self.best, self.answer, self.silent, self.catalogue = "large", {}, set(), []
         self.is_old, self.usage, self.failing, self.finish_reasons = False, {}, set(), {}
+        # Every body that the node has received, and a function that replaces the provider's responses.
+        self.node_bytes, self.script = b"", None
         self.rankings, self.rows, self.warnings, self.calls = [], [], [], []
 
     def deploy(self, name, model, **parameters):

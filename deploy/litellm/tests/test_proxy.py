@@ -1,15 +1,13 @@
-"""Tests that change LiteLLM or the hook's settings while the proxy runs. They share one proxy, which starts slowly."""
+"""Tests that change LiteLLM or the hook's settings while the proxy runs."""
 
 import asyncio
 import functools
-import sys
 from types import SimpleNamespace
 
 import httpx
 import pytest
-from proxy_rig import ProxyRig
 
-from secagg_hook import diagnostics, internals
+from secagg_hook import internals
 from secagg_hook.judge_spend import JudgeBudget
 from secagg_hook.problems import problems
 from secagg_hook.rows import HEALTH_CHECK
@@ -18,59 +16,6 @@ from secagg_hook.settings import Settings
 ROUTES = ("/v1/chat/completions", "/v1/completions", "/v1/messages", "/v1/responses")
 # Without these names, the hook rejects calls for `best` on a proxy with policies.
 ESSENTIAL = ("router", "policies", "resolve_policies")
-
-
-def block_word(word):
-    parameters = {"guardrail": "litellm_content_filter", "mode": "pre_call"}
-    return {
-        "guardrail_name": word,
-        "litellm_params": {**parameters, "blocked_words": [{"keyword": word, "action": "BLOCK"}]},
-    }
-
-
-@pytest.fixture(scope="module")
-def started_rig(tmp_path_factory):
-    rig = ProxyRig()
-    config = {
-        "model_list": [
-            rig.deploy("small", "hosted_vllm/small"),
-            rig.deploy("large", "hosted_vllm/large"),
-            rig.deploy("Typo", "hosted_vllm/typo", input_cost_per_token=2.5, output_cost_per_token=10),
-            rig.deploy("reasoner", "openai/gpt-5"),
-            {**rig.deploy("reseller", "openrouter/unlisted"), "model_info": {}},
-            {**rig.deploy("tagged", "hosted_vllm/tagged", tags=["research"]), "model_info": {}},
-            rig.deploy("openai/*", "openai/*"),
-        ],
-        "guardrails": [block_word("forbidden"), block_word("restricted")],
-        "policies": {name: {"guardrails": {"add": [name]}} for name in ("forbidden", "restricted")},
-        "policy_attachments": [
-            {"policy": "forbidden", "models": ["small"]},
-            {"policy": "restricted", "models": ["best"]},
-        ],
-        "general_settings": {"master_key": "sk-master"},
-        "router_settings": {
-            "model_group_alias": {"best": "small"},
-            "num_retries": 0,
-            "disable_cooldowns": True,
-            "enable_tag_filtering": True,
-        },
-    }
-    rig.start(tmp_path_factory.mktemp("proxy"), config)
-    yield rig
-    rig.stop()
-
-
-def clear_caches():
-    sys.modules["secagg_hook.deployments"]._take_snapshot.cache_clear()
-    diagnostics.warn_once.cache_clear()
-
-
-@pytest.fixture
-def rig(started_rig):
-    started_rig.reset()
-    started_rig.hook.authenticator._keys.clear()
-    clear_caches()
-    return started_rig
 
 
 @pytest.fixture

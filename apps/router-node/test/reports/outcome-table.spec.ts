@@ -13,6 +13,11 @@ import { useTestFolder } from '../support/test-directory';
 import { readWaitingOutcomes } from '../support/waiting-outcomes';
 
 type Columns = Readonly<Record<string, readonly [source: Source, api?: CloudApi]>>;
+interface Table {
+  readonly titles: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  readonly columns: Columns;
+}
 /** The enumerations of the official SDKs, as `sdk_codes.py` lists them. */
 interface SdkCodes extends Record<'finishReasons' | 'errors', Record<string, string[]>> {
   /** The statuses of Anthropic's more specific error classes. */
@@ -43,6 +48,11 @@ const AGENT_COLUMNS: Columns = {
   V2: ['litellm-otel-v2'],
   'V2 with content': ['litellm-otel-v2-content'],
 };
+const REDACTED_COLUMNS: Columns = {
+  Log: AGENT_COLUMNS.Log,
+  'Request span': AGENT_COLUMNS['Request span'],
+  'V2 with content': AGENT_COLUMNS['V2 with content'],
+};
 const PYTHON_SOURCES: Source[] = [
   'python-openai',
   'python-anthropic',
@@ -52,9 +62,11 @@ const PYTHON_SOURCES: Source[] = [
 ];
 const LITELLM_PREFIXES = { gemini: 'gemini', bedrock: 'bedrock/converse' };
 const NOT_APPLICABLE = '–';
+/** Some calls of such a cell are successes, and the others are failures. */
+const MIXED = 'either';
 
 const page = readFileSync(join(__dirname, '../../../../docs/reference/outcomes.md'), 'utf8');
-const [generalTable, cloudTable, agentTable] = page
+const [generalTable, cloudTable, agentTable, redactedTable] = page
   .split('\n\n')
   .filter((block) => block.startsWith('| Call | Definition |'))
   .map((table) => table.split('\n').map((line) => line.slice(2, -2).split(' | ')))
@@ -77,23 +89,52 @@ function listCalls(name: string, title: string, [source, api]: Columns[string], 
   return calls.map((call, i) => {
     const model = `${title} ${name} ${i}`.replace(/\W+/g, '-');
     const provider = api ? LITELLM_PREFIXES[api] : call.provider;
-    return { ...call, source, expected, model, deployment: provider && `${provider}/${model}` };
+    return {
+      ...call,
+      source,
+      expected,
+      cell: `${title} ${name}`,
+      model,
+      deployment: provider && `${provider}/${model}`,
+    };
   });
 }
 
-async function checkCells(sources: readonly Source[], connection?: Connection): Promise<void> {
-  const calls = TABLES.flatMap(({ titles, rows, columns }) =>
-    rows.flatMap(([name, , ...cells]) =>
-      titles.flatMap((title, i) => listCalls(name, title, columns[title], removeBold(cells[i]))),
-    ),
-  ).filter(({ source }) => sources.includes(source));
+/** The table for redaction lists only the rows that differ from those for agents. */
+function completeRedactedTable(): Table {
+  const rows = agentTable.rows.map(
+    ([name, definition, ...cells]) =>
+      redactedTable.rows.find(([row]) => row === name) ?? [
+        name,
+        definition,
+        ...redactedTable.titles.map((title) => cells[agentTable.titles.indexOf(title)]),
+      ],
+  );
+  return { titles: redactedTable.titles, rows, columns: REDACTED_COLUMNS };
+}
+
+async function checkCells(
+  sources: readonly Source[],
+  connection?: Connection,
+  tables: readonly Table[] = TABLES,
+): Promise<void> {
+  const calls = tables
+    .flatMap(({ titles, rows, columns }) =>
+      rows.flatMap(([name, , ...cells]) =>
+        titles.flatMap((title, i) => listCalls(name, title, columns[title], removeBold(cells[i]))),
+      ),
+    )
+    .filter(({ source }) => sources.includes(source));
   await node.start();
   await sendCallsTogether(node.url, calls, connection);
   const { json: status } = await node.call('GET', '/v1/status');
   const outcomes = await readWaitingOutcomes(node);
-  expect(calls.map(({ model }) => `${model}: ${outcomes[model]?.join(', ') ?? 'skipped'}`)).toEqual(
-    calls.map(({ model, expected }) => `${model}: ${expected}`),
-  );
+  const readOutcome = ({ model }: { model: string }): string => outcomes[model]?.join(', ') ?? 'skipped';
+  const isMixed = (cell: string): boolean =>
+    [...new Set(calls.filter((call) => call.cell === cell).map(readOutcome))].sort().join() === 'failure,success';
+  expect(
+    calls.map((call) => `${call.model}: ${call.expected === MIXED && isMixed(call.cell) ? MIXED : readOutcome(call)}`),
+  ).toEqual(calls.map(({ model, expected }) => `${model}: ${expected}`));
   expect(status).toHaveProperty('reports.rejected', {});
   expect(status).toHaveProperty('reports.unknown_finish_reasons', {});
   expect(status).toHaveProperty('reports.unknown_operations', {});
@@ -126,19 +167,22 @@ function ifInstalled(source: Source): jest.It {
   return it.skip;
 }
 
-describe.each(TABLES)('the table for $name', ({ titles, rows, columns, callNames }) => {
-  it('lists every call and source', () => {
-    expect(rows.map(([name]) => name)).toEqual(callNames);
-    expect(titles).toEqual(Object.keys(columns));
-  });
+describe.each([...TABLES, { name: 'redaction', ...completeRedactedTable(), callNames: Object.keys(AGENT_CALLS) }])(
+  'the table for $name',
+  ({ titles, rows, columns, callNames }) => {
+    it('lists every call and source', () => {
+      expect(rows.map(([name]) => name)).toEqual(callNames);
+      expect(titles).toEqual(Object.keys(columns));
+    });
 
-  it('marks exactly the cells that differ from the definition', () => {
-    for (const [, definition, ...cells] of rows) {
-      const mark = (text: string): string => ([definition, NOT_APPLICABLE].includes(text) ? text : `**${text}**`);
-      expect(cells).toEqual(cells.map(removeBold).map(mark));
-    }
-  });
-});
+    it('marks exactly the cells that differ from the definition', () => {
+      for (const [, definition, ...cells] of rows) {
+        const mark = (text: string): string => ([definition, NOT_APPLICABLE].includes(text) ? text : `**${text}**`);
+        expect(cells).toEqual(cells.map(removeBold).map(mark));
+      }
+    });
+  },
+);
 
 describe.each<Source>([...Object.values(AGENT_COLUMNS).map(([source]) => source), 'ai-6', 'ai-7'])(
   'with %s',
@@ -146,6 +190,17 @@ describe.each<Source>([...Object.values(AGENT_COLUMNS).map(([source]) => source)
     ifInstalled(source)('counts each call as the tables state', () => checkCells([source]));
   },
 );
+
+describe('with redaction', () => {
+  const connection = { litellmSettings: { turn_off_message_logging: true } };
+
+  ifInstalled('litellm-hook')('changes no cell of the hook', () => checkCells(['litellm-hook'], connection));
+
+  for (const [source] of Object.values(REDACTED_COLUMNS))
+    ifInstalled(source)(`counts each call of ${source} as its table states`, () =>
+      checkCells([source], connection, [completeRedactedTable()]),
+    );
+});
 
 describe('with the Python SDKs', () => {
   // One process does both jobs, because loading the SDKs takes most of its time.

@@ -15,6 +15,7 @@ export interface AgentCall extends Omit<ScriptedCall, 'model' | 'deployment'> {
 const SCHEMA = { type: 'object', properties: {} };
 const ORDER = '{"order":7}';
 const MALFORMED = '{"order" 7}';
+const FENCED = `\`\`\`json\n${ORDER}\n\`\`\``;
 const PATCH = '*** Begin Patch';
 const REFUSAL = 'I am sorry, but I cannot help with that.';
 const COMMENT = 'Looking up the order.';
@@ -80,6 +81,7 @@ const breakStream = (route: Route, fault: Fault, stop?: AgentCall['stop']): Agen
   { route, provider: PROVIDERS[route], responses: [{ fault }], stream: true, stop },
 ];
 const EMPTY = { tokens: { input: 20, output: 3 } };
+const NO_OUTPUT = { tokens: { input: 20, output: 0 } };
 const FAILED = { responseFields: { status: 'failed', error: { code: 'server_error', message: 'Overloaded' } } };
 const [FAILED_RESPONSE, FAILED_STREAM] = answer('responses', {}, [], FAILED);
 const ROUTES = ['chat', 'responses', 'messages'] as const;
@@ -272,6 +274,18 @@ export const AGENT_CALLS: Readonly<Record<string, readonly AgentCall[]>> = {
     ...answer('messages', AFTER_TOOL.messages, [], EMPTY),
   ],
   'Claude is silent after a tool (Responses)': via('anthropic', answer('responses', AFTER_TOOL.responses, [], EMPTY)),
+  "Claude's JSON in a code block": via('anthropic', [
+    ...answer('chat', CHAT_JSON, [textBlock(FENCED)]),
+    ...answer('responses', { text: { format: CHAT_JSON.response_format } }, [textBlock(FENCED)]),
+  ]),
+  "Claude's code block with a schema or more text": [
+    ...answer('messages', MESSAGES_JSON, [textBlock(FENCED)]),
+    ...via('anthropic', answer('chat', CHAT_JSON, [textBlock(`${COMMENT}\n${FENCED}`)])),
+  ],
+  'Empty answer without output tokens': [
+    ...answer('chat', {}, [{ content: '' }], NO_OUTPUT),
+    ...answer('responses', {}, [message('')], NO_OUTPUT),
+  ],
   'Empty answer (chat, Messages)': [
     ...answer('chat', AFTER_TOOL.chat, [{ content: '' }], EMPTY),
     ...answer('chat', { tools: [CHAT_TOOL] }, [{ content: '' }], EMPTY),
@@ -299,6 +313,7 @@ export const AGENT_CALLS: Readonly<Record<string, readonly AgentCall[]>> = {
   ]),
   'Text instead of JSON': [
     ...answer('chat', CHAT_JSON, [{ content: COMMENT }]),
+    ...answer('chat', CHAT_JSON, [{ content: FENCED }]),
     ...answer('responses', RESPONSES_JSON, [message(COMMENT, 'commentary'), message(MALFORMED, 'final_answer')]),
     ...answer('messages', MESSAGES_JSON, [textBlock(COMMENT)]),
     ...answer('messages', MESSAGES_JSON, [textBlock(COMMENT + MALFORMED)]),

@@ -8,7 +8,7 @@ import { describeWithLitellm, runPytest } from './support/litellm-rig';
 describeWithLitellm('pytest', () => {
   // hook-proxy.spec.ts runs the files that depend on LiteLLM's version.
   const files = readdirSync(deployPath('litellm', 'tests')).filter((name) =>
-    /^test_(?!proxy\.|prices\.).*\.py$/.test(name),
+    /^test_(?!proxy|prices\.).*\.py$/.test(name),
   );
 
   it('passes the other files', () => {

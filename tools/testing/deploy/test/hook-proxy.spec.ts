@@ -14,7 +14,7 @@ describe.each(selectVersions(VERSIONS))('the %s version of LiteLLM', (name) => {
   const program = join(homedir(), `.cache/secagg-tools/litellm-${name}/bin/litellm`);
 
   (existsSync(program) ? it : it.skip)('passes the proxy and price tests', () => {
-    expect(runPytest(['test_proxy.py', 'test_prices.py'], program)).toBe('passed');
+    expect(runPytest(['test_proxy.py', 'test_proxy_logging.py', 'test_prices.py'], program)).toBe('passed');
   });
 });
 

@@ -42,6 +42,8 @@ export interface Connection {
   readonly hookFile?: string;
   /** Top-level entries of LiteLLM's `config.yaml`. */
   readonly litellmConfig?: object;
+  /** Further entries of its `litellm_settings`. */
+  readonly litellmSettings?: object;
   /** The file to which the Python application writes the finish reasons and error types that its SDKs enumerate. */
   readonly codesFile?: string;
 }

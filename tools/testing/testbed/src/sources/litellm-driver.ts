@@ -57,7 +57,7 @@ export async function runLitellm(reporter: Reporter, script: Script): Promise<nu
       config: {
         model_list: listDeployments(script),
         router_settings: { num_retries: 0, disable_cooldowns: true },
-        litellm_settings: { callbacks: [callback] },
+        litellm_settings: { callbacks: [callback], ...script.litellmSettings },
         ...(reporter === 'log' && { callback_settings: { secagg: log } }),
         ...script.litellmConfig,
       },

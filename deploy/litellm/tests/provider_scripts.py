@@ -1,0 +1,82 @@
+"""Builds a provider's response in the format of the API that LiteLLM has called."""
+
+import json
+import secrets
+
+
+def _split(text):
+    return text[: len(text) // 2], text[len(text) // 2 :]
+
+
+def _build_chat(text, call, usage):
+    counts = {"prompt_tokens": 9, "completion_tokens": 3, "total_tokens": 12} if usage else None
+    head = {"id": secrets.token_hex(8), "created": 1, "model": "unlisted", "object": "chat.completion"}
+    tool = {"index": 0, "id": "call_1", "type": "function", "function": call}
+    message = {"role": "assistant", "content": text, "tool_calls": [tool] if call else None}
+    reason = "tool_calls" if call else "stop"
+    deltas = [{"role": "assistant", "content": part} for part in _split(text)]
+    if call:
+        first, second = _split(call["arguments"])
+        deltas += [{"tool_calls": [{**tool, "function": {**call, "arguments": first}}]}]
+        deltas += [{"tool_calls": [{"index": 0, "function": {"arguments": second}}]}]
+    choices = [*({"delta": delta} for delta in deltas), {"delta": {}, "finish_reason": reason}]
+    events = [{**head, "object": "chat.completion.chunk", "choices": [{"index": 0, **choice}]} for choice in choices]
+    events[-1]["usage"] = counts
+    return {**head, "choices": [{"index": 0, "message": message, "finish_reason": reason}], "usage": counts}, events
+
+
+def _build_responses(text, call):
+    part = {"type": "output_text", "text": text, "annotations": []}
+    output = [{"type": "message", "id": "m", "role": "assistant", "status": "completed", "content": [part]}]
+    output += [{"type": "function_call", "id": "f", "call_id": "call_1", **call}] if call else []
+    usage = {"input_tokens": 9, "output_tokens": 3, "total_tokens": 12}
+    head = {"id": secrets.token_hex(8), "created_at": 1, "model": "unlisted", "object": "response"}
+    response = {**head, "status": "completed", "output": output, "usage": usage}
+    delta = {"type": "response.output_text.delta", "item_id": "m", "output_index": 0, "content_index": 0, "delta": text}
+    return response, [delta, {"type": "response.completed", "response": response}]
+
+
+def _build_messages(text, call):
+    head = {"id": secrets.token_hex(8), "type": "message", "role": "assistant", "model": "claude-unlisted"}
+    usage, reason = {"input_tokens": 9, "output_tokens": 3}, "tool_use" if call else "end_turn"
+    blocks = [({"type": "text", "text": ""}, "text_delta", "text", text)] if text else []
+    content = [{"type": "text", "text": text}] if text else []
+    if call:
+        block = {"type": "tool_use", "id": "toolu_1", "name": call["name"], "input": {}}
+        blocks.append((block, "input_json_delta", "partial_json", call["arguments"]))
+        content.append({**block, "input": {"text": call["arguments"]}})
+    events = [{"type": "message_start", "message": {**head, "content": [], "usage": usage}}]
+    for index, (block, kind, field, value) in enumerate(blocks):
+        events += [{"type": "content_block_start", "index": index, "content_block": block}]
+        events += [
+            {"type": "content_block_delta", "index": index, "delta": {"type": kind, field: part}}
+            for part in _split(value)
+        ]
+        events += [{"type": "content_block_stop", "index": index}]
+    events += [{"type": "message_delta", "delta": {"stop_reason": reason}, "usage": usage}, {"type": "message_stop"}]
+    return {**head, "content": content, "stop_reason": reason, "usage": usage}, events
+
+
+def answer_with(text="", call=None, usage=True, error_event=None):
+    """Returns a script for the rig. With `error_event`, a stream has that error in place of its last event."""
+
+    def respond(path, body):
+        if path.endswith("/messages"):
+            response, events = _build_messages(text, call)
+        else:
+            is_chat = path.endswith("/completions")
+            response, events = _build_chat(text, call, usage) if is_chat else _build_responses(text, call)
+        if not body.get("stream"):
+            return [response]
+        if error_event:
+            error = {"type": "api_error", "code": "server_error", "message": error_event}
+            events[-1] = {"error": error} if path.endswith("/completions") else {"type": "error", "error": error}
+        names = [f"event: {event['type']}\n" if "type" in event else "" for event in events]
+        content = "".join(f"{name}data: {json.dumps(event)}\n\n" for name, event in zip(names, events))
+        return content + ("data: [DONE]\n\n" if path.endswith("/completions") else ""), "text/event-stream"
+
+    return respond
+
+
+def fail_with(status, message):
+    return lambda path, body: ({"error": {"type": "api_error", "message": message}}, "application/json", status)

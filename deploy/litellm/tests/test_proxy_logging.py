@@ -1,0 +1,244 @@
+"""Tests the settings of LiteLLM that change what a logger sees."""
+
+import asyncio
+import json
+import re
+import secrets
+
+import litellm
+import pytest
+from litellm.integrations.custom_guardrail import CustomGuardrail
+from litellm.integrations.custom_logger import CustomLogger
+from provider_scripts import answer_with, fail_with
+
+# The hook has no other reason to send a Cyrillic letter, so even a single character of this text is noticed.
+SECRET = "\u0416\u0443\u043a"
+# A tool's name must be in ASCII.
+TOOL = "zebra"
+LEAK = re.compile(rb"[\x80-\xff]|\\u04|zebr")
+VALID, BROKEN = json.dumps({SECRET: SECRET}, ensure_ascii=False), f'{{"{SECRET}" 7}}'
+
+CHAT, RESPONSES, MESSAGES = "/v1/chat/completions", "/v1/responses", "/v1/messages"
+FUNCTION = {"name": TOOL, "description": SECRET, "parameters": {"type": "object"}}
+# The model with the route's own API, and the fields with a system prompt and a tool.
+REQUESTS = {
+    CHAT: ("gpt", {"tools": [{"type": "function", "function": FUNCTION}], "stop": [SECRET]}),
+    RESPONSES: ("gpt", {"tools": [{"type": "function", **FUNCTION}], "instructions": SECRET}),
+    MESSAGES: ("claude", {"tools": [{"name": TOOL, "input_schema": {"type": "object"}}], "system": SECRET}),
+}
+JSON_OBJECT = {"response_format": {"type": "json_object"}}
+
+OFF = {"turn_off_message_logging": True}
+CALLBACK = {"callback_name": "secagg_test", "callback_type": "success", "callback_vars": OFF}
+# Each way to switch redaction on has LiteLLM's global settings, the fields of a key, or the fields of a request.
+SWITCHES = {
+    "global": {"settings": OFF},
+    "global, but the caller opts out": {"settings": OFF, "headers": {"litellm-disable-message-redaction": "true"}},
+    "excluded fields": {"settings": {"standard_logging_payload_excluded_fields": ["messages", "response"]}},
+    "key": {"key": {"metadata": {"logging": [CALLBACK]}}},
+    "team": {"key": {"team_id": "one", "team_metadata": {"logging": [CALLBACK]}}},
+    "team's callback settings": {
+        "key": {
+            "team_id": "one",
+            "team_metadata": {"callback_settings": {"callback_vars": {"turn_off_message_logging": "True"}}},
+        }
+    },
+    "team in config.yaml": {
+        "key": {"team_id": "one"},
+        "settings": {"default_team_settings": [{"team_id": "one", **OFF}]},
+    },
+    "header": {"headers": {"x-litellm-enable-message-redaction": "true"}},
+    "earlier header": {"headers": {"litellm-enable-message-redaction": "true"}},
+    "request body": {"body": OFF},
+}
+
+
+@pytest.fixture
+def switch_on(rig, monkeypatch):
+    """Applies a switch, and returns the options that each call needs."""
+    from litellm.proxy._types import UserAPIKeyAuth
+
+    def apply(settings=(), key=None, headers=(), body=()):
+        for name, value in dict(settings).items():
+            monkeypatch.setattr(litellm, name, value)
+        config = rig.proxy.proxy_config
+        monkeypatch.setattr(config, "config", {**config.config, "litellm_settings": dict(settings)})
+        if body:
+            monkeypatch.setitem(rig.proxy.general_settings, "allow_client_side_credentials", True)
+        if key:
+            login = UserAPIKeyAuth(user_id="ann", **key)
+            monkeypatch.setattr(rig.proxy, "user_custom_auth", lambda request, api_key: asyncio.sleep(0, login))
+        return {"headers": headers, **dict(body)}
+
+    return apply
+
+
+def report(rig, script, path=CHAT, model=None, headers=(), **fields):
+    """Makes a call, and returns its row."""
+    rig.script, tag = script, secrets.token_hex(8)
+    default_model, request = REQUESTS[path]
+    rig.call(model or default_model, SECRET, path, {**dict(headers), "x-litellm-tags": tag}, **{**request, **fields})
+    return rig.wait_for_rows(tag)[0]
+
+
+def read_stand_in(row):
+    """Returns the arguments of the tool call in a row, or else its text."""
+    if "output" in row["response"]:
+        [item] = row["response"]["output"]
+        return ("call", item["arguments"]) if "arguments" in item else item["content"][0]["text"]
+    [message] = [choice["message"] for choice in row["response"]["choices"]]
+    return ("call", message["tool_calls"][0]["function"]["arguments"]) if message["tool_calls"] else message["content"]
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize("path", REQUESTS)
+@pytest.mark.parametrize("switch", SWITCHES)
+def test_redacted_call_is_judged_and_sends_no_text(rig, switch_on, switch, path, stream):
+    options = {**switch_on(**SWITCHES[switch]), "path": path, "stream": stream}
+    scripts = [answer_with(SECRET, {"name": TOOL, "arguments": VALID}), answer_with("")]
+    assert [read_stand_in(report(rig, script, **options)) for script in scripts] == ["{}", ""]
+    assert report(rig, fail_with(500, SECRET), **options)["status"] == "failure"
+    rig.script = answer_with(SECRET)
+    rig.call("best", SECRET, **options)
+    assert len(rig.rankings) == 1
+    assert LEAK.findall(rig.node_bytes) == []
+
+
+@pytest.mark.parametrize("path", REQUESTS)
+def test_call_without_redaction_sends_text(rig, path):
+    assert read_stand_in(report(rig, answer_with(SECRET), path)) == SECRET[0]
+    assert SECRET.encode() in rig.node_bytes
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize("path", REQUESTS)
+def test_redacted_call_to_an_unknown_tool_fails(rig, switch_on, path, stream):
+    switch_on(OFF)
+    row = report(rig, answer_with(call={"name": f"{TOOL}s", "arguments": VALID}), path, stream=stream)
+    assert (read_stand_in(row), LEAK.findall(rig.node_bytes)) == (("call", "not JSON"), [])
+
+
+@pytest.mark.parametrize(
+    ("path", "stream"), [(CHAT, False), (CHAT, True), (RESPONSES, False), (RESPONSES, True), (MESSAGES, True)]
+)
+def test_redacted_call_with_broken_arguments_fails(rig, switch_on, path, stream):
+    switch_on(OFF)
+    row = report(rig, answer_with(call={"name": TOOL, "arguments": BROKEN}), path, stream=stream)
+    assert (read_stand_in(row), LEAK.findall(rig.node_bytes)) == (("call", "not JSON"), [])
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize(
+    ("model", "text", "expected"),
+    [
+        ("gpt", VALID, "{}"),
+        ("gpt", BROKEN, "not JSON"),
+        ("gpt", f"```json\n{VALID}\n```", "not JSON"),
+        ("claude", f"```json\n{VALID}\n```", "{}"),
+    ],
+)
+def test_redacted_json_is_checked(rig, switch_on, model, text, expected, stream):
+    switch_on(OFF)
+    row = report(rig, answer_with(text), model=model, stream=stream, **JSON_OBJECT)
+    assert (read_stand_in(row), LEAK.findall(rig.node_bytes)) == (expected, [])
+
+
+@pytest.mark.parametrize("path", REQUESTS)
+def test_redacted_stream_with_an_error_sends_no_text(rig, switch_on, path):
+    switch_on(OFF)
+    row = report(rig, answer_with(SECRET, error_event=SECRET), path, stream=True)
+    assert row["status"] == "failure" or "outcome" in row["secagg"]
+    assert LEAK.findall(rig.node_bytes) == []
+
+
+@pytest.mark.parametrize("switch", SWITCHES)
+def test_redacted_call_that_is_still_waiting_sends_no_text(rig, switch_on, monkeypatch, switch):
+    options = switch_on(**SWITCHES[switch])
+    monkeypatch.setattr(rig.hook.ranker, "understands_abandonment", True)
+    monkeypatch.setattr("secagg_hook.submission.PENDING_REPORTS_S", [0.05 * i for i in range(1, 2400)])
+    rig.silent.add("small")
+    call = rig.loop.create_task(rig.send("small", SECRET, **options))
+    rig.wait_for(lambda: any(row["secagg"].get("outcome") == "pending" for row in rig.rows))
+    call.cancel()
+    rig.run(asyncio.wait([call]))
+    assert LEAK.findall(rig.node_bytes) == []
+
+
+@pytest.mark.parametrize("switch", ["global", "key", "header"])
+def test_redacted_call_that_bypasses_the_middleware_sends_no_text(rig, switch_on, monkeypatch, switch):
+    options = switch_on(**SWITCHES[switch])
+    monkeypatch.setattr(rig.proxy.app, "middleware_stack", rig.proxy.app.build_middleware_stack())
+    scripts = [answer_with(SECRET), answer_with(call={"name": TOOL, "arguments": VALID}), fail_with(500, SECRET)]
+    rows = [report(rig, script, **options) for script in scripts]
+    assert (read_stand_in(rows[0]), LEAK.findall(rig.node_bytes)) == ("redacted-by-litellm", [])
+
+
+class MaskingGuardrail(CustomGuardrail):
+    async def async_logging_hook(self, kwargs, result, call_type):
+        for choice in kwargs["standard_logging_object"]["response"]["choices"]:
+            choice["message"]["content"] = '{"phone": <PHONE_NUMBER>}'
+        return kwargs, result
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize(
+    ("logger", "text", "expected"),
+    [
+        (MaskingGuardrail(guardrail_name="mask", event_hook="logging_only", default_on=True), VALID, "{}"),
+        (CustomLogger(message_logging=False), BROKEN, "not JSON"),
+    ],
+)
+def test_answer_is_judged_if_another_callback_rewrites_the_log(rig, monkeypatch, logger, text, expected, stream):
+    for name in ("callbacks", "_async_success_callback"):
+        monkeypatch.setattr(litellm, name, [logger, *getattr(litellm, name)])
+    assert read_stand_in(report(rig, answer_with(text), stream=stream, **JSON_OBJECT)) == expected
+
+
+def test_excluded_fields_do_not_change_an_outcome(rig, switch_on):
+    excluded = ["status", "startTime", "call_type", "error_information", "model_parameters", "metadata", "end_user"]
+    switch_on({"standard_logging_payload_excluded_fields": [*excluded, "response_cost"]})
+    answered = report(rig, answer_with(BROKEN), user="ann", **JSON_OBJECT)
+    assert (answered["status"], answered["call_type"], read_stand_in(answered)) == (
+        "success",
+        "acompletion",
+        "not JSON",
+    )
+    assert (answered["end_user"], answered["response_cost"]) == (None, None)
+    assert str(report(rig, fail_with(400, SECRET))["error_information"]["error_code"]) == "400"
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize(
+    ("settings", "cost"),
+    [
+        (OFF, 0.015),
+        ({"redact_user_api_key_info": True}, 0.015),
+        ({"redact_messages_in_exceptions": True}, 0.015),
+        ({"disable_streaming_logging": True}, 0.015),
+        ({"disable_token_counter": True}, 0.015),
+        ({"include_cost_in_streaming_usage": True}, 0.015),
+        ({"cost_discount_config": {"openai": 0.2}}, 0.012),
+        ({"cost_margin_config": {"global": 0.2}}, 0.018),
+    ],
+)
+def test_setting_keeps_the_tokens_and_reports_the_billed_cost(rig, switch_on, settings, cost, stream):
+    switch_on(settings)
+    row = report(rig, answer_with(SECRET), stream=stream)
+    assert (row["prompt_tokens"], row["completion_tokens"], row["response_cost"]) == (9, 3, pytest.approx(cost))
+
+
+def test_stream_without_usage_has_no_tokens_if_the_counter_is_disabled(rig, switch_on):
+    switch_on({"disable_token_counter": True})
+    row = report(rig, answer_with(SECRET, usage=False), stream=True)
+    assert (row["status"], row["total_tokens"], row["response_cost"]) == ("success", 0, 0)
+
+
+@pytest.mark.parametrize(("is_ignored", "count"), [(False, 0), (True, 2)])
+def test_no_log_hides_failures_like_successes(rig, switch_on, is_ignored, count):
+    switch_on({"global_disable_no_log_param": is_ignored})
+    tag = secrets.token_hex(8)
+    for rig.script in (answer_with(SECRET), fail_with(500, SECRET)):
+        rig.call("gpt", headers={"x-litellm-tags": tag}, **{"no-log": True})
+    # Rows are sent in order.
+    report(rig, answer_with(SECRET))
+    assert len(rig.wait_for_rows(tag, count) if count else rig.rows[:-1]) == count
