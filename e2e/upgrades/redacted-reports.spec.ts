@@ -94,9 +94,9 @@ const CALLS = Object.entries({ success: SUCCESSES, failure: FAILURES }).flatMap(
       const upgraded = await fleet.startNode('router-0', settings);
       await fleet.waitForPriors('router-0');
       const { models } = (await (await fetch(`${upgraded.url}/v1/own-values`)).json()) as OwnValues;
-      const outcomes = models.map(({ model, estimates }) => [model, (estimates.success_rate?.value ?? NaN) > 0.5]);
+      const outcomes = models.map(({ model, estimates }) => [model, estimates?.success_rate?.value]);
       expect(Object.fromEntries(outcomes)).toEqual(
-        Object.fromEntries(CALLS.map(({ model }) => [model, model.startsWith('success')])),
+        Object.fromEntries(CALLS.map(({ model }) => [model, model.startsWith('success') ? 1 : 0])),
       );
     } finally {
       await fleet.close();

@@ -4,9 +4,11 @@ import asyncio
 import json
 import re
 import secrets
+from unittest.mock import AsyncMock
 
 import litellm
 import pytest
+from fastapi import HTTPException
 from litellm.integrations.custom_guardrail import CustomGuardrail
 from litellm.integrations.custom_logger import CustomLogger
 from provider_scripts import answer_with, fail_with
@@ -66,6 +68,9 @@ def switch_on(rig, monkeypatch):
         if body:
             monkeypatch.setitem(rig.proxy.general_settings, "allow_client_side_credentials", True)
         if key:
+            # LiteLLM 1.82 needs a database to look up a team. If the team is missing, it uses the key's own fields.
+            missing = AsyncMock(side_effect=HTTPException(404))
+            monkeypatch.setattr("litellm.proxy.auth.user_api_key_auth.get_team_object", missing, raising=False)
             login = UserAPIKeyAuth(user_id="ann", **key)
             monkeypatch.setattr(rig.proxy, "user_custom_auth", lambda request, api_key: asyncio.sleep(0, login))
         return {"headers": headers, **dict(body)}
