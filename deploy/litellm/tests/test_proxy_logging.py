@@ -47,7 +47,7 @@ SWITCHES = {
     },
     "team in config.yaml": {
         "key": {"team_id": "one"},
-        "settings": {"default_team_settings": [{"team_id": "one", **OFF}]},
+        "settings": {"default_team_settings": [{"team_id": "one", "turn_off_message_logging": "true"}]},
     },
     "header": {"headers": {"x-litellm-enable-message-redaction": "true"}},
     "earlier header": {"headers": {"litellm-enable-message-redaction": "true"}},
