@@ -4,6 +4,7 @@ import { type Due, type Overview, type RouterNodeStatus } from '@secagg/client';
 import { type Actor, type Remedy, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { clusterName, getDefaultFleet } from './authority/directory/fleet-lookup';
+import { getInstalledTarget } from './installed/target';
 import { olderNode } from './status/conditions';
 import { adaptRemedy } from './installed/advice';
 import { getExecutable } from './executable';
@@ -56,8 +57,9 @@ export function listNodeProblems(status: RouterNodeStatus, selection: readonly s
 
 /** Names the cluster in each problem if the fleet has several. */
 export function listFleetProblems({ fleet, due, clusters, contacts }: Overview): Due[] {
-  // The coordinator does not show the contacts to a member.
-  const actors: Actor[] = contacts ? ['operator', ...listFleetRoles(fleet)] : listFleetRoles(fleet);
+  // The coordinator does not show the contacts to a member, or to a command that reads with its own key.
+  const isOperator = contacts !== undefined || getInstalledTarget()?.role === 'coordinator';
+  const actors: Actor[] = isOperator ? ['operator', ...listFleetRoles(fleet)] : listFleetRoles(fleet);
   return due
     .map((problem) => renderForReader(problem, actors))
     .map((problem) =>

@@ -12,7 +12,7 @@ const defineBackupCondition = (reason: string, summary: string) =>
       {
         actor: 'operator',
         text:
-          'on the server, correct any error that `journalctl -u secagg-backup` shows, and run ' +
+          'correct any error that `journalctl -u secagg-backup` shows on the server, and run ' +
           '`systemctl start secagg-backup.timer secagg-backup.service` as root',
       },
     ],
@@ -40,12 +40,12 @@ export const databaseReplaced = defineCondition({
     {
       actor: 'operator',
       text:
-        "if the coordinator's settings select the wrong database, correct them; if the database is lost, restore " +
-        `${names.length === 1 ? 'that file' : 'one of those files'} (docs/guide/recover.md, "Choose the backup")`,
+        `restore ${names.length === 1 ? 'that file' : 'one of those files'} (docs/guide/recover.md, "Choose the backup"), ` +
+        "or correct the coordinator's settings if they select the wrong database",
     },
     {
       actor: 'operator',
-      text: `to continue without the earlier data, move ${names.length === 1 ? 'the file' : 'the files'} to another directory`,
+      text: `if the earlier data is not needed, move ${names.length === 1 ? 'the file' : 'the files'} to another directory`,
     },
   ],
 });
