@@ -521,8 +521,9 @@ tests:
       - { series: 'secure_agg_freshness_age_seconds{instance="late"}', values: 36000x30 }
       - { series: 'federation_certificates_due{instance="late"}', values: 2x30 }
     alert_rule_test:
+      - { alertname: SecaggEndsSoon, eval_time: 20m, exp_alerts: [] }
       - alertname: SecaggEndsSoon
-        eval_time: 20m
+        eval_time: 30m
         exp_alerts:
           - exp_labels: { severity: ticket, instance: late, document: certificate }
             exp_annotations: { summary: certificate on late expires in 1d 0h 0m 0s. }

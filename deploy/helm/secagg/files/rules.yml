@@ -145,7 +145,8 @@ groups:
               unless secure_agg_expires_in_seconds{document="freshness"}
                 >= ignoring (document) group_left secure_agg_freshness_age_seconds / 3
           )
-        for: 15m
+        # A node can need 19 minutes to fetch what the maintainer has renewed.
+        for: 25m
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.document }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
