@@ -122,7 +122,7 @@ jobs:
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
       - run: apt-get update && apt-get install --yes --no-install-recommends debootstrap iproute2 procps systemd-container
-      - run: npm test -- systemd.scheduled systemd-upgrade.scheduled
+      - run: npm test -- systemd.scheduled systemd-upgrade.scheduled certbot.scheduled
         env:
           # Makes the specs fail if they would otherwise skip themselves.
           TEST_REQUIRE_SYSTEMD: 'true'

@@ -3,6 +3,7 @@
 #
 #   machine.sh build ROOT                 installs Debian in ROOT, with the software that the guides require
 #   machine.sh create DIR ROOT NODE       gives the machine a disk on top of ROOT, and the Node.js binary NODE
+#   machine.sh install DIR PACKAGE...     adds Debian packages to that disk, with the host's network, before the start
 #   machine.sh start DIR SHARED           boots the machine, with the directory SHARED at /mnt
 #   machine.sh run DIR COMMAND...         runs a command there as root
 #   machine.sh stop DIR                   shuts the machine down, and retains its disk
@@ -52,6 +53,15 @@ case $1 in
     cp "$4" "$directory/root/usr/bin/node"
     ip netns add "$name"
     ip -n "$name" link set lo up
+    ;;
+  install)
+    # Without this policy, a package would start its service on the host's network.
+    install -m 755 <(printf '#!/bin/sh\nexit 101\n') "$directory/root/usr/sbin/policy-rc.d"
+    cp --remove-destination /etc/resolv.conf "$directory/root/etc/resolv.conf"
+    # The package lists are as old as ROOT, so they may name versions that the mirror has dropped.
+    TMPDIR=/tmp LC_ALL=C DEBIAN_FRONTEND=noninteractive chroot "$directory/root" sh -ec \
+      'add() { apt-get install -qq --no-install-recommends "$@"; }; add "$@" || { apt-get update -qq && add "$@"; }' sh "${@:3}" >/dev/null
+    rm "$directory/root/usr/sbin/policy-rc.d"
     ;;
   start)
     (

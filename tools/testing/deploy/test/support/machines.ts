@@ -70,12 +70,16 @@ export class Machines {
     private readonly aliases: Readonly<Record<string, string>>,
   ) {}
 
-  /** Boots a machine with a new disk. */
-  async create(name: string): Promise<void> {
+  /**
+   * Boots a machine with a new disk.
+   * @param packages Debian packages that only this machine needs
+   */
+  async create(name: string, packages: readonly string[] = []): Promise<void> {
     await installDebian();
     await this.createSwitch();
     await exec(SCRIPT, ['create', this.locate(name), CACHED_ROOT, process.execPath]);
     this.created.add(name);
+    if (packages.length > 0) await exec(SCRIPT, ['install', this.locate(name), ...packages]);
     const [namespace, link] = [`${this.prefix}-${name}`, `port${this.links++}`];
     // A replacement has the same hardware address, so that the other machines' ARP caches stay valid.
     const hardware = `02:00:00:00:00:${10 + this.names.indexOf(name)}`;

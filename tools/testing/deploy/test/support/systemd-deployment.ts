@@ -79,18 +79,23 @@ export function useDeployment(): { fleet: SystemdDeployment; step: (name: string
   return { fleet, step };
 }
 
+/** Installs the package's tarball in the directory `package` of the machines' shared directory. */
+export async function installPackage(shared: string): Promise<void> {
+  checkPackagedPrograms();
+  const pack = ['pack', workspace, '--silent', '--ignore-scripts', '--pack-destination', shared];
+  const tarball = join(shared, (await exec('npm', pack)).split('\n').at(-1) as string);
+  const options = ['--prefer-offline', '--no-audit', '--no-fund'];
+  await exec('npm', ['install', '--global', '--prefix', join(shared, 'package'), ...options, tarball]);
+}
+
 class SystemdDeployment {
   readonly machines = new Machines(MACHINES, { [HOST]: 'server' });
 
   /** Installs the package's tarball in /mnt/package, issues the certificates, and boots every machine. */
   async start(): Promise<void> {
-    checkPackagedPrograms();
     const { shared } = this.machines;
     mkdirSync(shared, { recursive: true });
-    const pack = ['pack', workspace, '--silent', '--ignore-scripts', '--pack-destination', shared];
-    const tarball = join(shared, (await exec('npm', pack)).split('\n').at(-1) as string);
-    const options = ['--prefer-offline', '--no-audit', '--no-fund'];
-    await exec('npm', ['install', '--global', '--prefix', join(shared, 'package'), ...options, tarball]);
+    await installPackage(shared);
     await this.issueCertificates();
     for (const name of MACHINES) await this.boot(name);
   }
