@@ -87,6 +87,27 @@ jobs:
           # Makes the spec fail if it would otherwise skip itself.
           TEST_REQUIRE_IMAGES: 'true'
 
+  # This spec uses the runner's Docker engine and the real base image, so it cannot run in a container.
+  docker:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends nginx
+      - run: sudo git config --system --add safe.directory '*'
+      # The operator's recipe needs root.
+      - run: sudo --preserve-env=TEST_REQUIRE_DOCKER env "PATH=$PATH" npm test -- docker.scheduled
+        env:
+          # Makes the spec fail if it would otherwise skip itself.
+          TEST_REQUIRE_DOCKER: 'true'
+
   scheduled:
     if: github.event_name == 'schedule' || (github.event_name == 'workflow_dispatch' && !inputs.skip-scheduled)
     runs-on: ubuntu-latest

@@ -12,7 +12,7 @@ export interface Service {
   readonly cap_drop?: readonly string[];
 }
 
-interface Compose {
+export interface Compose {
   readonly name: string;
   readonly services: Readonly<Record<string, Service>>;
   readonly volumes: Readonly<Record<string, unknown>>;

@@ -55,14 +55,17 @@ describe('the release workflow', () => {
     ]);
   });
 
-  it.each(['TEST_REQUIRE_SYSTEMD'])('runs the job with %s for a tag and in a dry run', (variable) => {
-    const { jobs } = parse(readText(workspace, '.github/workflows/ci.yml')) as Workflow;
-    const [job] = Object.values(jobs).filter((candidate) => JSON.stringify(candidate).includes(variable));
-    expect(job.if?.split(' || ')).toEqual(
-      expect.arrayContaining(["github.ref_type == 'tag'", "github.event_name == 'workflow_dispatch'"]),
-    );
-    expect(job).not.toHaveProperty('continue-on-error');
-  });
+  it.each(['TEST_REQUIRE_DOCKER', 'TEST_REQUIRE_SYSTEMD'])(
+    'runs the job with %s for a tag and in a dry run',
+    (variable) => {
+      const { jobs } = parse(readText(workspace, '.github/workflows/ci.yml')) as Workflow;
+      const [job] = Object.values(jobs).filter((candidate) => JSON.stringify(candidate).includes(variable));
+      expect(job.if?.split(' || ')).toEqual(
+        expect.arrayContaining(["github.ref_type == 'tag'", "github.event_name == 'workflow_dispatch'"]),
+      );
+      expect(job).not.toHaveProperty('continue-on-error');
+    },
+  );
 
   it('publishes every image of the Dockerfile', () => {
     const targets = readDeployText('docker/Dockerfile').match(/(?<= AS )\S+(?=\nLABEL \S+title)/g);

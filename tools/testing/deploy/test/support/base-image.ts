@@ -27,10 +27,9 @@ async function installDebian(): Promise<void> {
   else renameSync(root, CACHED_ROOT);
 }
 
-/** Returns the name of the new image. */
-export async function createBaseImage(buildah: Buildah): Promise<string> {
+/** Puts the image's files in an empty directory. */
+export async function writeBaseFiles(root: string): Promise<void> {
   await installDebian();
-  const { container, root } = await buildah.createContainer('scratch');
   const npm = join(realpathSync(findExecutable('npm') as string), '../..');
   mkdirSync(join(root, 'usr/local/lib/node_modules'), { recursive: true });
   await exec('cp', ['-a', `${CACHED_ROOT}/.`, root]);
@@ -38,6 +37,12 @@ export async function createBaseImage(buildah: Buildah): Promise<string> {
   await exec('cp', ['-rL', npm, join(root, 'usr/local/lib/node_modules/npm')]);
   for (const name of ['npm', 'npx'])
     symlinkSync(`../lib/node_modules/npm/bin/${name}-cli.js`, join(root, 'usr/local/bin', name));
+}
+
+/** Returns the name of the new image. */
+export async function createBaseImage(buildah: Buildah): Promise<string> {
+  const { container, root } = await buildah.createContainer('scratch');
+  await writeBaseFiles(root);
   await buildah.run('config', '--env', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', container);
   await buildah.run('commit', '--rm', '--format', 'docker', container, 'secagg/base');
   return 'localhost/secagg/base';

@@ -13,6 +13,22 @@ export const exec = (program: string, args: readonly string[], env = process.env
     });
   });
 
+/**
+ * Returns the options that let npm in a build use this machine's registry, proxy and certificates.
+ * @param directory receives npm's configuration file
+ */
+export async function shareNpmSettings(directory: string): Promise<string[]> {
+  const output = await exec('npm', ['config', 'list', '--json']);
+  const config = JSON.parse(output) as Readonly<Record<string, string | null>>;
+  const settings = ['registry', 'proxy', 'https-proxy'].flatMap((name) =>
+    config[name] ? [`${name}=${config[name]}`] : [],
+  );
+  const file = join(directory, 'npmrc');
+  writeFileSync(file, [...settings, 'prefer-offline=true', 'update-notifier=false'].join('\n'), { mode: 0o600 });
+  const certificates = config.cafile ?? process.env.NODE_EXTRA_CA_CERTS;
+  return ['--secret', `id=npmrc,src=${file}`, ...(certificates ? ['--secret', `id=ca,src=${certificates}`] : [])];
+}
+
 export interface ImageConfig {
   readonly User: string;
   readonly Env: readonly string[];
@@ -73,30 +89,14 @@ export class Buildah {
     const reuse = (stage: string, source = `container-image://localhost/secagg/${stage}`) =>
       common.push('--build-context', `${stage}=${source}`);
 
-    await build('build', ...(await this.shareNpmSettings()));
+    const cache = await exec('npm', ['config', 'get', 'cache']);
+    mkdirSync(cache, { recursive: true });
+    await build('build', '--volume', `${cache}:/root/.npm`, ...(await shareNpmSettings(this.directory)));
     reuse('build', (await this.createContainer('secagg/build')).root);
     for (const stage of ['runtime', 'service']) {
       await build(stage);
       reuse(stage);
     }
     for (const target of targets) await build(target);
-  }
-
-  /** Returns the options that let npm in a build use this machine's registry, proxy, certificates and cache. */
-  private async shareNpmSettings(): Promise<string[]> {
-    const output = await exec('npm', ['config', 'list', '--json']);
-    const config = JSON.parse(output) as Readonly<Record<string, string | null>>;
-    const settings = ['registry', 'proxy', 'https-proxy'].flatMap((name) =>
-      config[name] ? [`${name}=${config[name]}`] : [],
-    );
-    const cache = config.cache as string;
-    mkdirSync(cache, { recursive: true });
-    const file = join(this.directory, 'npmrc');
-    writeFileSync(file, [...settings, 'prefer-offline=true', 'update-notifier=false'].join('\n'), { mode: 0o600 });
-    const certificates = config.cafile ?? process.env.NODE_EXTRA_CA_CERTS;
-    return [
-      ...['--volume', `${cache}:/root/.npm`, '--secret', `id=npmrc,src=${file}`],
-      ...(certificates ? ['--secret', `id=ca,src=${certificates}`] : []),
-    ];
   }
 }
