@@ -21,9 +21,10 @@ import {
 } from './support/systemd-deployment';
 
 const [RUN, UPGRADE] = ['guide/run-a-fleet', 'reference/upgrading'];
+const PROFILE = '/etc/profile.d/secagg.sh';
 const { version } = JSON.parse(readFileSync(join(workspace, 'package.json'), 'utf8')) as { version: string };
 
-/** Creates /mnt/released, which is the installed package with the release's archived programs, and /mnt/units. */
+/** Creates /mnt/released, which is the installed package with the release's archived programs and units, and /mnt/units. */
 async function prepareRelease(release: Release, shared: string): Promise<void> {
   await exec('cp', ['-a', join(shared, 'package'), join(shared, 'released')]);
   const dist = join(shared, 'released/lib/node_modules/secagg/dist');
@@ -41,9 +42,9 @@ async function prepareRelease(release: Release, shared: string): Promise<void> {
   for (const name of ['@opentelemetry/api', 'csv-parse', 'kysely'])
     cpSync(join(workspace, 'node_modules', name), join(dist, '../node_modules', name), { recursive: true });
   chmodSync(join(dist, 'tools/cli/main.js'), 0o755);
-  cpSync(join(workspace, 'tools/testing/testbed/released-units', release.version), join(shared, 'units'), {
-    recursive: true,
-  });
+  const units = join(workspace, 'tools/testing/testbed/released-units', release.version);
+  for (const path of [join(shared, 'units'), join(dist, '../deploy/systemd'), join(dist, '../deploy/nginx')])
+    cpSync(units, path, { recursive: true });
 }
 
 jest.setTimeout(2_700_000);
@@ -53,6 +54,10 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
   let first: PublishedSignal;
   const run = (machine: string, script: string): Promise<string> => fleet.machines.run(machine, script);
   const [findIgnoredRestore] = readBlocks(UPGRADE, 'A server from before 0.15.0');
+
+  /** Returns the output, with its warnings. */
+  const upgrade = (machine: string): Promise<string> =>
+    fleet.follow(machine, ['exec 2>&1', ...readBlocks(UPGRADE, 'Under systemd')].join('\n'));
 
   /** Returns the versions that the running coordinator and nodes report. */
   async function readVersions(): Promise<string[]> {
@@ -80,27 +85,31 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
     expect(await readVersions()).toEqual([release.version]);
   });
 
-  step('finds a restore by the runbook of 0.14.0, and only then', async () => {
-    expect(await run('server', findIgnoredRestore)).toBe('');
-    await run(
-      'server',
-      `/opt/secagg/bin/secagg backup /var/lib/secagg-coordinator /root/coordinator.backup
+  if (!release.hasInstaller)
+    step('finds a restore by the runbook of 0.14.0, and only then', async () => {
+      expect(await run('server', findIgnoredRestore)).toBe('');
+      await run(
+        'server',
+        `/opt/secagg/bin/secagg backup /var/lib/secagg-coordinator /root/coordinator.backup
       cd /etc/secagg && /opt/secagg/bin/secagg restore /root/coordinator.backup data`,
-    );
-    expect(await run('server', findIgnoredRestore)).toBe('/etc/secagg/data/coordinator.db');
-    await run('server', 'mv /etc/secagg/data .');
-  });
+      );
+      expect(await run('server', findIgnoredRestore)).toBe('/etc/secagg/data/coordinator.db');
+      await run('server', 'mv /etc/secagg/data .');
+    });
 
   step('retains its data, and publishes a round after the upgrade', async () => {
-    await fleet.followSection('server', UPGRADE, 'Under systemd');
-    expect(await run('server', 'ls /etc/systemd/system/*.wants | grep secagg')).toBe('secagg-coordinator.service');
+    const listEnabled = (): Promise<string> => run('server', 'ls /etc/systemd/system/*.wants | grep secagg');
+    const enabled = await listEnabled();
+    await run('berlin', `echo 'export OWN=retained' >> ${PROFILE}`);
+    await upgrade('server');
+    expect(await listEnabled()).toBe(enabled);
     expect(await run('server', 'cat /etc/nginx/conf.d/secagg.conf')).toContain('proxy_max_temp_file_size');
-    await run('server', readBlocks(UPGRADE, 'A server from before 0.16.0')[0]);
+    if (!release.hasInstaller) await run('server', readBlocks(UPGRADE, 'A server from before 0.16.0')[0]);
     for (const member of MEMBERS) {
-      await fleet.followSection(member, UPGRADE, 'Under systemd');
+      expect(await upgrade(member)).toContain('NODE_EXTRA_CA_CERTS');
       await waitFor(`${member} to be ready`, () => run(member, 'curl -fsS 127.0.0.1:9500/readyz'));
     }
-    await fleet.followSection('maintainer', UPGRADE, 'Under systemd');
+    expect(await upgrade('maintainer')).toContain('NODE_EXTRA_CA_CERTS');
     await fleet.expectNewRound();
     await fleet.expectHealthy(first);
     expect(await readVersions()).toEqual([version]);
@@ -119,6 +128,18 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
     expect(await run('server', 'systemctl start secagg-backup && ls /var/lib/secagg-backup')).toMatch(/\.backup$/);
   });
 
+  step("trusts the fleet's certificate authority only in Secagg's commands", async () => {
+    for (const machine of ['maintainer', ...MEMBERS])
+      expect(await run(machine, `. ${PROFILE}; echo "[$NODE_EXTRA_CA_CERTS]"`)).toBe('[]');
+    expect(await run('berlin', 'echo $OWN')).toBe('retained');
+    const request = `node -e "fetch('https://${HOST}/healthz').then(() => console.log('trusted'), (error) => console.log(error.cause.code))"`;
+    expect(await run('berlin', request)).toBe('UNABLE_TO_VERIFY_LEAF_SIGNATURE');
+    expect(await run('berlin', `NODE_EXTRA_CA_CERTS=/etc/ssl/secagg-ca.pem ${request}`)).toBe('trusted');
+    for (const directory of ['/root', `${FLEET_DIRECTORY}/..`])
+      expect(await run('maintainer', `cd ${directory} && secagg routers list`)).toContain('berlin');
+    expect(await run('berlin', 'secagg doctor')).toContain('responds with API version');
+  });
+
   step("accepts each role's installation, and changes no key or setting", async () => {
     const hashAll = (): Promise<string[]> => Promise.all(MACHINES.map((machine) => fleet.hashOwnFiles(machine)));
     const before = await hashAll();
@@ -131,5 +152,20 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
     expect(await hashAll()).toEqual(before);
     await fleet.expectNewRound();
     await fleet.expectHealthy(first);
+  });
+
+  step("retains a database that the release's edited unit has on another disk", async () => {
+    const unit = 'secagg-coordinator.service';
+    await run(
+      'server',
+      `systemctl stop ${unit}
+      install -d -o secagg -g secagg -m 0700 /srv/database && mv /var/lib/secagg-coordinator/* /srv/database
+      sed -i 's|/var/lib/secagg-coordinator|/srv/database|' /etc/secagg/coordinator.json
+      sed -e 's| SECAGG_DATA_DIR=[^ ]*||' -e '/^ProtectSystem=/d' /mnt/units/${unit} > /etc/systemd/system/${unit}
+      systemctl daemon-reload && systemctl start ${unit}`,
+    );
+    expect(await upgrade('server')).toContain('00-edits.conf');
+    expect(await run('server', 'ls -A /var/lib/secagg-coordinator')).toBe('');
+    expect(await fleet.readResult(first.signal.aggregation_round)).toEqual(first);
   });
 });

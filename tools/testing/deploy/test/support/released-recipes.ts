@@ -1,9 +1,11 @@
-/** The commands with which the manuals of earlier releases installed a fleet by hand. */
+/** The commands with which the manuals of earlier releases installed a fleet. */
 import { HOST, MEMBERS, MODELS, SHORT_PERIOD } from './systemd-deployment';
 
 export interface Release {
   readonly commit: string;
   readonly version: string;
+  /** Whether the release has `secagg service install`. */
+  readonly hasInstaller?: true;
   /** Runs on every machine. */
   readonly install: string;
   readonly maintainer: string;
@@ -38,6 +40,19 @@ const startMaintainer = (
   systemctl enable --now secagg-maintainer`;
 
 export const RELEASES: readonly Release[] = [
+  {
+    commit: '646770a3',
+    version: '0.16.0',
+    hasInstaller: true,
+    install: 'cp -a /mnt/released /opt/secagg',
+    maintainer: `/opt/secagg/bin/secagg fleet init acme --owners several --models ${MODELS} --nodes ${MEMBERS.join()} \\
+        --coordinator https://${HOST} ${SHORT_PERIOD}
+      /opt/secagg/bin/secagg service install maintainer fleet --ca ca.pem`,
+    server: `/opt/secagg/bin/secagg service install coordinator ./coordinator \\
+      --host ${HOST} --cert ${HOST}.pem --key ${HOST}.key`,
+    invitation: (id) => `invitations/${id}.txt`,
+    member: (id) => `/opt/secagg/bin/secagg service install node https://${HOST} @${id}.txt --ca ca.pem`,
+  },
   {
     commit: 'ce6b8ff5',
     version: '0.15.0',
