@@ -1,11 +1,11 @@
 /**
- * Runs a real fleet through a month of daily rounds and backups, in which the maintainer renews every document. The
+ * Runs a real fleet through a month of rounds and daily backups, in which the maintainer renews every document. The
  * clock skips the idle time, so each scrape is taken once the services have caught up, and lasts until the next one.
  */
 import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { needsLinux, needsProgram } from '@secagg/test-support/platform';
 import { pollUntil } from '@secagg/test-support/wait';
 import { BackupMachine } from './support/backup-machine';
@@ -15,8 +15,9 @@ import { MINUTE_MS, Recording } from './support/recording';
 jest.setTimeout(1_800_000);
 
 const DAYS = 30;
-/** Equals the shortest `for` duration of the alerts about expiry. */
-const STEP_MINUTES = 15;
+const ROUND_DAYS = 2;
+/** Every recorded state lasts for at least two steps, and most last for a day. */
+const STEP_MINUTES = 30;
 /** Only guards against hangs. */
 const WAIT_LIMIT_MS = 180_000;
 
@@ -54,16 +55,24 @@ needsProgram(needsLinux(describe, 'systemd'), 'promtool')('a healthy fleet whose
     fleet.recording = new Recording(fleet.at('replay.json'), STEP_MINUTES);
     machine = new BackupMachine(fleet.at('machine'));
     fleet.program = findShippedProgram;
-    await fleet.create({ options: '--every-s 86400', environment: machine.environment });
+    await fleet.create({ options: `--every-s ${ROUND_DAYS * 86_400}`, environment: machine.environment });
     fleet.program = undefined;
     await fleet.operate('fleet renew --days 6');
+    // A node polls for documents on its monotonic clock, which the test cannot advance.
+    const { getNodeSetup } = fleet;
+    fleet.getNodeSetup = (id) => {
+      const { file, environment } = getNodeSetup(id);
+      return { file, environment: { ...environment, SECAGG_DOCUMENTS_DIR: fleet.directory.path } };
+    };
     await fleet.addNodes();
     await catchUp();
-    for (let round = 0; round < DAYS; round++) {
+    for (let round = 0; round < DAYS / ROUND_DAYS; round++) {
       const dueMs = Date.parse((await fleet.client.overview()).clusters[0].next as string);
-      fleet.clock.advanceTo(dueMs - DAY_MS / 24);
-      await backUp();
-      await catchUp();
+      for (let daysLeft = ROUND_DAYS - 1; daysLeft >= 0; daysLeft--) {
+        fleet.clock.advanceTo(dueMs - daysLeft * DAY_MS - HOUR_MS);
+        await backUp();
+        await catchUp();
+      }
       for (const id of fleet.ids) await fleet.observe(id, 1000);
       fleet.clock.advanceTo(dueMs);
       await fleet.finishRound(await fleet.waitForRound(round));
