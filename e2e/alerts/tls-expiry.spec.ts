@@ -129,7 +129,11 @@ needsProgram(describe, 'promtool')('a coordinator behind TLS', () => {
   it('raises no alert in a month of six-day certificates', async () => {
     const stages: { readonly day: number; readonly scrapes: Map<string, Scrape> }[] = [];
     // The latest normal renewal is the first of two daily attempts after two thirds of the lifetime.
-    for (const [day, daysLeft] of [[0, 6], [4, 2], [4.25, 1.52]]) {
+    for (const [day, daysLeft] of [
+      [0, 6],
+      [4, 2],
+      [4.25, 1.52],
+    ]) {
       await serve(6, daysLeft);
       const scrapes = new Map<string, Scrape>();
       for (const id of INSTANCES)

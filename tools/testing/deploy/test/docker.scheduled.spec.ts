@@ -48,8 +48,9 @@ describeWithDocker()('the recipes for Docker Compose', () => {
     const { privacy, observations } = await waitFor(member, () => fleet.readNodeStatus(member));
     const keys = await fleet.run(member, 'docker compose exec node sha256sum node/identity.key node/store.key');
     const stored = observations.waiting + observations.taken;
-    expect(Math.min(stored, privacy.spent_rho)).toBeGreaterThan(0);
-    return { keys, stored, spent: privacy.spent_rho };
+    const spent = privacy?.spent_rho ?? 0;
+    expect(Math.min(stored, spent)).toBeGreaterThan(0);
+    return { keys, stored, spent };
   }
 
   step('starts the gateways while their nodes wait for the coordinator', async () => {
@@ -166,9 +167,9 @@ describeWithDocker()('the recipes for Docker Compose', () => {
     await fleet.run('berlin', 'docker compose down --volumes');
     await fleet.follow('berlin', restoreNode.replace('RHO', String(RHO)));
     const { privacy } = await waitFor('berlin', () => fleet.readNodeStatus('berlin'));
-    // The backup has the charge of at least one round.
-    expect(privacy.spent_rho).toBeGreaterThan(RHO + 0.006);
-    expect(privacy.remaining_rounds).toBeGreaterThan(50);
+    // The backup has the charge of at least one round, which is 0.0044 after all four nodes have contributed.
+    expect(privacy?.spent_rho).toBeGreaterThan(RHO + 0.004);
+    expect(privacy?.remaining_rounds).toBeGreaterThan(50);
     await waitFor('a new epoch', () => fleet.operate('epoch start'));
   });
 
