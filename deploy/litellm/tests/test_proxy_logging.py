@@ -31,7 +31,8 @@ REQUESTS = {
 JSON_OBJECT = {"response_format": {"type": "json_object"}}
 
 OFF = {"turn_off_message_logging": True}
-CALLBACK = {"callback_name": "secagg_test", "callback_type": "success", "callback_vars": OFF}
+# LiteLLM converts these variables to strings in place, so they need a copy.
+CALLBACK = {"callback_name": "secagg_test", "callback_type": "success", "callback_vars": dict(OFF)}
 # Each way to switch redaction on has LiteLLM's global settings, the fields of a key, or the fields of a request.
 SWITCHES = {
     "global": {"settings": OFF},
