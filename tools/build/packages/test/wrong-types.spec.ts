@@ -82,9 +82,14 @@ describe('an argument that must be bytes', () => {
     return isList(parameter) ? [...values, ...values.map((value) => [bytes(), value])] : values;
   }
 
+  /** The caller implements an option's callback, and the library supplies its arguments. */
+  const isCallback = ({ owner }: Signature): boolean => owner === 'TransportOptions';
+
   const cases = signatures.flatMap((signature) =>
     signature.parameters.flatMap((parameter, index) =>
-      acceptsBytes(parameter) ? { label: getLabel(signature), signature, parameter, index } : [],
+      acceptsBytes(parameter) && !isCallback(signature)
+        ? { label: getLabel(signature), signature, parameter, index }
+        : [],
     ),
   );
 
