@@ -97,7 +97,7 @@ describe("nginx's configuration", () => {
   it('lists servers in the order of their inclusion', () => {
     const servers = parse({
       '/n/nginx.conf': 'http { include sites/*; server { include /n/tls; } } stream { server { listen [::1]:3; } }',
-      '/n/sites/b': 'upstream u { server 127.0.0.1:9; } server { listen 0.0.0.0:2 ssl; }',
+      '/n/sites/b': 'upstream u { server 127.0.0.1:8400; } server { listen 0.0.0.0:2 ssl; }',
       '/n/sites/a': 'server { location / { } listen localhost; }',
       '/n/tls': 'listen 443;',
     });

@@ -33,6 +33,7 @@ it('reports the current age of the result in seconds', async () => {
     // A standalone node has no schedule and no coordinator, so the test needs neither.
     config: { cluster: CLUSTER, standalone: true },
     fleet: {},
+    certificates: { list: () => [] },
     store: {
       aggregates: { latestRound: () => ROUND, latest: () => ({ round: ROUND, json: JSON.stringify(result) }) },
       history: { get: () => undefined },
@@ -56,6 +57,9 @@ describe('when both databases fail during a scrape', () => {
     const gauges = new Gauges({
       config: { cluster: CLUSTER, standalone: true },
       fleet: {},
+      certificates: { list: () => [] },
+      metrics: createMetrics({ app: 'router-node', processMetrics: false }),
+      now: Date.now,
       store: {
         aggregates: {
           latestRound: () => {
