@@ -48,9 +48,8 @@ const declareDeferral = (fix: string) => ({
   detail: describeDeferral,
   remedies: ({ cluster, canStart }: Deferred): Remedy[] => [
     { actor: 'operator', text: fix },
-    canStart
-      ? startRound(cluster, 'then wait for the round, or start it now')
-      : { actor: 'operator', text: 'then wait for the round' },
+    { actor: 'operator', text: 'then wait for the round' },
+    ...(canStart ? [startRound(cluster, 'or start it now')] : []),
   ],
 });
 

@@ -46,10 +46,11 @@ const isSupersededBy = (condition: Condition, other: Condition): boolean =>
 /** Matches a conjunction or a conditional clause that precedes a remedy's verb. */
 const LEAD_IN = /^(?:or |then |alternatively, |(?:if|with) [^,]+, )/;
 
-/** Words a remedy that another party must apply. */
+/** Words a remedy that another party must apply. Waiting needs no request, because every reader can wait. */
 function formatRequest({ actor, text }: Remedy): string {
   const leadIn = LEAD_IN.exec(text)?.[0] ?? '';
-  return `${leadIn}ask ${ACTOR_NAMES[actor]} to ${text.slice(leadIn.length)}`;
+  const step = text.slice(leadIn.length);
+  return /^wait\b/.test(step) ? text : `${leadIn}ask ${ACTOR_NAMES[actor]} to ${step}`;
 }
 
 export function renderCondition<Reason extends string>(condition: Condition<Reason>, reader: Reader): Problem<Reason> {
