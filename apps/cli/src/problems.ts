@@ -55,10 +55,13 @@ export function listNodeProblems(status: RouterNodeStatus, selection: readonly s
   return (status.due ?? listLegacyProblems(status)).map((problem) => renderForReader(problem, actors, selection));
 }
 
-/** Names the cluster in each problem if the fleet has several. */
-export function listFleetProblems({ fleet, due, clusters, contacts }: Overview): Due[] {
+/**
+ * Names the cluster in each problem if the fleet has several.
+ * @param owner the reader's role, if the command's settings show it
+ */
+export function listFleetProblems({ fleet, due, clusters, contacts }: Overview, owner?: Actor): Due[] {
   // The coordinator does not show the contacts to a member, or to a command that reads with its own key.
-  const isOperator = contacts !== undefined || getInstalledTarget()?.role === 'coordinator';
+  const isOperator = owner === 'operator' || contacts !== undefined || getInstalledTarget()?.role === 'coordinator';
   const actors: Actor[] = isOperator ? ['operator', ...listFleetRoles(fleet)] : listFleetRoles(fleet);
   return due
     .map((problem) => renderForReader(problem, actors))

@@ -2,8 +2,9 @@
 import dns from 'node:dns';
 import { createServer, type OutgoingHttpHeaders } from 'node:http';
 import { createServer as createTcpServer, type Socket } from 'node:net';
+import { CoordinatorClient, type Overview } from '@secagg/client';
 import { freePort, listen } from '@secagg/test-support/ports';
-import { checkCoordinator } from './coordinator';
+import { checkCoordinator, COORDINATOR_TITLE } from './coordinator';
 
 let reply: { status: number; headers?: OutgoingHttpHeaders; body?: string };
 let requests: number;
@@ -107,4 +108,20 @@ it("reports the cause for each of the coordinator's addresses", async () => {
   jest.spyOn(dns, 'lookup').mockImplementation(resolve as unknown as typeof dns.lookup);
   const { detail } = await diagnose(`http://coordinator.localhost:${port}`);
   expect(detail).toMatch(/\[::1\]:\d+ \(E[A-Z]+\), 127\.0\.0\.1:\d+ \(ECONNREFUSED\)$/);
+});
+
+describe("when a coordinator reports a problem without the nodes' contacts", () => {
+  it.each([
+    ['operator', 'reload it'],
+    ['node_owner', "ask the fleet's operator to reload it"],
+  ] as const)('words the remedy for the %s', async (owner, action) => {
+    const remedies = [{ actor: 'operator', text: 'reload it' }];
+    const due = [{ reason: 'example', severity: 'due', detail: 'cause', cluster: null, remedies }];
+    const client = CoordinatorClient.prototype;
+    jest.spyOn(client, 'service').mockResolvedValue({ title: COORDINATOR_TITLE, version: '1' });
+    jest.spyOn(client, 'fleet').mockResolvedValue(undefined as never);
+    jest.spyOn(client, 'overview').mockResolvedValue({ due, clusters: [] } as unknown as Overview);
+    const findings = await checkCoordinator(url, { owner }, { identity: undefined, authorityKey: undefined });
+    expect(findings).toContainEqual(expect.objectContaining({ check: 'example', action }));
+  });
 });

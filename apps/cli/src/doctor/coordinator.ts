@@ -93,7 +93,8 @@ export async function checkCoordinator(
       throw error;
     });
     // A node's operator gets the node's problems instead of the fleet's.
-    const problems = overview && setUp.cluster === undefined ? toReportedFindings(listFleetProblems(overview)) : [];
+    const problems =
+      overview && setUp.cluster === undefined ? toReportedFindings(listFleetProblems(overview, setUp.owner)) : [];
     if (!authorityKey) return [reached, ...problems];
     const context = { ...setUp, view: verifyFleet(authorityKey, documents) };
     return [
@@ -171,7 +172,7 @@ const hasEnoughRouters = ({ clusters }: Overview): boolean => clusters.some(({ r
 
 /** Reports problems that the coordinator sees as blocking rounds. Documents and plans are checked separately. */
 function checkFleet(overview: Overview, context: Context): Finding[] {
-  const blocking = listFleetProblems(overview).filter(
+  const blocking = listFleetProblems(overview, context.owner).filter(
     ({ reason, severity }) => reason === 'routers_decline' || (reason === 'members_idle' && severity === 'broken'),
   );
   const withoutSpare = overview.clusters.filter(
