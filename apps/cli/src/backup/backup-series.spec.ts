@@ -1,7 +1,7 @@
-import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { type DatabaseIdentity, listBackups, listLostBackups } from '@secagg/host';
+import { type DatabaseIdentity, databaseReplaced, listBackups, listLostBackups } from '@secagg/host';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { addBackup } from './backup-series';
 
@@ -98,6 +98,21 @@ describe('when an empty database has replaced a lost one', () => {
     backUp(lost, 8);
     expect(listSerials()).toEqual([17, ...range(19, 25)]);
     expect(listLost(lost)).toEqual([]);
+  });
+});
+
+describe('when a lost database still has several backups', () => {
+  it('ends the alarm once the operator moves the advised files', () => {
+    backUp(createDatabase('a'), 7);
+    const empty = createDatabase('b');
+    backUp(empty);
+    const backups = listBackups(directory);
+    const names = listLostBackups(backups, empty).map(({ name }) => name);
+    const advice = databaseReplaced({ sinceMs: empty.sinceMs, names }).remedies.at(-1)?.text;
+    const earlier = backups.filter(({ madeAtMs }) => madeAtMs < empty.sinceMs).map(({ name }) => name);
+    const advised = advice?.includes('move all backups from before that time') ? earlier : names;
+    for (const name of advised) rmSync(join(directory, name));
+    expect(listLost(empty)).toEqual([]);
   });
 });
 

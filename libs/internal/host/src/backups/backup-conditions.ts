@@ -45,7 +45,8 @@ export const databaseReplaced = defineCondition({
     },
     {
       actor: 'operator',
-      text: `if the earlier data is not needed, move ${names.length === 1 ? 'the file' : 'the files'} to another directory`,
+      // If only the named file were moved, the one before it would become its database's last backup.
+      text: 'if the earlier data is not needed, move all backups from before that time to another directory',
     },
   ],
 });
