@@ -89,6 +89,10 @@ describe('if the caller requests a schema', () => {
     (parameters) => expect(succeeds({ content: FENCED }, parameters, { model: CLAUDE })).toBe(false),
   );
 
+  it("counts a span with Claude's code block as a failure", () => {
+    expect(describeSpan(FENCED, { response_format: format }, CLAUDE)).toBe('failure');
+  });
+
   it.each(ANSWERS.joined)('judges the joined messages %j like the hook', ({ text, isJson }) => {
     expect(succeeds({ content: text }, { output_config: { format } })).toBe(isJson);
   });
@@ -129,6 +133,23 @@ it.each([
   [9, 'success'],
 ])('counts a redacted span with %i output tokens as a %s', (outputTokens, expected) => {
   expect(describeSpan('__REDACTED__', JSON_OBJECT, 'gpt-4o', outputTokens)).toBe(expected);
+});
+
+it.each([
+  ['__REDACTED__', 'success'],
+  ['Hello', 'failure'],
+])("counts a span with Claude's silence after %s as a %s", (prompt, expected) => {
+  const span = mapBareSpan({
+    'openinference.span.kind': 'LLM',
+    'llm.model_name': CLAUDE,
+    'llm.input_messages.0.message.role': 'user',
+    'llm.input_messages.0.message.content': prompt,
+    'llm.output_messages.0.message.role': 'assistant',
+    'llm.output_messages.0.message.content': '',
+    'llm.token_count.prompt': 20,
+    'llm.token_count.completion': 2,
+  });
+  expect(describeRow(span)).toBe(expected);
 });
 
 it('treats the tokens and the cost of an uncounted stream as unknown', () => {
