@@ -1,0 +1,25 @@
+import { checkSite } from '@secagg/host';
+import { examine } from './service';
+
+jest.mock('@secagg/host', () => ({ ...jest.requireActual<object>('@secagg/host'), checkSite: jest.fn() }));
+
+const DAY_MS = 86_400_000;
+
+beforeEach(() => void jest.replaceProperty(process, 'env', {}));
+afterEach(() => jest.restoreAllMocks());
+
+describe('on a server whose coordinator is not running', () => {
+  it.each([
+    [60, 'tls_certificate', 'ok'],
+    [1, 'tls_certificate_ends', 'ok'],
+    [-1, 'tls_certificate_ends', 'fault'],
+  ])("reports the site's certificate with %i days left", async (days, check, state) => {
+    const expiresMs = Date.now() + days * DAY_MS;
+    const expiries = [{ certificate: 'server', expiresMs, lifetimeMs: 90 * DAY_MS }] as const;
+    jest.mocked(checkSite).mockResolvedValue({ expiries });
+    const findings = (await examine([], undefined, false)).filter((finding) => finding.check.startsWith('tls_'));
+    expect(findings).toMatchObject([
+      { check, state, detail: expect.stringContaining(new Date(expiresMs).toISOString()) },
+    ]);
+  });
+});
