@@ -58,7 +58,7 @@ function enableHttp2(sample: string): string {
 export function configureNginx(directory: string, changes: Readonly<Record<string, string>> = {}): string[] {
   const certificate = getCertificatePath(directory);
   const key = join(directory, 'key.pem');
-  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 1 -nodes'.split(' ');
+  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 90 -nodes'.split(' ');
   const subject = ['-subj', '/CN=secagg.example', '-addext', 'subjectAltName=IP:127.0.0.1'];
   execFileSync('openssl', [...request, ...subject, '-keyout', key, '-out', certificate], { stdio: 'pipe' });
   const files = { '/etc/nginx/tls/secagg.example.pem': certificate, '/etc/nginx/tls/secagg.example.key': key };
