@@ -46,7 +46,7 @@ it('marks a lower success rate as worse, and a lower latency as better', () =>
 
 it("shows the gateway's perfect success rate as measured", () => {
   const mix = createMix(createProfile(1, 2), createProfile(1, 2));
-  expect(listRows({}, mix)[0]).toMatchObject({ own: { text: '100' }, others: { text: 'over 98' } });
+  expect(listRows({}, mix)[0]).toMatchObject({ own: { text: '100' }, others: { text: '100 (98–100)' } });
 });
 
 it("omits the others' value if there is no common mix", () =>

@@ -22,8 +22,12 @@ it('formats plain dates unchanged and timestamps as local dates', () => {
   expect(formatDate(noon.toISOString())).toBe('15\u00a0Jan\u00a02031');
 });
 
-it('never shows an interval above the largest possible value', () => {
-  expect(formatEstimate({ value: 0.99, error: 0.02 }, 0.5, 1)).toBe('over 0.95');
-  expect(formatEstimate({ value: 1.03, error: 0.02 }, 0.5, 1)).toBe('over 0.96');
-  expect(formatEstimate({ value: 0.9, error: 0.02 }, 0.5, 1)).toBe('0.90 ± 0.04');
-});
+it.each([
+  [0.94, 0.07, '0.94 (0.80–1.00)'],
+  [1.03, 0.02, '1.00 (0.96–1.00)'],
+  [0.03, 0.02, '0.03 (0.00–0.07)'],
+  [-0.01, 0.02, '0.00 (0.00–0.04)'],
+  [0.9, 0.02, '0.90 ± 0.04'],
+])('shows a rate of %d with an error of %d as "%s"', (value, error, text) =>
+  expect(formatEstimate({ value, error }, 0.5, 1)).toBe(text),
+);

@@ -42,7 +42,8 @@ export const isKnown = ({ error }: Estimate, limit: number): boolean => 2 * erro
 
 /**
  * Formats a non-negative estimate as value ± two standard errors, rounded to the precision of the error.
- * @param max The largest possible value, such as 1 for a rate.
+ * @param max The largest possible value, such as 1 for a rate. An interval that reaches 0 or `max` is then cut there,
+ * and follows the value as a range.
  */
 export function formatEstimate(estimate: Estimate, limit: number, max = Infinity): string {
   const { value, atLeast, isLimited } = estimate;
@@ -57,11 +58,12 @@ function formatMargin({ value, error }: Estimate, max: number): string {
   const text = (part: number): string =>
     part.toLocaleString('en', { minimumFractionDigits: error > 0 ? decimals : 0, maximumFractionDigits: decimals });
   if (error === 0) return text(value);
-  if (value + spread > max && value > spread) return `over ${text(Math.min(max, value) - spread)}`;
+  const shown = Math.min(max, Math.max(0, value));
   // Compare the rounded values, to avoid displaying "4 ± 4".
-  return Number(value.toFixed(decimals)) > Number(spread.toFixed(decimals))
-    ? `${text(value)} ± ${text(spread)}`
-    : `under ${text(Math.min(max, Math.max(0, value) + spread))}`;
+  const excludesZero = Number(value.toFixed(decimals)) > Number(spread.toFixed(decimals));
+  if (excludesZero && value + spread <= max) return `${text(value)} ± ${text(spread)}`;
+  if (max === Infinity) return `under ${text(shown + spread)}`;
+  return `${text(shown)} (${text(Math.max(0, shown - spread))}–${text(Math.min(max, shown + spread))})`;
 }
 
 /** Formats a duration, such as `4 s`, `12 min`, `3 h` or `5 days`. */
