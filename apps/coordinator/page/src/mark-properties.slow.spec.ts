@@ -1,6 +1,6 @@
 /** Checks that the marks never contradict the table, in seeded fleets whose models have uneven traffic and data. */
 import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
-import { listFleetRows } from '@secagg/dashboard/models/fleet-rows';
+import { type FleetRow, listFleetRows } from '@secagg/dashboard/models/fleet-rows';
 import { type Cell, COLUMNS } from '@secagg/dashboard/models/rows';
 import { BUSIEST_FIRST, groupByTask } from '@secagg/dashboard/models/task-groups';
 import { createRoundSimulator, type FleetOptions, type Traffic } from '@secagg/fixtures/uneven-rounds';
@@ -9,7 +9,9 @@ import { type DisplayedQuantity } from '@secagg/schema/internal';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 
 const MODELS = Array.from({ length: 7 }, (_, i) => `m${i}`);
-const TASK_COUNT = 3;
+const TASKS = ['chat', 'code', 'general'];
+/** The ratio of the simulator's mean latency or cost to its median. */
+const MEAN_FACTOR = 1.208;
 const WEEK_ROUNDS = 28;
 /** The numbers of rounds in the periods of the table. */
 const PERIODS = [WEEK_ROUNDS, 4, 1];
@@ -33,6 +35,9 @@ type Behaviour = Pick<Traffic, 'success' | 'quality' | 'latency' | 'cost' | 'out
 /** One displayed value. `position` is its displayed number, negated if higher values lead. */
 interface Entry extends Required<Pick<Cell, 'text' | 'interval'>> {
   readonly mark: string | undefined;
+  readonly note: string | undefined;
+  /** Whether the model's simulated value is the best of the column's models. */
+  readonly isTrueLeader: boolean;
   readonly position: number;
   readonly hasError: boolean;
   readonly lacksRounds: boolean;
@@ -75,9 +80,7 @@ function simulateColumns(
   const simulate = createRoundSimulator('mark properties', { input, models: MODELS });
   const random = uniform(hashSeed(`uneven ${input}`));
   return Array.from({ length: weeks }).flatMap(() => {
-    const tasks = Array.from({ length: TASK_COUNT }, () =>
-      drawTask(random).map((behaviour) => ({ ...behaviour, ...drawUsage(random) })),
-    );
+    const tasks = TASKS.map(() => drawTask(random).map((behaviour) => ({ ...behaviour, ...drawUsage(random) })));
     const rounds = simulate(WEEK_ROUNDS, (_router, task, round, model) => {
       const { requests, firstRound, ...traffic } = tasks[task][model];
       return { ...traffic, requests: round < firstRound ? 0 : requests * LOADS[(round + 1) % LOADS.length] };
@@ -86,25 +89,50 @@ function simulateColumns(
       const result = serveSignal(stored, rounds.slice(0, length));
       // Only a fleet without noise publishes a value that has too few requests for an error, so some errors are removed.
       for (const pair of Object.values(result.pooled?.pairs ?? {})) if (random() < 0.05) pair.total_errors = {};
-      return readColumns(result);
+      return readColumns(result, tasks);
     });
   });
 }
 
-function readColumns(result: PublishedSignal): Column[] {
+/** Returns a number that is lowest for the true leader. Outliers are at the bounds of 60 s and 1e-4 USD per token. */
+function rankTruth({ success, quality, latency, cost, outliers = 0 }: Behaviour, quantity: DisplayedQuantity): number {
+  if (quantity === 'success_rate') return -success;
+  if (quantity === 'quality_score') return -quality;
+  if (quantity === 'cost_efficiency') return MEAN_FACTOR * cost * (1 - outliers) + 1e-4 * outliers;
+  return quantity === 'avg_latency' ? MEAN_FACTOR * latency * (1 - outliers) + 60 * outliers : latency;
+}
+
+function readColumns(result: PublishedSignal, tasks: readonly Behaviour[][]): Column[] {
   return groupByTask(listFleetRows({ report, result }), BUSIEST_FIRST)
     .filter(([{ task }]) => task !== undefined)
     .flatMap((rows) =>
       QUANTITIES.map((quantity) => {
-        const entries = rows.flatMap(({ name, task, cells, coverage }): Entry[] => {
+        const readTruth = ({ name, task }: FleetRow): number =>
+          rankTruth(tasks[TASKS.indexOf(task!)][MODELS.indexOf(name)], quantity);
+        const best = Math.min(...rows.filter(({ cells }) => cells[quantity]?.sortValue !== undefined).map(readTruth));
+        const entries = rows.flatMap((row): Entry[] => {
+          const { name, task, cells, coverage } = row;
           const cell = cells[quantity];
           if (cell?.sortValue === undefined) return [];
-          const { text, mark, sortValue } = cell;
+          const { text, mark, note, sortValue } = cell;
           const interval = cell.interval!;
           const position = COLUMNS[quantity].isLowerBetter ? sortValue : -sortValue;
           const hasError = result.pooled?.pairs?.[`${name}:${task}`]?.total_errors?.[quantity] !== undefined;
           const isFree = quantity === 'cost_efficiency' && interval.low === 0;
-          return [{ text, mark, interval, position, hasError, isFree, lacksRounds: coverage !== undefined }];
+          const isTrueLeader = readTruth(row) === best;
+          return [
+            {
+              text,
+              mark,
+              note,
+              interval,
+              position,
+              hasError,
+              isFree,
+              isTrueLeader,
+              lacksRounds: coverage !== undefined,
+            },
+          ];
         });
         return {
           quantity,
@@ -157,9 +185,27 @@ describe.each(['requests', 'signals'] as const)('with %s', (input) => {
       expect(formatColumns(marked.filter(isWrong))).toEqual([]);
     });
 
+    it('marks no value that is behind an unmarked one', () => {
+      const isWrong = ({ entries }: Column): boolean =>
+        entries.some(
+          (entry) =>
+            entry.mark && entries.some((rival) => !rival.mark && !isBound(rival) && rival.position < entry.position),
+        );
+      expect(formatColumns(marked.filter(isWrong))).toEqual([]);
+      expect(marked.filter(({ entries }) => entries.some(({ note }) => note)).length).toBeGreaterThan(20);
+    });
+
+    // These counts apply if every value that passes the test is marked, so a note must make up for each lost mark.
+    it('gives the true leader a mark or a note', () => {
+      const found = marked.filter(({ entries }) =>
+        entries.some(({ isTrueLeader, mark, note }) => isTrueLeader && (mark ?? note)),
+      );
+      expect([found.length, marked.length]).toEqual(input === 'requests' ? [1434, 1460] : [936, 942]);
+    });
+
     it('marks neither a bound nor a value without an error', () => {
       const isWrong = ({ entries }: Column): boolean =>
-        entries.some((entry) => entry.mark && (isBound(entry) || !entry.hasError));
+        entries.some((entry) => (entry.mark ?? entry.note) && (isBound(entry) || !entry.hasError));
       expect(formatColumns(marked.filter(isWrong))).toEqual([]);
     });
 

@@ -43,6 +43,11 @@ it('does not let an uncertain leader hide a clear difference', () =>
     a: '≈ highest',
   }));
 
+it('gives only a note to an uncertain value behind an unmarked one', () => {
+  const contenders = [create('a', 99.5, 0.1), create('b', 97.1, 0.1), create('c', 96, 2), create('d', 98, 2)];
+  expect(markHighest(...contenders)).toEqual({ a: '≈ highest', c: 'not ruled out', d: '≈ highest' });
+});
+
 it.each([
   [4.9, {}],
   [5.1, { a: 'highest' }],

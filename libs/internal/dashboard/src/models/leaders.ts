@@ -15,6 +15,8 @@ const FALSE_POSITIVE_RATE = 0.01;
 /** Starts the mark of a value whose lead is shared or uncertain. */
 export const TIE_PREFIX = '≈ ';
 
+export const NOT_RULED_OUT = 'not ruled out';
+
 const MARKED_QUANTITIES: readonly DisplayedQuantity[] = [
   'success_rate',
   'quality_score',
@@ -51,7 +53,8 @@ export function addMarks(rows: readonly TaskRow[], profiles: PairProfiles): Task
       const marks = markColumn(contenders, COLUMNS[quantity].isLowerBetter === true);
       for (const row of group) {
         const cell = row.cells[quantity];
-        if (cell) row.cells[quantity] = { ...cell, mark: marks.get(getRowKey(row)) };
+        const text = marks.get(getRowKey(row));
+        if (cell) row.cells[quantity] = text === NOT_RULED_OUT ? { ...cell, note: text } : { ...cell, mark: text };
       }
     }
   }
@@ -69,7 +72,7 @@ const isLowerBound = ({ shown }: Contender): boolean => shown.high === Infinity;
 const getDisplayedNumber = (contender: Contender): number =>
   isLowerBound(contender) ? roundLowerBound(contender.shown.low) : contender.shown.value;
 
-/** Maps the key of each marked value to a text such as "highest" or "≈ lowest". */
+/** Maps the key of each value that may lead to a mark such as "highest" or "≈ lowest", or to {@link NOT_RULED_OUT}. */
 export function markColumn(contenders: readonly Contender[], isLowest: boolean): Map<string, string> {
   const leaders = selectLeaders(contenders.filter(isTested), isLowest);
   // The test can retain a value that the reader sees far behind, because its errors exceed the displayed margins.
@@ -83,7 +86,11 @@ export function markColumn(contenders: readonly Contender[], isLowest: boolean):
 
   const isTied = leaders.length > 1 || contenders.some((rival) => !isTested(rival) && isWithinReach(rival));
   const text = `${isTied ? TIE_PREFIX : ''}${isLowest ? 'lowest' : 'highest'}`;
-  return new Map(marked.map(({ key }) => [key, text]));
+  // A wide interval can pass the test from behind a precise value that fails it. A mark would reward its lack of data.
+  const unmarked = contenders.filter((contender) => !marked.includes(contender)).map(getDisplayedNumber);
+  const isBehind = ({ shown: { value } }: Contender): boolean =>
+    unmarked.some((rival) => (isLowest ? rival < value : rival > value));
+  return new Map(marked.map((contender) => [contender.key, isBehind(contender) ? NOT_RULED_OUT : text]));
 }
 
 /**

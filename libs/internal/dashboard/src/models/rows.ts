@@ -49,12 +49,16 @@ export interface Cell {
   readonly interval?: DisplayedValue;
   /** A text such as "highest", if the value leads in its task. */
   readonly mark?: string;
+  /** Replaces the mark of a value that may lead, but is behind an unmarked one. */
+  readonly note?: string;
 }
 
 export interface Row {
   readonly name: string;
   readonly cells: Partial<Record<ColumnName, Cell>>;
 }
+
+export const hasMark = ({ cells }: Row): boolean => Object.values(cells).some((cell) => cell?.mark);
 
 export interface Order {
   readonly by: ColumnName | 'name';

@@ -14,7 +14,8 @@ import {
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
 import { type FleetRow } from './fleet-rows';
-import { type ColumnName, listColumns } from './rows';
+import { NOT_RULED_OUT } from './leaders';
+import { type ColumnName, hasMark, listColumns } from './rows';
 import { getRowKey } from './task-groups';
 import { describeSparseModels } from './wording';
 
@@ -53,17 +54,16 @@ function countWithheldPairs(rows: readonly FleetRow[], { withheld }: PublishedSi
   }).length;
 }
 
-const hasMarks = (rows: readonly FleetRow[]): boolean =>
-  rows.some(({ cells }) => Object.values(cells).some((cell) => cell?.mark));
-
 /** Explains how far the rows can be compared. The text is empty if they have no marks, missing rounds or plot. */
 export const explainComparison = (rows: readonly FleetRow[], hasPlot: boolean): string =>
   [
-    hasMarks(rows) &&
+    rows.some(hasMark) &&
       'Marks show the highest or lowest value in a task, and ≈ means that the lead is shared or uncertain.',
+    rows.some(({ cells }) => Object.values(cells).some((cell) => cell?.note)) &&
+      `A value that is "${NOT_RULED_OUT}" is behind, but too uncertain to exclude from the lead.`,
     rows.some(({ coverage }) => coverage) &&
       'A row that lacks rounds may have missed an outage, or may cover only peak hours.',
-    (hasMarks(rows) || hasPlot) &&
+    (rows.some(hasMark) || hasPlot) &&
       'Members send different prompts to different models, so the order can differ on your own prompts.',
   ]
     .filter(Boolean)

@@ -13,6 +13,13 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
       <small class={cell.sortValue === undefined ? 'hint' : undefined}>{cell.detail ?? interval}</small>
     </>
   );
+  if (cell.note)
+    return (
+      <>
+        {content}
+        <small class="hint"> {cell.note}</small>
+      </>
+    );
   if (!cell.mark) return content;
   return (
     <span class={cell.mark.startsWith(TIE_PREFIX) ? 'leading tied' : 'leading'}>
