@@ -12,6 +12,7 @@ import { getBudgetHistory } from './budget';
 import { decisionRoutes } from './decisions';
 import { documentRoutes } from './documents';
 import { evidenceRoutes } from './evidence';
+import { getSignalHistory } from './signal-history';
 import { ingestRoutes } from './ingest';
 import { nameRoutes } from './names';
 import { signalRoutes } from './signal';
@@ -33,6 +34,7 @@ export function createOperations(sources: StatusSources, { logins, page }: Owner
     ...telemetryRoutes(router),
     ...nameRoutes(router),
     ...signalRoutes(router),
+    getSignalHistory(router),
     ...vectorRoutes(router),
     ...sources.features.flatMap(({ routes }) => routes),
     getStatus(sources),

@@ -35,6 +35,9 @@ export {
   waitingEnrolmentsSchema,
 } from './coordinator/replies';
 export { describedSignalSchema } from './described-signal';
+export { buildPairHistory } from './history/build-history';
+export { type HistorySource } from './history/pair-rounds';
+export { type HistoryPoint, type MeasureHistory, type PairHistory, pairHistorySchema } from './history/schema';
 export {
   type Backoff,
   backoffDelay,

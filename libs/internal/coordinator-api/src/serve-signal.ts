@@ -15,7 +15,7 @@ import {
 } from '@secagg/schema/internal';
 import { type PublishedSignal } from './published-signal';
 
-function buildHeader(cluster: string, rounds: readonly PoolableRound[]): DecodeOptions['header'] {
+export function buildHeader(cluster: string, rounds: readonly PoolableRound[]): DecodeOptions['header'] {
   const [{ round, timeMs, epsilon, layout }] = rounds;
   const [samples] = layout.fields;
   const variance = rounds.reduce(

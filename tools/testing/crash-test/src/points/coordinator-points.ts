@@ -95,6 +95,7 @@ const operations: Readonly<Record<string, Need>> = {
   'get-round-progress': 'probe',
   'get-routers': 'probe',
   'get-trends': 'probe',
+  'get-signal-history': 'probe',
   'get-session': 'probe',
   'post-session': 'probe',
   'post-login': 'probe',

@@ -1,0 +1,197 @@
+/** Builds histories from simulated rounds of the recommended fleet, with its noise and its minimum per pair. */
+import {
+  buildPairHistory,
+  type HistorySource,
+  type PairHistory,
+  pairHistorySchema,
+  type PublishedSignal,
+  serveSignal,
+} from '@secagg/coordinator-api';
+import { createRoundSimulator, type Traffic } from '@secagg/fixtures/uneven-rounds';
+import { type DisplayedQuantity, readDisplayedValue } from '@secagg/schema/internal';
+import { readHistory } from './history';
+
+const USUAL: Traffic = { requests: 600, success: 0.95, quality: 0.8, latency: 2, cost: 4e-6, scored: 0.1, priced: 1 };
+const MONTH = 120;
+const MODELS: Record<string, (round: number) => Partial<Traffic>> = {
+  steady: () => ({}),
+  cheaper: (round) => ({ cost: round > 60 ? 2e-6 : 4e-6 }),
+  slower: (round) => ({ latency: round > 60 ? 4 : 2 }),
+  paused: (round) => ({ requests: round > 40 && round <= 60 ? 0 : 600 }),
+  unscored: () => ({ scored: 0 }),
+  'rarely-scored': () => ({ scored: 0.01 }),
+  'newly-scored': (round) => ({ scored: round > 100 ? 0.2 : 0 }),
+};
+const models = Object.keys(MODELS);
+const simulate = (input: 'requests' | 'signals', length: number) =>
+  createRoundSimulator('history', { input, models })(length, (_router, task, round, model) => ({
+    ...USUAL,
+    ...MODELS[models[model]](round),
+    ...(task > 0 && { requests: 0 }),
+  }));
+const month = simulate('requests', MONTH);
+const stored = { signal: { cluster_hash: 'ab' }, privacy: { unit: 'request' } } as PublishedSignal;
+
+const build = (model: string, rounds: Iterable<HistorySource> | AsyncIterable<HistorySource> = month) =>
+  buildPairHistory(`${model}:chat`, rounds, new AbortController().signal);
+const listPoints = (history: PairHistory, quantity: DisplayedQuantity) => history.measures[quantity]?.points ?? [];
+const listEstimates = (history: PairHistory, quantity: DisplayedQuantity) =>
+  listPoints(history, quantity).flatMap(({ estimate }) => estimate ?? []);
+
+describe('for an unchanged model', () => {
+  let history: PairHistory;
+  beforeAll(async () => {
+    history = pairHistorySchema.parse(await build('steady'));
+  });
+
+  it('covers every measure and every round', () => {
+    expect(Object.keys(history.measures)).toHaveLength(8);
+    for (const { points } of Object.values(history.measures))
+      expect(points.reduce((sum, { rounds }) => sum + rounds, 0)).toBe(MONTH);
+    expect(history.retained).toEqual({
+      rounds: MONTH,
+      from: '1970-01-01T06:00:00.000Z',
+      to: '1970-01-31T00:00:00.000Z',
+    });
+  });
+
+  it.each([
+    ['total_samples', 6 * USUAL.requests],
+    ['success_rate', USUAL.success],
+    ['quality_score', USUAL.quality],
+    ['latency_p50', USUAL.latency],
+    ['speed_p50', 300 / USUAL.latency],
+  ] as const)('covers the true %s in nine of ten points', (quantity, truth) => {
+    const estimates = listEstimates(history, quantity);
+    const covering = estimates.filter(({ low, high }) => low <= truth && truth <= (high ?? Infinity));
+    expect(covering.length).toBeGreaterThanOrEqual(Math.max(27, 0.9 * estimates.length));
+  });
+
+  it('combines only the noisy measures into days', () =>
+    expect(history.measures).toMatchObject({ total_samples: { step: 'round' }, quality_score: { step: 'day' } }));
+
+  it("ends with the table's value for the last day", () => {
+    const { value, low, high } = readDisplayedValue(
+      serveSignal(stored, month.slice(0, 4)),
+      'steady:chat',
+      'quality_score',
+    )!;
+    expect(listEstimates(history, 'quality_score').at(-1)).toMatchObject({ value, low, high });
+  });
+});
+
+it.each([
+  ['cheaper', 'cost_efficiency', -1],
+  ['slower', 'latency_p50', 1],
+  ['slower', 'speed_p50', -1],
+] as const)('separates the two halves of the model %s in %s', async (model, quantity, sign) => {
+  const values = listEstimates(await build(model), quantity).map(({ value }) => sign * value);
+  const [before, after] = [values.slice(0, values.length / 2), values.slice(values.length / 2)];
+  expect(Math.min(...after)).toBeGreaterThan(Math.max(...before));
+});
+
+it('leaves a gap for each day on which the pair remained encrypted', async () => {
+  const gaps = listPoints(await build('paused'), 'quality_score').flatMap(({ estimate, rounds }, day) =>
+    estimate ? [] : [[day, rounds]],
+  );
+  expect(gaps).toEqual([10, 11, 12, 13, 14].map((day) => [day, 0]));
+});
+
+it('leaves a gap in each measure for a pause of the fleet', async () => {
+  const history = await build(
+    'steady',
+    month.filter(({ round }) => round <= 40 || round > 48),
+  );
+  for (const { points } of Object.values(history.measures))
+    expect(points.filter(({ estimate }) => !estimate)).toEqual([
+      { from: '1970-01-11T00:00:00.000Z', to: '1970-01-13T06:00:00.000Z', rounds: 0 },
+    ]);
+});
+
+it('leaves a gap for one missing round', async () => {
+  const history = await build(
+    'steady',
+    month.filter(({ round }) => round !== 40),
+  );
+  expect(listPoints(history, 'total_samples').filter(({ estimate }) => !estimate)).toHaveLength(1);
+});
+
+it.each([
+  ['unscored', undefined],
+  ['rarely-scored', 'week'],
+  ['newly-scored', 'day'],
+])('gives the quality of the model %s the step %s', async (model, step) =>
+  expect((await build(model)).measures.quality_score?.step).toBe(step),
+);
+
+it.each(['unknown', '__proto__'])('has no measures for the model %s', async (model) =>
+  expect(await build(model)).toMatchObject({ retained: { rounds: MONTH }, measures: {} }),
+);
+
+it('is empty without rounds', async () =>
+  expect(await build('steady', [])).toEqual({ pair: 'steady:chat', measures: {} }));
+
+it('combines a year into days', async () => {
+  const year = Array.from({ length: 1464 }, (_, age) => ({ ...month[age % MONTH], timeMs: (1464 - age) * 21_600_000 }));
+  const history = await build('steady', year);
+  expect(listEstimates(history, 'total_samples')).toHaveLength(366);
+  expect(listEstimates(history, 'total_samples')[0].value / (6 * USUAL.requests)).toBeCloseTo(1, 1);
+});
+
+describe('after the fleet has changed from signals to requests', () => {
+  const changed = [...month.slice(0, 60), ...simulate('signals', 60)];
+
+  it('continues the success rate, and states when the settings changed', async () => {
+    const history = await build('steady', changed);
+    expect(listPoints(history, 'success_rate').every(({ estimate }) => estimate)).toBe(true);
+    expect(history.other_settings_until).toBe('1970-01-16T00:00:00.000Z');
+  });
+
+  it('omits the latencies that included failures', async () => {
+    const first = listPoints(await build('steady', changed), 'avg_latency').find(({ estimate }) => estimate);
+    expect(first?.from).toBe('1970-01-16T06:00:00.000Z');
+  });
+});
+
+it('reads single results if the coordinator has no sums', async () => {
+  const entry = { total_samples: 900, success_rate: 0.9, avg_latency: 2, cost_efficiency: 3e-6 };
+  const errors = { total_samples: 9, success_rate: 0.01, avg_latency: 0.1, cost_efficiency: 1e-7 };
+  const details = { 'm:chat': { standard_errors: errors, unclamped: entry, clamped: [] } };
+  const robust = { signal: { reward_signals: { 'm:chat': entry } }, details, robust: {} };
+  const results = [robust, { ...robust, implausible: [] }, undefined, robust];
+  const store = {
+    finishedRounds: async () =>
+      [3, 2, 1, 0].map((round) => ({
+        key: String(round),
+        round,
+        phase: results[round] ? 'published' : 'aborted',
+        finishedAtMs: round,
+      })),
+    signal: async (key: string) => JSON.stringify(results[Number(key)]),
+  } as unknown as Parameters<typeof readHistory>[0];
+  const history = await build('m', readHistory(store, { findRound: async () => undefined }, 'ab'));
+  expect(listEstimates(history, 'cost_efficiency').map(({ value }) => value)).toEqual([3e-6, 3e-6]);
+  expect(listEstimates(history, 'success_rate')[0].error).toBe(0.01);
+});
+
+describe('while other requests are waiting', () => {
+  it('reads or decodes only one round in each turn of the event loop', async () => {
+    let [turns, isRunning] = [0, true];
+    const countTurn = (): unknown => (turns++, isRunning && setImmediate(countTurn));
+    const readAt: number[] = [];
+    function* read(): Generator<HistorySource> {
+      countTurn();
+      for (const round of month) {
+        readAt.push(turns);
+        yield round;
+      }
+    }
+    await build('steady', read());
+    isRunning = false;
+    expect(new Set(readAt).size).toBe(MONTH);
+    expect(turns).toBeGreaterThan(3 * MONTH);
+  });
+
+  it('stops if the client has disconnected', () =>
+    expect(buildPairHistory('steady:chat', month, AbortSignal.abort())).rejects.toMatchObject({ code: 'unavailable' }));
+});

@@ -1,0 +1,34 @@
+import { buildPairHistory, type HistorySource, pairHistorySchema } from '@secagg/coordinator-api';
+import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
+import { signalKeySchema } from '@secagg/schema';
+import { omitsFailedLatencies } from '@secagg/schema/internal';
+import { type RouterParts } from '../rounds/router-parts';
+import { type RoundHistory } from '../store/router/round-history';
+
+export const getSignalHistory = ({ store, config }: RouterParts): Operation =>
+  defineOperation({
+    id: 'get-signal-history',
+    path: '/v1/signal/history',
+    summary: "Returns the fleet's measures of one model–task pair over the verified rounds that this node retains",
+    query: { pair: signalKeySchema.describe('The model–task pair, as model:task.') },
+    replies: { 200: describeReply(json(pairHistorySchema), 'The history') },
+    handle: async ({ query: { pair }, signal }) =>
+      jsonReply(await buildPairHistory(pair, readHistory(store.history, config.cluster), signal)),
+  });
+
+/** Reads one round at a time, because this thread also receives the gateway's reports. */
+function* readHistory(history: RoundHistory, cluster: string): Generator<HistorySource> {
+  for (const number of history.list(cluster)) {
+    const round = history.get(cluster, number);
+    if (!round) continue;
+    const { source, layout, timeMs } = round;
+    yield source.kind === 'sums'
+      ? { ...round, source }
+      : {
+          timeMs,
+          result: { signal: { reward_signals: source.signals }, details: source.details },
+          isRobust: true,
+          omitsFailedLatencies: omitsFailedLatencies(layout.fields),
+        };
+  }
+}

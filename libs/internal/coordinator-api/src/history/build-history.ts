@@ -1,0 +1,150 @@
+/**
+ * Builds the history of one model–task pair from a service's retained rounds (docs/design/adr/0277). This is
+ * post-processing, so it costs no privacy budget.
+ */
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import { SecaggError } from '@secagg/schema';
+import { selectPoolable } from '@secagg/schema/internal';
+import {
+  decodePair,
+  type HistorySource,
+  isPoolable,
+  type Measurement,
+  measuresOnlySuccesses,
+  type PairValues,
+  selectPair,
+} from './pair-rounds';
+import {
+  HISTORY_QUANTITIES,
+  type HistoryPoint,
+  type HistoryQuantity,
+  type MeasureHistory,
+  type PairHistory,
+} from './schema';
+import { groupByTime, type Step, type TimeGroup } from './time-groups';
+
+/** A chart cannot separate more single rounds than this. A month has 120 rounds by default. */
+const MAX_SINGLE_ROUNDS = 150;
+/** Single rounds are precise if the margin of a rate is within two points, and any other within a tenth of its value. */
+const PRECISE_RATE_MARGIN = 0.02;
+const PRECISE_RELATIVE_MARGIN = 0.1;
+/** Days are mostly noise if they have no value, or if the margin of a rate exceeds ten points. */
+const USABLE_RATE_MARGIN = 0.1;
+
+type DecodedGroup = TimeGroup<HistorySource> & PairValues;
+type Groups = Readonly<Partial<Record<Step, readonly DecodedGroup[]>>>;
+
+const isRate = (quantity: HistoryQuantity): boolean => quantity === 'success_rate' || quantity === 'quality_score';
+const toTime = (ms: number): string => new Date(ms).toISOString();
+
+/**
+ * Reads or decodes one round or one point at a time, and lets the service handle other requests in between.
+ * @param sources the retained rounds, latest first
+ * @throws SecaggError `unavailable` if `signal` aborts
+ */
+export async function buildPairHistory(
+  pair: string,
+  sources: Iterable<HistorySource> | AsyncIterable<HistorySource>,
+  signal: AbortSignal,
+): Promise<PairHistory> {
+  const pause = async (): Promise<void> => {
+    await yieldToEventLoop();
+    if (signal.aborted) throw new SecaggError('unavailable', 'the request was cancelled, or the service is stopping');
+  };
+  const rounds: HistorySource[] = [];
+  for await (const source of sources) {
+    rounds.push(selectPair(source, pair));
+    await pause();
+  }
+  if (rounds.length === 0) return { pair, measures: {} };
+  const [latest] = rounds.sort((a, b) => b.timeMs - a.timeMs);
+  let different: HistorySource | undefined;
+  for (let i = 1; i < rounds.length && !different; i++) {
+    if (!hasSameSettings(latest, rounds[i])) different = rounds[i];
+    await pause();
+  }
+
+  const groups: Partial<Record<Step, DecodedGroup[]>> = {};
+  for (const step of listSteps(rounds)) {
+    const decoded: DecodedGroup[] = (groups[step] = []);
+    for (const group of groupByTime(rounds, step)) {
+      decoded.push({ ...group, ...decodePair(group.sources, pair) });
+      await pause();
+    }
+  }
+  // A new definition of latency would look like a change in the model.
+  const redefined = rounds.find((round) => measuresOnlySuccesses(round) !== measuresOnlySuccesses(latest));
+  const measures = HISTORY_QUANTITIES.flatMap((quantity) => {
+    const afterMs = redefined && quantity.includes('latency') ? redefined.timeMs : -Infinity;
+    const history = buildMeasure(groups, quantity, afterMs);
+    return history.points.some(({ estimate }) => estimate) ? [[quantity, history] as const] : [];
+  });
+  return {
+    pair,
+    retained: { rounds: rounds.length, from: toTime(rounds[rounds.length - 1].timeMs), to: toTime(latest.timeMs) },
+    ...(different && { other_settings_until: toTime(different.timeMs) }),
+    measures: Object.fromEntries(measures),
+  };
+}
+
+/** Lists the steps that yield a readable line, shortest first. Rounds without sums cannot be combined. */
+function listSteps(rounds: readonly HistorySource[]): Step[] {
+  if (!isPoolable(rounds[0])) return ['round'];
+  const countPoints = (step: Step): number => groupByTime(rounds, step).filter(({ sources }) => sources.length).length;
+  const [days, weeks] = [countPoints('day'), countPoints('week')];
+  const steps: Step[] = rounds.length <= MAX_SINGLE_ROUNDS || days === 1 ? ['round'] : [];
+  if (days > 1 && (days < rounds.length || steps.length === 0)) steps.push('day');
+  if (weeks > 1) steps.push('week');
+  return steps;
+}
+
+const hasSameSettings = (a: HistorySource, b: HistorySource): boolean =>
+  isPoolable(a) && isPoolable(b) ? selectPoolable([a, b]).length === 2 : isPoolable(a) === isPoolable(b);
+
+function isPrecise(quantity: HistoryQuantity, { shown, error = Infinity }: Measurement): boolean {
+  const limit = isRate(quantity) ? PRECISE_RATE_MARGIN : PRECISE_RELATIVE_MARGIN * shown.value;
+  return shown.high < Infinity && 2 * error <= limit;
+}
+
+const isUsable = (quantity: HistoryQuantity, { error = 0 }: Measurement): boolean =>
+  !isRate(quantity) || 2 * error <= USABLE_RATE_MARGIN;
+
+/**
+ * Selects the shortest step at which most points are clear enough, or else the longest. It ignores the times at which
+ * even the longest step has no value, so that a measure which began recently is not reduced to one point.
+ */
+function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
+  const steps = Object.keys(groups) as Step[];
+  const longest = steps[steps.length - 1];
+  const measured = groups[longest]?.filter(({ values }) => values[quantity]) ?? [];
+  const isRelevant = ({ rounds, toMs }: DecodedGroup): boolean =>
+    rounds > 0 && measured.some((group) => toMs >= group.fromMs && toMs <= group.toMs);
+  const found = steps.slice(0, -1).find((step) => {
+    const relevant = groups[step]?.filter(isRelevant) ?? [];
+    const isClear = step === 'round' && steps.includes('day') ? isPrecise : isUsable;
+    const clear = relevant.filter(({ values }) => values[quantity] && isClear(quantity, values[quantity]));
+    return clear.length > relevant.length / 2;
+  });
+  return found ?? longest;
+}
+
+/** @param afterMs Points with a round at or before this time are gaps. */
+function buildMeasure(groups: Groups, quantity: HistoryQuantity, afterMs: number): MeasureHistory {
+  const step = selectStep(groups, quantity);
+  const points = (groups[step] ?? []).map(({ fromMs, toMs, rounds, values }): HistoryPoint => {
+    const shown = fromMs > afterMs ? values[quantity]?.shown : undefined;
+    const point = { from: toTime(fromMs), to: toTime(toMs), rounds };
+    if (!shown) return point;
+    // A total would fall in every day that lacks a round.
+    const divisor = quantity === 'total_samples' ? rounds : 1;
+    const estimate = {
+      value: shown.value / divisor,
+      low: shown.low / divisor,
+      high: shown.high === Infinity ? null : shown.high / divisor,
+      ...(shown.error !== undefined && { error: shown.error / divisor }),
+      ...(shown.unlimited !== undefined && { unlimited: shown.unlimited }),
+    };
+    return { ...point, estimate };
+  });
+  return { step, points };
+}

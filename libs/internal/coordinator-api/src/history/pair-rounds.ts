@@ -1,0 +1,103 @@
+/** Extracts one model–task pair from a round, and decodes it from one round or several, as the table of models does. */
+import { type DecodedSums } from '@secagg/schema';
+import {
+  addRounds,
+  computeTotalErrors,
+  decodeTotals,
+  type DisplayedValue,
+  isClosed,
+  omitsFailedLatencies,
+  type PoolableRound,
+  presentResult,
+  readDisplayedValue,
+  selectPoolable,
+} from '@secagg/schema/internal';
+import { buildHeader } from '../serve-signal';
+import { HISTORY_QUANTITIES, type HistoryQuantity } from './schema';
+
+/** A round whose sums cannot be combined, because it is robust or because the service did not store them. */
+interface DecodedRound {
+  readonly timeMs: number;
+  readonly result: Pick<DecodedSums, 'details'> & { readonly signal: Pick<DecodedSums['signal'], 'reward_signals'> };
+  readonly isRobust: boolean;
+  readonly omitsFailedLatencies: boolean;
+}
+
+export type HistorySource = PoolableRound | DecodedRound;
+
+export interface Measurement {
+  readonly shown: DisplayedValue;
+  /** The standard error from noise and sampling, without a percentile's fixed allowance for the knots. */
+  readonly error: number | undefined;
+}
+
+export interface PairValues {
+  /** The number of rounds behind the values. */
+  readonly rounds: number;
+  readonly values: Partial<Record<HistoryQuantity, Measurement>>;
+}
+
+export const isPoolable = (round: HistorySource): round is PoolableRound => 'source' in round;
+
+export const measuresOnlySuccesses = (round: HistorySource): boolean =>
+  isPoolable(round) ? omitsFailedLatencies(round.layout.fields) : round.omitsFailedLatencies;
+
+/** Removes all other pairs, and also this one if it remained encrypted. */
+export function selectPair(round: HistorySource, key: string): HistorySource {
+  if (!isPoolable(round)) {
+    const select = <Value>(all: Readonly<Record<string, Value>>): Record<string, Value> =>
+      Object.hasOwn(all, key) ? { [key]: all[key] } : {};
+    const { signal, details } = round.result;
+    return {
+      ...round,
+      result: { signal: { reward_signals: select(signal.reward_signals) }, details: select(details) },
+    };
+  }
+  const { layout, source } = round;
+  const { fields } = layout;
+  const index = layout.keys.indexOf(key);
+  const isOpen = index >= 0 && !isClosed(layout, source.sums, index);
+  const sums = isOpen ? fields.map((_, offset) => source.sums[index * fields.length + offset]) : [];
+  return {
+    ...round,
+    layout: { keys: isOpen ? [key] : [], fields },
+    source: { kind: 'sums', sums, noiseVariance: source.noiseVariance },
+  };
+}
+
+/** With the unit `router`, a noisy latency would remove the whole pair, which only consumers of a signal need. */
+const privacy = { unit: 'request' };
+
+/**
+ * Combines the rounds that have the settings of the latest one with the pair. If that one has no sums, it stands alone.
+ * @param rounds results of {@link selectPair}, latest first
+ */
+export function decodePair(rounds: readonly HistorySource[], key: string): PairValues {
+  const open = rounds.filter((round) =>
+    isPoolable(round) ? round.layout.keys.length > 0 : Object.hasOwn(round.result.details, key),
+  );
+  const latest = open.at(0);
+  if (!latest) return { rounds: 0, values: {} };
+  if (!isPoolable(latest)) {
+    const stored = { ...(latest.result as DecodedSums), withheld: [], privacy, robust: latest.isRobust };
+    return { rounds: 1, values: readValues(presentResult(stored, []), key) };
+  }
+  const pooled = selectPoolable(open.filter(isPoolable));
+  const totals = addRounds(pooled);
+  const result = presentResult({ ...decodeTotals(latest.layout, totals, buildHeader('', pooled)), privacy }, pooled);
+  const errors = computeTotalErrors(result, latest.layout, totals).get(key);
+  return { rounds: pooled.length, values: readValues(result, key, errors) };
+}
+
+function readValues(
+  result: DecodedSums,
+  key: string,
+  errors?: Partial<Record<HistoryQuantity, number>>,
+): PairValues['values'] {
+  return Object.fromEntries(
+    HISTORY_QUANTITIES.flatMap((quantity) => {
+      const shown = readDisplayedValue(result, key, quantity);
+      return shown && !shown.isWithheld ? [[quantity, { shown, error: errors?.[quantity] ?? shown.error }]] : [];
+    }),
+  );
+}

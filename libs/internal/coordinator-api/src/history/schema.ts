@@ -1,0 +1,55 @@
+/** The history of one model–task pair, as served by both the coordinator and the node. */
+import * as z from 'zod';
+
+export const HISTORY_QUANTITIES = [
+  'total_samples',
+  'success_rate',
+  'quality_score',
+  'latency_p50',
+  'latency_p95',
+  'avg_latency',
+  'cost_efficiency',
+  'speed_p50',
+] as const;
+
+const time = z.iso.datetime();
+
+const pointSchema = z.object({
+  from: time.describe("The time of the point's first round."),
+  to: time.describe('The time of its last round.'),
+  rounds: z.int().describe('The number of combined rounds that decrypted the pair.'),
+  estimate: z
+    .object({
+      value: z.number(),
+      low: z.number(),
+      high: z.number().nullable().describe('Null if only the lower bound is known.'),
+      error: z.number().optional().describe('One standard error, if the interval is symmetric.'),
+      unlimited: z.number().optional().describe('If a mean latency limits slow requests, the mean without that limit.'),
+    })
+    .optional()
+    .describe('The value and its 95% interval, in the units of a signal. Absent if the point is a gap.'),
+});
+
+const measureSchema = z.object({
+  step: z.enum(['round', 'day', 'week']).describe('Days and weeks are counted back from the latest round.'),
+  points: z.array(pointSchema).describe('Oldest first. A pause between rounds is a point without rounds.'),
+});
+
+export const pairHistorySchema = z.object({
+  pair: z.string(),
+  retained: z
+    .object({ rounds: z.int(), from: time, to: time })
+    .optional()
+    .describe('The rounds that the history covers. Absent if there are none.'),
+  other_settings_until: time
+    .optional()
+    .describe("The time of the last round whose bounds, measures or sampling differ from the latest round's."),
+  measures: z
+    .partialRecord(z.enum(HISTORY_QUANTITIES), measureSchema)
+    .describe('The measures that have a value. total_samples is the mean of the rounds that decrypted the pair.'),
+});
+
+export type HistoryPoint = z.infer<typeof pointSchema>;
+export type MeasureHistory = z.infer<typeof measureSchema>;
+export type PairHistory = z.infer<typeof pairHistorySchema>;
+export type HistoryQuantity = (typeof HISTORY_QUANTITIES)[number];

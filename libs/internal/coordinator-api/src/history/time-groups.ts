@@ -1,0 +1,52 @@
+/** Divides a history's rounds into single rounds, days or weeks, and finds the pauses between them. */
+import { DAY_MS, MAX_POOLED_ROUNDS, MINUTE_MS } from '@secagg/schema/internal';
+import { type MeasureHistory } from './schema';
+
+export type Step = MeasureHistory['step'];
+
+/** A pause has no rounds, and lasts from the round before it to the round after it. */
+export interface TimeGroup<Round> {
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Latest first. */
+  readonly sources: readonly Round[];
+}
+
+interface Timed {
+  readonly timeMs: number;
+}
+
+/** Without this allowance, a day would sometimes include two daily rounds. The table of models has the same one. */
+const JITTER_MS = 5 * MINUTE_MS;
+/** One missing round doubles the usual interval. */
+const PAUSE_INTERVALS = 1.75;
+
+function findUsualInterval(rounds: readonly Timed[]): number {
+  const intervals = rounds.slice(1).map(({ timeMs }, i) => rounds[i].timeMs - timeMs);
+  return intervals.sort((a, b) => a - b)[(intervals.length - 1) >> 1] ?? 0;
+}
+
+/**
+ * Counts days and weeks back from the latest round, so that the latest one has as many peak hours as the others.
+ * @param rounds latest first
+ * @returns the groups, oldest first
+ */
+export function groupByTime<Round extends Timed>(rounds: readonly Round[], step: Step): TimeGroup<Round>[] {
+  const lengthMs = { round: 0, day: DAY_MS, week: 7 * DAY_MS }[step];
+  const pauseMs = Math.max(lengthMs, PAUSE_INTERVALS * findUsualInterval(rounds));
+  const getAge = ({ timeMs }: Timed): number => Math.floor((rounds[0].timeMs - timeMs + JITTER_MS) / lengthMs);
+  const groups: { fromMs: number; toMs: number; sources: Round[] }[] = [];
+  for (const round of rounds) {
+    const { timeMs } = round;
+    const later = groups.at(-1);
+    const ageDifference = later && step !== 'round' ? getAge(round) - getAge(later.sources[0]) : undefined;
+    if (later && ageDifference === 0 && later.sources.length < MAX_POOLED_ROUNDS) {
+      later.sources.push(round);
+      later.fromMs = timeMs;
+      continue;
+    }
+    if (later && later.fromMs - timeMs > pauseMs) groups.push({ fromMs: timeMs, toMs: later.fromMs, sources: [] });
+    groups.push({ fromMs: timeMs, toMs: timeMs, sources: [round] });
+  }
+  return groups.reverse();
+}
