@@ -202,7 +202,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
         await opened.route('**/regressions', (route) => released.then(() => route.continue()));
       });
       await page.getByRole('button', { name: MODELS[0] }).click();
-      await expectText(page, UNKNOWN, 'The history appears when the regression report has loaded.');
+      await expectText(page, UNKNOWN, 'The history reaches back to');
       if (service === 'node') await page.getByRole('group', { name: 'Your values next to' }).waitFor();
       expect(await findPageProblems(page, `${service}-slow-report`)).toEqual([]);
       release();

@@ -220,7 +220,7 @@ withBrowser('the dashboard', () => {
     const listModels = (): Promise<string[]> =>
       page.getByRole('button', { name: `, ${DEFAULT_TASKS[0]}` }).allTextContents();
     beforeAll(async () => {
-      const responses = { ...troubledCoordinator, ...simulateUnevenFleet(troubledCoordinator['/signal']) };
+      const responses = { ...troubledCoordinator, ...(await simulateUnevenFleet(troubledCoordinator['/signal'])) };
       ({ page } = await openElsewhere(coordinator.page.url(), responses));
       await page.locator('.models').getByText('28 rounds combined').waitFor();
     });
@@ -233,7 +233,7 @@ withBrowser('the dashboard', () => {
 
     it("shows a selected pair's history and distribution", async () => {
       await page.getByRole('button', { name: `atlas-pro, ${DEFAULT_TASKS[1]}` }).click();
-      for (const name of ['Success (%) from round', '% near 16 s']) await page.getByRole('img', { name }).waitFor();
+      for (const name of ['History of Success (%)', '% near 16 s']) await page.getByRole('img', { name }).waitFor();
       await expectText(page, `The charts show only the task ${DEFAULT_TASKS[1]}.`);
       expect(await findPageProblems(page, 'models')).toEqual([]);
     });
@@ -335,7 +335,10 @@ withBrowser('the dashboard', () => {
   });
 
   it('leads both pages with a model that became worse', async () => {
-    const responses = { ...simulateUnevenFleet(troubledCoordinator['/signal']), '/regressions': simulateRegression() };
+    const responses = {
+      ...(await simulateUnevenFleet(troubledCoordinator['/signal'])),
+      '/regressions': simulateRegression(),
+    };
     for (const [name, opened] of Object.entries({ coordinator, router })) {
       const { page } = await openElsewhere(opened.page.url(), responses);
       await logIn(page);

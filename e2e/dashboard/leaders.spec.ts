@@ -1,5 +1,6 @@
 /** Shows a simulated week of thirty models in a real browser, and checks the marks and the plot. */
 import { type Browser, type Page } from 'playwright-core';
+import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 import { findChromium, findPageProblems, launchBrowser, openPage } from './support/browser';
 import { simulateThirtyModels, THIRTY_MODELS } from './support/reports';
@@ -63,7 +64,7 @@ const chromium = findChromium();
     [360, 30],
   ])('labels every point without an overlap at %i pixels', async (width, keyEntries) => {
     await page.setViewportSize({ width, height: 800 });
-    await page.waitForFunction(`document.querySelectorAll('.plot-key li').length === ${keyEntries}`);
+    await eventually('the new layout', async () => (await page.locator('.plot-key li').count()) === keyEntries);
     const boxes: { x: number; y: number; width: number }[] = await page.evaluate(
       `[...document.querySelectorAll('.point text')].map((text) => text.getBBox()).map(({ x, y, width }) => ({ x, y, width }))`,
     );

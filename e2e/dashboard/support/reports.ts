@@ -1,6 +1,6 @@
 /** Regression reports of simulated fleets, computed with the product's noise and rule. */
 import { type PublishedSignal } from '@secagg/client';
-import { serveSignal } from '@secagg/coordinator-api';
+import { buildPairHistory, serveSignal } from '@secagg/coordinator-api';
 import {
   createLayout,
   createSignedRoundLayout,
@@ -50,7 +50,7 @@ const applyProfiles = (rows: Rows): Rows =>
  * Six routers use twelve models very unevenly for thirty rounds, at four rounds a day.
  * @returns the responses from which the table of models is built, by the end of their URL
  */
-export function simulateUnevenFleet(stored: PublishedSignal): Record<string, unknown> {
+export async function simulateUnevenFleet(stored: PublishedSignal): Promise<Record<string, unknown>> {
   const pairs = Object.keys(PROFILES).flatMap((model, m) =>
     DEFAULT_TASKS.map((task, t) => ({ model, task, m, requests: 12_000 * 0.65 ** m * 0.6 ** t })),
   );
@@ -78,6 +78,12 @@ export function simulateUnevenFleet(stored: PublishedSignal): Record<string, unk
   };
   for (const count of [1, 4, 28, 100])
     responses[`/signal?rounds=${count}`] = serveSignal(stored, rounds.slice(0, count));
+  for (const pair of DEFAULT_TASKS.map((task) => `atlas-pro:${task}`))
+    responses[`/signal/history?${new URLSearchParams({ pair })}`] = await buildPairHistory(
+      pair,
+      rounds,
+      new AbortController().signal,
+    );
   return responses;
 }
 

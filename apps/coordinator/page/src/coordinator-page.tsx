@@ -27,6 +27,7 @@ import { Details, Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/p
 import { Select } from '@secagg/dashboard/parts/select';
 import { Table } from '@secagg/dashboard/parts/table';
 import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
+import { changeView, useView } from '@secagg/dashboard/view/current-view';
 
 const OVERVIEW_POLL_MS = 3000;
 const FAST_POLL_MS = 1000;
@@ -36,7 +37,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const overviewPoll = usePolled<Overview>('/v1/overview', OVERVIEW_POLL_MS);
   const { data: overview } = overviewPoll;
   const now = useNow(overview?.now);
-  const [chosen, setChosen] = useState<string>();
+  const { cluster: chosen } = useView();
   const clusters = overview?.clusters ?? [];
   const cluster =
     clusters.find((entry) => entry.cluster === chosen) ?? clusters.find((entry) => entry.planned) ?? clusters[0];
@@ -79,18 +80,28 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const enrolments = usePolled<{ enrolments: WaitingEnrolments }>('/v1/enrolments', OVERVIEW_POLL_MS);
   const report = usePolled<RegressionReport>(path && `${path}/regressions`, REPORT_POLL_MS, ended);
 
+  const isClusterGone = chosen !== undefined && cluster !== undefined && cluster.cluster !== chosen;
   const problems = arrangeProblems(overview ? listDueItems(overview) : []);
   return (
     <>
       <PageHeader service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'} session={session} onLogOut={onLogOut}>
         {clusters.length > 1 ? (
           <label>
-            Cluster <Select name="Cluster" value={cluster?.cluster} options={clusterNames} onChange={setChosen} />
+            Cluster{' '}
+            <Select
+              name="Cluster"
+              value={cluster?.cluster}
+              options={clusterNames}
+              onChange={(hash) => changeView({ cluster: hash })}
+            />
           </label>
         ) : null}
       </PageHeader>
       <main id="content">
         <Headline glance={overviewPoll} {...problems} cluster={cluster} published={published} now={now} />
+        {isClusterGone ? (
+          <p class="note">This fleet lacks the link's cluster, so the page shows {getClusterName(cluster)}.</p>
+        ) : null}
         {path ? <ModelsPanel report={report} signalPath={published && `${path}/signal`} round={ended} /> : null}
         {path ? (
           <div class="grid">

@@ -1,4 +1,4 @@
-/** Charts one metric for each model across recent rounds, for the selected task. */
+/** Charts one metric across recent rounds, for the busiest models of one task that match the filter. */
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
 import { UNTIL_CHANGED, usePolled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart';
@@ -7,8 +7,12 @@ import { getBounds, listSeries, qualifyLatency, MEASURE_LABELS, readEstimate } f
 import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Select } from '@secagg/dashboard/parts/select';
 import { formatTick, TIME_STEPS } from '@secagg/dashboard/parts/time-axis';
+import { changeView, useView } from '@secagg/dashboard/view/current-view';
+import { ModelSearch } from '@secagg/dashboard/view/model-search';
+import { createNameFilter } from '@secagg/dashboard/view/name-filter';
 import { LIMITED_NOTE, LOWER_BOUND_NOTE, splitKey } from '@secagg/schema/internal';
-import { useState } from 'preact/hooks';
+import { type JSX } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
 
 /** Maximum number of lines, limited by the distinguishable colours in the style sheet. */
 const MAX_LINES = 6;
@@ -28,8 +32,15 @@ export function TrendsPanel({ path, latest, signal }: Props) {
     UNTIL_CHANGED,
     latest,
   );
-  const tasks = [...new Set(Object.keys(trends.data?.keys ?? {}).map((key) => splitKey(key).task))].sort();
-  const task = chosen !== undefined && tasks.includes(chosen) ? chosen : tasks[0];
+  const view = useView();
+  const traffic = useMemo(() => (trends.data ? countTraffic(trends.data, signal) : []), [trends.data, signal]);
+  const isSelected = createNameFilter(view.models);
+  const matching = traffic.filter(({ model }) => isSelected(model));
+  const tasks = listBusiestTasks(traffic);
+  const task = [view.task, chosen, ...listBusiestTasks(matching), ...tasks].find((name) =>
+    tasks.some((known) => known === name),
+  );
+  const models = matching.filter((pair) => pair.task === task).map(({ model }) => model);
   const isOfSuccesses = trends.data?.latency_of === 'successes';
   const labels = isOfSuccesses ? { ...MEASURE_LABELS, avg_latency: 'Latency of successes' } : MEASURE_LABELS;
   return (
@@ -39,13 +50,14 @@ export function TrendsPanel({ path, latest, signal }: Props) {
       aside={
         latest === undefined ? undefined : (
           <>
+            <ModelSearch name="Models of the trends" models={traffic.map(({ model }) => model)} />
             <Select name="Metric" value={measure} options={labels} onChange={setMeasure} />
             {tasks.length > 1 ? (
               <Select
                 name="Task"
                 value={task}
                 options={Object.fromEntries(tasks.map((entry) => [entry, entry]))}
-                onChange={setChosen}
+                onChange={view.task === undefined ? setChosen : (name) => changeView({ task: name })}
               />
             ) : null}
           </>
@@ -55,36 +67,66 @@ export function TrendsPanel({ path, latest, signal }: Props) {
       {latest === undefined ? (
         <Empty title="No trends yet">Trends appear after the first round is published.</Empty>
       ) : (
-        <Loaded from={trends}>{(known) => <Lines trends={known} task={task} signal={signal} />}</Loaded>
+        <Loaded from={trends}>{(known) => <Lines trends={known} task={task} models={models} signal={signal} />}</Loaded>
       )}
     </Panel>
   );
 }
 
-function Lines({ trends, task, signal }: { trends: Trends; task: string | undefined; signal: Props['signal'] }) {
+interface PairTraffic {
+  readonly model: string;
+  readonly task: string;
+  readonly requests: number;
+}
+
+/** Returns the busiest pair first. The trends of robust rounds have no counts, so the latest result supplies them. */
+function countTraffic({ keys, requests }: Trends, signal: Props['signal']): PairTraffic[] {
+  const count = (key: string): number =>
+    requests?.[key]?.reduce<number>((sum, part) => sum + (part ?? 0), 0) ||
+    (signal?.signal.reward_signals[key]?.total_samples ?? 0);
+  return Object.keys(keys)
+    .map((key) => ({ ...splitKey(key), requests: count(key) }))
+    .sort((a, b) => b.requests - a.requests);
+}
+
+function listBusiestTasks(pairs: readonly PairTraffic[]): string[] {
+  const totals = new Map<string, number>();
+  for (const { task, requests } of pairs) totals.set(task, (totals.get(task) ?? 0) + requests);
+  return [...totals].sort(([, a], [, b]) => b - a).map(([task]) => task);
+}
+
+interface LinesProps extends Pick<Props, 'signal'> {
+  readonly trends: Trends;
+  readonly task: string | undefined;
+  /** The task's models that match the filter, with the busiest first. */
+  readonly models: readonly string[];
+}
+
+function Lines({ trends, task, models, signal }: LinesProps): JSX.Element {
   const { measure, rounds } = trends;
   const found = listSeries(trends).filter((pair) => pair.task === task);
   const points = found.flatMap(({ series }) => series);
   const { limit, max } = getBounds(measure, points);
-  const models = found.flatMap(({ model, series }) => {
-    const key = `${model}:${task}`;
-    let last = series.findLast((point) => point !== null);
-    if (last && measure === 'avg_latency') {
-      const latest = (signal && readEstimate(signal, key, measure)) ?? qualifyLatency(last, signal, key);
-      // The legend also stands for the earlier points of the line.
-      last = { ...latest, isLimited: latest.isLimited ?? last.isLimited };
-    }
-    const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
-    return last
-      ? [{ model, last, values: shown.map((at) => at?.value ?? null), errors: shown.map((at) => at?.error ?? null) }]
-      : [];
-  });
-  if (models.length === 0) return <Empty title="No data">No round has published this metric.</Empty>;
+  const busiest = models.slice(0, MAX_LINES);
+  const lines = found
+    .filter(({ model }) => busiest.includes(model))
+    .flatMap(({ model, series }) => {
+      const key = `${model}:${task}`;
+      let last = series.findLast((point) => point !== null);
+      if (last && measure === 'avg_latency') {
+        const latest = (signal && readEstimate(signal, key, measure)) ?? qualifyLatency(last, signal, key);
+        // The legend also stands for the earlier points of the line.
+        last = { ...latest, isLimited: latest.isLimited ?? last.isLimited };
+      }
+      const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
+      return last
+        ? [{ model, last, values: shown.map((at) => at?.value ?? null), errors: shown.map((at) => at?.error ?? null) }]
+        : [];
+    });
+  if (found.length === 0) return <Empty title="No data">No round has published this metric.</Empty>;
+  if (lines.length === 0) return <Empty title="No data">No model of this task matches the filter.</Empty>;
   // Assign colours by name so that a model keeps its colour when the ranking changes.
-  const coloured = models
-    .sort((a, b) => (a.model < b.model ? -1 : 1))
-    .slice(0, MAX_LINES)
-    .map((entry, i) => ({ ...entry, colour: i + 1 }));
+  const coloured = lines.sort((a, b) => (a.model < b.model ? -1 : 1)).map((entry, i) => ({ ...entry, colour: i + 1 }));
   const [first, lastRound] = [rounds[0], rounds[rounds.length - 1]];
   return (
     <>
@@ -109,7 +151,9 @@ function Lines({ trends, task, signal }: { trends: Trends; task: string | undefi
       ) : null}
       {coloured.some(({ last }) => last.isLimited) ? <p class="note">{LIMITED_NOTE}</p> : null}
       {models.length > MAX_LINES ? (
-        <p class="note">{models.length - MAX_LINES} more models are in the table above.</p>
+        <p class="note">
+          The chart shows the {MAX_LINES} busiest of {models.length} models. Use the filter to choose others.
+        </p>
       ) : null}
     </>
   );

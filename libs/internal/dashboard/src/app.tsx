@@ -78,7 +78,7 @@ const LOGIN_LINK = /^#login=([\w-]+)$/;
 async function followLink(): Promise<boolean | undefined> {
   const [, signed] = LOGIN_LINK.exec(location.hash) ?? [];
   if (signed === undefined) return undefined;
-  history.replaceState(null, '', location.pathname);
+  history.replaceState(null, '', location.pathname + location.search);
   let bytes: Uint8Array;
   try {
     bytes = Uint8Array.from(atob(signed.replaceAll('-', '+').replaceAll('_', '/')), (character) =>

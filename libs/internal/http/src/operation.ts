@@ -79,6 +79,8 @@ export interface OperationOf<Path extends Parameters, Query extends Parameters> 
   readonly summary: string;
   readonly params?: Path;
   readonly query?: Query;
+  /** Accepts any query, because only the browser reads it. By default, an unknown parameter is rejected. */
+  readonly ignoresQuery?: true;
   /** The request headers for the OpenAPI document. The handler validates them. */
   readonly headers?: Parameters;
   /** The accepted body types. */

@@ -269,7 +269,7 @@ function createCall(
   const msPerByte = 1000 / limits.bodyBytesPerSecond;
   return Object.assign(new WithSignal(gone), {
     params: parseParameters(operation.params ?? {}, request.params),
-    query: parseQuery(operation.query ?? {}, query),
+    query: operation.ignoresQuery ? {} : parseQuery(operation.query ?? {}, query),
     headers: request.headers,
     target: `${request.url.split('?', 1)[0]}?${query.toString()}`,
     isFromMonitor: access.isMonitor === true,

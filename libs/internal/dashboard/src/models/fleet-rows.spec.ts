@@ -103,10 +103,13 @@ describe('when a slow task opens in every fourth round', () => {
   const sources = simulate(28, (round) => ({ 'a:chat': 9000, 'a:code': round % 4 === 0 ? 9000 : 0 }));
   const rows = listFleetRows(sources);
 
-  it('has a flat history for each task', () => {
+  it('has a flat history for each task if the rounds cannot be pooled', () => {
     const readLatencies = ({ series }: FleetRow): Set<number> =>
       new Set(series.find(({ measure }) => measure === 'latency')?.history?.values);
-    expect(mapRows(rows, readLatencies)).toEqual({ 'a:chat': new Set([2]), 'a:code': new Set([16]) });
+    expect(mapRows(listFleetRows({ report: sources.report }), readLatencies)).toEqual({
+      'a:chat': new Set([2]),
+      'a:code': new Set([16]),
+    });
   });
 
   it('states the rounds of that task on its row', () => {

@@ -31,7 +31,7 @@ import { getRowKey, needsGroups, type TaskRow } from './task-groups';
 export interface FleetRow extends TaskRow {
   /** The regressions of the row's pair, or of its whole model. */
   readonly regressions: readonly Regression[];
-  /** The pair's measures over time, and its model's comparisons. */
+  /** The comparisons of the row's model over time, and the pair's measures if its rounds cannot be pooled. */
   readonly series: readonly PairSeries[];
   /** A text such as "7 of 28 rounds", if the pair lacks some rounds of the period. */
   readonly coverage: string | undefined;
@@ -158,7 +158,7 @@ function completeRow(row: TaskRow, { report, result, own }: Sources, isGrouped: 
       own_success: readOwnSuccess(row, own),
     },
     regressions: report.regressions.filter((entry) => entry.model === name && (entry.task ?? task) === task),
-    series: [...comparisons, ...findPairSeries(report, name, task)],
+    series: [...comparisons, ...(result?.pooled?.pairs ? [] : findPairSeries(report, name, task))],
     coverage: rounds < pooledRounds ? `${rounds} of ${pooledRounds} rounds` : undefined,
   };
 }

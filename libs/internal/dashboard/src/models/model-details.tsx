@@ -1,35 +1,39 @@
 /** Shows a model–task pair's history and latency distribution, and a node's comparison for the model. */
-import { type PublishedSignal } from '@secagg/coordinator-api';
-import { type PairSeries } from '@secagg/regressions';
+import { type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
 import { type JSX } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { type Polled, UNTIL_CHANGED, usePolled } from '../api/request';
 import { Chart } from '../parts/chart';
 import { formatDate } from '../parts/format';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
 import { Distribution, findRange } from './distribution';
 import { type FleetRow, listMissingTasks } from './fleet-rows';
+import { describeReach, type HistoryChart, listCharts } from './history-charts';
 import { type OwnValuesView } from './own-values';
+import { COLUMNS } from './rows';
 import { getRowKey } from './task-groups';
 
-const CHARTS: Readonly<Record<PairSeries['measure'], { title: string; factor: number; min?: number; max?: number }>> = {
-  success: { title: 'Success (%)', factor: 100, max: 1 },
-  quality: { title: 'Quality', factor: 1, max: 1 },
-  latency: { title: 'Mean latency (s), at least', factor: 1 },
-  comparison: { title: 'Net win rate (%)', factor: 100, min: -1, max: 1 },
-};
+const CHART_HEIGHT = 150;
 
 interface Props {
   readonly row: FleetRow;
   /** Whether the table has headings for its tasks. */
   readonly isGrouped: boolean;
-  /** Whether the regression report, which contains the history, has loaded. */
-  readonly hasReport: boolean;
+  /** The service's signal route, or undefined if it has no result yet. */
+  readonly signalPath: string | undefined;
+  /** The history is fetched again when this text changes. */
+  readonly version: string;
   readonly result: PublishedSignal | undefined;
   readonly ownValues: OwnValuesView | undefined;
 }
 
-export function ModelDetails({ row, isGrouped, hasReport, result, ownValues }: Props): JSX.Element {
-  const findStart = (measure: PairSeries['measure']): string | undefined =>
-    row.regressions.find((entry) => entry.measure === measure)?.start.time;
+export function ModelDetails({ row, isGrouped, signalPath, version, result, ownValues }: Props): JSX.Element {
+  const query = new URLSearchParams({ pair: getRowKey(row) });
+  const path = signalPath && row.task !== undefined ? `${signalPath}/history?${query}` : undefined;
+  const history = usePolled<PairHistory>(path, UNTIL_CHANGED, version);
+  const charts = useMemo(() => listCharts(history.data, row.series), [history.data, row.series]);
+  const findStart = ({ column }: HistoryChart): string | undefined =>
+    row.regressions.find(({ measure }) => measure === COLUMNS[column].measure)?.start.time;
   const profiles = result?.pooled?.pairs ?? {};
   const bars = profiles[getRowKey(row)]?.latency_distribution;
   const range = findRange(Object.values(profiles).map((entry) => entry.latency_distribution ?? []));
@@ -44,13 +48,10 @@ export function ModelDetails({ row, isGrouped, hasReport, result, ownValues }: P
     ) : null;
   return (
     <div class="model-details">
-      {isGrouped ? null : comparison}
       <div class="model-charts">
-        {row.series.map(({ measure, history }) =>
-          history ? (
-            <History key={measure} measure={measure} history={history} worseSince={findStart(measure)} />
-          ) : null,
-        )}
+        {charts.map((chart) => (
+          <History key={chart.column} chart={chart} worseSince={findStart(chart)} />
+        ))}
         {bars ? (
           <figure>
             <figcaption>Latency distribution</figcaption>
@@ -59,38 +60,31 @@ export function ModelDetails({ row, isGrouped, hasReport, result, ownValues }: P
         ) : null}
       </div>
       <p class="note">
-        {describeHistory(row, isGrouped, hasReport)}
+        {isGrouped ? describeScope(row, charts) : ''}
+        {path ? describeHistory(history, charts) : ''}
         {withheld.length > 0 ? ` These tasks of ${row.name} are withheld: ${withheld.join(', ')}.` : ''}
       </p>
-      {isGrouped && comparison ? (
-        <>
-          <h3 class="whole-model">All tasks of {row.name}</h3>
-          {comparison}
-        </>
-      ) : null}
+      {isGrouped && comparison ? <h3 class="whole-model">All tasks of {row.name}</h3> : null}
+      {comparison}
     </div>
   );
 }
 
-function describeHistory({ task, series }: FleetRow, isGrouped: boolean, hasReport: boolean): string {
-  if (task === undefined) return 'Success, quality and latency have a history only for single tasks.';
-  if (!hasReport) return 'The history appears when the regression report has loaded.';
-  const charts = series.filter(({ history }) => history);
-  if (charts.length === 0) return `There is no history for this model${isGrouped ? ' and task' : ''} yet.`;
-  const exception = charts.some(({ measure }) => measure === 'comparison') ? ', except for the net win rate' : '';
-  const scope = isGrouped ? `The charts show only the task ${task}${exception}. ` : '';
-  return `${scope}The history covers all recent rounds, and combines them if traffic is low. Bands are 95% intervals.`;
+function describeScope({ task }: FleetRow, charts: readonly HistoryChart[]): string {
+  if (task === undefined) return 'Only the net win rate has a history for all tasks together.';
+  const exception = charts.some(({ column }) => column === 'comparison') ? ', except for the net win rate' : '';
+  return charts.length > 0 ? `The charts show only the task ${task}${exception}. ` : '';
 }
 
-interface HistoryProps {
-  readonly measure: PairSeries['measure'];
-  readonly history: NonNullable<PairSeries['history']>;
-  readonly worseSince: string | undefined;
+function describeHistory({ data, problem }: Polled<PairHistory>, charts: readonly HistoryChart[]): string {
+  const failure = problem && `Could not load the history: ${problem.detail}. Retrying automatically.`;
+  return [data && describeReach(data, charts), failure].filter(Boolean).join(' ') || 'Loading the history …';
 }
 
-function History({ measure, history, worseSince }: HistoryProps): JSX.Element {
-  const { title, factor, min, max } = CHARTS[measure];
-  const { values, lows, highs } = history;
+const formatValue = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 4 });
+
+function History({ chart, worseSince }: { chart: HistoryChart; worseSince: string | undefined }): JSX.Element {
+  const { title, summary, positions, lines, factor, axis } = chart;
   return (
     <figure>
       <figcaption>
@@ -98,16 +92,16 @@ function History({ measure, history, worseSince }: HistoryProps): JSX.Element {
         {worseSince ? <span class="worse">, worse since {formatDate(worseSince, 'short')}</span> : null}
       </figcaption>
       <Chart
-        label={`${title} from round ${history.from_round} to ${history.to_round}`}
-        positions={history.times_s}
-        lines={[{ values, band: { lows, highs }, colour: worseSince ? 2 : 1 }]}
-        from={measure === 'latency' ? 0 : undefined}
-        min={min}
-        max={max}
+        label={`History of ${title}`}
+        height={CHART_HEIGHT}
+        positions={positions}
+        lines={lines.map((line) => ({ ...line, colour: worseSince ? 2 : 1 }))}
+        {...axis}
         xSteps={TIME_STEPS}
         xText={formatTick}
-        yText={(value) => String(Number((factor * value).toPrecision(4)))}
+        yText={(value) => formatValue(factor * value)}
       />
+      <small>{summary}</small>
     </figure>
   );
 }

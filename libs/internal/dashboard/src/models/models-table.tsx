@@ -2,32 +2,34 @@
 import { type PublishedSignal } from '@secagg/coordinator-api';
 import { type OwnSuccess, type RegressionReport } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
-import { formatCount, formatDate, formatRounds } from '../parts/format';
+import { formatCount } from '../parts/format';
 import { Footnotes, Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
+import { changeView, useView } from '../view/current-view';
 import { type FleetRow, listFleetRows } from './fleet-rows';
 import { ModelDetails } from './model-details';
 import { type LowerModel, OWN_POLL_MS, type OwnValuesView, type SlowerPair } from './own-values';
-import { countRounds, type Period, PERIOD_LABELS } from './periods';
+import { countRounds } from './periods';
 import { buildTaskPlot } from './plot-points';
 import { COLUMNS, type ColumnName, findLatency, findPrimary, listColumns, type Order, type Row } from './rows';
+import { TableControls } from './table-controls';
 import { describeGaps, explainComparison, explainValues, SLOWER_NOTE } from './table-notes';
 import { BUSIEST_FIRST, getGroupTitle, getRowKey, groupByTask, needsGroups } from './task-groups';
 import { TaskPlots } from './task-plot';
 import { buildValueColumns } from './value-column';
+import { arrangeRows, filterRows, MAX_MODELS_PER_TASK } from './visible-rows';
 import { describeClearDifference } from './wording';
 
 /** The most that a service pools. */
 const MAX_ROUNDS = 100;
-const MAX_MODELS_PER_TASK = 50;
 /** Below a longer table, a reader would not notice the plot. */
 const SCREEN_ROWS = 8;
 
 export interface ModelsProps {
-  /** Undefined until the report has loaded. The rows then have no alarms, histories or win rates. */
+  /** Undefined until the report has loaded. The rows then have no alarms or win rates. */
   readonly report: RegressionReport | undefined;
   /** The service's signal route, or undefined if it has no result yet. */
   readonly signalPath: string | undefined;
@@ -39,17 +41,8 @@ export interface ModelsProps {
   readonly slowerPairs?: readonly SlowerPair[] | undefined;
 }
 
-export function ModelsTable({
-  report,
-  signalPath,
-  round,
-  ownValues,
-  lowerModels,
-  slowerPairs,
-}: ModelsProps): JSX.Element {
-  const [period, setPeriod] = useState<Period>('week');
-  const [order, setOrder] = useState(BUSIEST_FIRST);
-  const [selected, setSelected] = useState<string>();
+export function ModelsTable({ report, signalPath, round, ...findings }: ModelsProps): JSX.Element {
+  const { period, models, task } = useView();
   // The first report usually names the same round, so its arrival does not repeat the expensive requests.
   const version = `${round} ${report?.latest?.round ?? round}`;
   const all = usePolled<PublishedSignal>(signalPath && `${signalPath}?rounds=${MAX_ROUNDS}`, UNTIL_CHANGED, version);
@@ -58,30 +51,37 @@ export function ModelsTable({
   const isPart = available !== undefined && count < available.rounds.length + available.skipped.length;
   const part = usePolled<PublishedSignal>(isPart ? `${signalPath}?rounds=${count}` : undefined, UNTIL_CHANGED, version);
   const shown = isPart ? part : all;
-  const ownPath = ownValues && available?.models ? `/v1/own-values/success?rounds=${count}` : undefined;
+  const ownPath = findings.ownValues && available?.models ? `/v1/own-values/success?rounds=${count}` : undefined;
   const { data: own } = usePolled<OwnSuccess>(ownPath, OWN_POLL_MS, version);
-  const view = {
-    report,
-    own,
-    order,
-    selected,
-    ownValues,
-    lowerModels,
-    slowerPairs,
-    onOrder: setOrder,
-    onSelect: setSelected,
-  };
+  const result = shown.data;
+  const isLoaded = result !== undefined || signalPath === undefined;
+  // The page renders every second, to update its clocks.
+  const rows = useMemo(() => (isLoaded ? listFleetRows({ report, result, own }) : []), [isLoaded, report, result, own]);
+  const { matching, summary } = useMemo(() => filterRows(rows, { models, task }), [rows, models, task]);
+  useScrollToLinkedRow(rows.length > 0);
+  const table = <Rows {...{ report, signalPath, version, result, rows, matching }} {...findings} />;
   return (
     <div class="model-results">
-      {available?.models ? (
-        <div class="period">
-          <Select name="Period of the table" value={period} options={PERIOD_LABELS} onChange={setPeriod} />
-          <span class="aside">{describeRounds(shown.data?.pooled)}</span>
-        </div>
-      ) : null}
-      {signalPath ? <Loaded from={shown}>{(result) => <Rows {...view} result={result} />}</Loaded> : <Rows {...view} />}
+      <TableControls
+        hasPeriods={available?.models !== undefined}
+        pooled={result?.pooled}
+        rows={rows}
+        filterSummary={rows.length > 0 ? summary : ''}
+      />
+      {signalPath ? <Loaded from={shown}>{() => table}</Loaded> : table}
     </div>
   );
+}
+
+/** Shows the row that a link opens, unless the reader or the browser has already scrolled. */
+function useScrollToLinkedRow(hasRows: boolean): void {
+  const hasScrolled = useRef(false);
+  useEffect(() => {
+    if (!hasRows || hasScrolled.current) return;
+    hasScrolled.current = true;
+    const button = document.querySelector('.model-results [aria-expanded="true"]');
+    if (button && scrollY === 0 && button.getBoundingClientRect().top > innerHeight / 2) button.scrollIntoView();
+  }, [hasRows]);
 }
 
 const orderBestFirst = (by: Order['by']): Order => ({
@@ -89,49 +89,39 @@ const orderBestFirst = (by: Order['by']): Order => ({
   isAscending: by === 'name' || COLUMNS[by].isLowerBetter === true,
 });
 
-function describeRounds(pooled: PublishedSignal['pooled']): string {
-  if (!pooled?.timestamps) return '';
-  const { rounds, timestamps, skipped } = pooled;
-  const dates = new Set([timestamps[timestamps.length - 1], timestamps[0]].map((time) => formatDate(time, 'short')));
-  const omitted = skipped.length > 0 ? `, without ${skipped.length} that cannot be combined` : '';
-  return `${formatRounds(rounds.length)}, ${[...dates].join(' to ')}${omitted}`;
-}
-
-interface RowsProps {
-  readonly report: RegressionReport | undefined;
-  readonly result?: PublishedSignal;
-  readonly own: OwnSuccess | undefined;
-  readonly order: Order;
-  readonly selected: string | undefined;
-  readonly ownValues: OwnValuesView | undefined;
-  readonly lowerModels: ModelsProps['lowerModels'];
-  readonly slowerPairs: ModelsProps['slowerPairs'];
-  readonly onOrder: (order: Order) => void;
-  readonly onSelect: (key: string | undefined) => void;
+interface RowsProps extends Omit<ModelsProps, 'round'> {
+  /** Changes with each new round. */
+  readonly version: string;
+  readonly result: PublishedSignal | undefined;
+  readonly rows: readonly FleetRow[];
+  /** The rows that match the filter. */
+  readonly matching: readonly FleetRow[];
 }
 
 function Rows({
   report,
+  signalPath,
+  version,
   result,
-  own,
-  order: chosen,
-  selected,
+  rows,
+  matching,
   ownValues,
   lowerModels,
   slowerPairs,
-  onOrder,
-  onSelect,
 }: RowsProps): JSX.Element {
-  // The page renders every second, to update its clocks.
-  const rows = useMemo(() => listFleetRows({ report, result, own }), [report, result, own]);
+  const { order: chosen = BUSIEST_FIRST, open } = useView();
   const gaps = useMemo(() => describeGaps(rows, report, result), [rows, report, result]);
-  const plots = useMemo(() => groupByTask(rows, BUSIEST_FIRST).flatMap((group) => buildTaskPlot(group) ?? []), [rows]);
+  const plots = useMemo(
+    () => groupByTask(matching, BUSIEST_FIRST).flatMap((group) => buildTaskPlot(group) ?? []),
+    [matching],
+  );
   const gapNote = gaps ? <p class="note">{gaps}</p> : null;
-  if (rows.length === 0) return <>{gapNote}</>;
+  if (matching.length === 0) return <>{gapNote}</>;
 
   const isGrouped = needsGroups(rows);
   const columns = listColumns(rows);
   const order = chosen.by === 'name' || columns.includes(chosen.by) ? chosen : orderBestFirst('name');
+  const onOrder = (changed: Order): void => changeView({ order: changed });
   const sortBy = (by: Order['by']): Pick<Column<Row>, 'order' | 'onSort'> =>
     by === order.by
       ? {
@@ -139,7 +129,7 @@ function Rows({
           onSort: () => onOrder({ by, isAscending: !order.isAscending }),
         }
       : { onSort: () => onOrder(orderBestFirst(by)) };
-  const shown = groupByTask(rows, order).flatMap((group) => group.slice(0, MAX_MODELS_PER_TASK));
+  const shown = arrangeRows(matching, order, open);
   const isSlower = (row: FleetRow): boolean =>
     slowerPairs?.some(({ model, task }) => model === row.name && task === row.task) ?? false;
   const renderName = (row: FleetRow): JSX.Element => (
@@ -147,8 +137,8 @@ function Rows({
       <button
         type="button"
         aria-label={isGrouped ? `${row.name}, ${row.task ?? 'all tasks'}` : undefined}
-        aria-expanded={getRowKey(row) === selected}
-        onClick={() => onSelect(getRowKey(row) === selected ? undefined : getRowKey(row))}
+        aria-expanded={getRowKey(row) === open}
+        onClick={() => changeView({ open: getRowKey(row) === open ? undefined : getRowKey(row) })}
       >
         {row.name}
       </button>
@@ -163,7 +153,7 @@ function Rows({
   // The own success replaces a phone's fixed latency column, so latency is the initial choice.
   const prefersLatency = chosen === BUSIEST_FIRST && columns.includes('own_success');
   const primary = (prefersLatency && findLatency(columns)) || findPrimary(columns, order);
-  const comparisonNote = explainComparison(rows, plots.length > 0);
+  const comparisonNote = explainComparison(matching, plots.length > 0);
   const titles = Object.fromEntries(columns.map((column) => [column, COLUMNS[column].title]));
   return (
     <>
@@ -187,11 +177,12 @@ function Rows({
         keyOf={getRowKey}
         groupOf={isGrouped ? getGroupTitle : undefined}
         noteOf={(row) =>
-          getRowKey(row) === selected ? (
+          getRowKey(row) === open ? (
             <ModelDetails
               row={row}
               isGrouped={isGrouped}
-              hasReport={report !== undefined}
+              signalPath={signalPath}
+              version={version}
               result={result}
               ownValues={ownValues}
             />
@@ -203,10 +194,10 @@ function Rows({
         ]}
       />
       {comparisonNote ? <p class="note">{comparisonNote}</p> : null}
-      {rows.length > shown.length ? (
+      {matching.length > shown.length ? (
         <p class="note">
-          The table shows the first {MAX_MODELS_PER_TASK} models of each task, and omits{' '}
-          {formatCount(rows.length - shown.length)}.
+          The table shows the first {MAX_MODELS_PER_TASK} models of each task, and any others that are marked or have
+          become worse. Use the filter to find the {formatCount(matching.length - shown.length)} that it omits.
         </p>
       ) : null}
       {ownValues && result?.pooled?.models ? (

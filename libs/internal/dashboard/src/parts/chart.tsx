@@ -8,7 +8,7 @@ export interface ChartLine {
   /** Standard errors. The band extends two standard errors to each side of the line. */
   readonly errors?: readonly (number | null)[];
   /** The edges of an asymmetric band, instead of `errors`. */
-  readonly band?: { readonly lows: readonly number[]; readonly highs: readonly number[] };
+  readonly band?: { readonly lows: readonly (number | null)[]; readonly highs: readonly (number | null)[] };
   /** One-based index into the style sheet's series colours. */
   readonly colour: number;
   readonly isDashed?: boolean;
@@ -17,6 +17,7 @@ export interface ChartLine {
 interface Props {
   /** A one-sentence description for screen readers. */
   readonly label: string;
+  readonly height?: number;
   readonly positions: readonly number[];
   readonly lines: readonly ChartLine[];
   readonly from?: number;
@@ -41,7 +42,7 @@ export function Chart(props: Props) {
   useEffect(() => {
     const element = container.current as HTMLDivElement;
     const plot = new UPlot(buildOptions(props, element), buildData(props), element);
-    const observer = new ResizeObserver(() => plot.setSize({ width: element.clientWidth, height: HEIGHT }));
+    const observer = new ResizeObserver(() => plot.setSize({ width: element.clientWidth, height: plot.height }));
     observer.observe(element);
     const scheme = matchMedia('(prefers-color-scheme: dark)');
     scheme.onchange = () => plot.redraw(true, true);
@@ -51,7 +52,9 @@ export function Chart(props: Props) {
       plot.destroy();
     };
   }, [content]);
-  return <div class="chart" ref={container} role="img" aria-label={props.label} />;
+  return (
+    <div class="chart" style={{ height: props.height ?? HEIGHT }} ref={container} role="img" aria-label={props.label} />
+  );
 }
 
 /** Converts each line to three uPlot series: the values, and the upper and lower edges of the error band. */
@@ -68,7 +71,7 @@ const buildData = ({ positions, lines, max = Infinity }: Props): UPlot.AlignedDa
 ];
 
 function buildOptions(
-  { lines, from, to, min = 0, max = Infinity, xSteps = DEFAULT_STEPS, xText, yText }: Props,
+  { height = HEIGHT, positions, lines, from, to, min = 0, max = Infinity, xSteps = DEFAULT_STEPS, xText, yText }: Props,
   element: HTMLElement,
 ): UPlot.Options {
   const style = getComputedStyle(element);
@@ -85,12 +88,17 @@ function buildOptions(
   };
   return {
     width: element.clientWidth,
-    height: HEIGHT,
+    height,
     legend: { show: false },
     cursor: { show: false },
     padding: [8, 24, 0, 0],
     scales: {
-      x: { time: false },
+      // uPlot would extend the axis around a single time by decades.
+      x: {
+        time: false,
+        range: (_plot, first, last) =>
+          positions.length > 1 ? [first, last] : [positions[0] - xSteps[0], positions[0] + xSteps[0]],
+      },
       y: { range: (_plot, lowest, highest) => padRange(from ?? lowest, to ?? highest, min, max) },
     },
     axes: [
@@ -103,14 +111,15 @@ function buildOptions(
         space: (_plot, _axis, _min, _max, width) => Math.min(90, width / 3),
         values: (_plot, at, _axis, _space, step) => at.map((position) => xText(position, step)),
       },
-      { ...axis, size: 52, space: 36, values: (_plot, at) => at.map(yText) },
+      { ...axis, size: 52, space: 0.18 * height, values: (_plot, at) => at.map(yText) },
     ],
     series: [
       {},
       ...lines.flatMap(({ colour: number, isDashed, values }): UPlot.Series[] => {
         const stroke = colour(`series-${number}`);
-        const isAlone = values.filter((value) => value !== null).length === 1;
-        const points = isAlone ? { show: true, size: 7, fill: stroke } : { show: false };
+        const isolated = listIsolated(values);
+        const fill = isDashed === true ? colour('surface') : stroke;
+        const points = { show: false, filter: () => (isolated.length > 0 ? isolated : null), size: 6, width: 1, fill };
         const side: UPlot.Series = { points: { show: false } };
         return [{ stroke, width: 2, points, ...(isDashed === true ? { dash: [4, 4] } : {}) }, side, side];
       }),
@@ -119,7 +128,33 @@ function buildOptions(
       series: [3 * i + 2, 3 * i + 3],
       fill: colour(`series-${number}`, '22'),
     })),
+    hooks: {
+      drawAxes: lines.map(
+        ({ colour: number }, i) =>
+          (plot) =>
+            drawBars(plot, i, colour(`series-${number}`, '66')()),
+      ),
+    },
   };
+}
+
+/** Lists the indices of the values between two gaps, through which no line passes. */
+const listIsolated = (values: readonly (number | null)[]): number[] =>
+  values.flatMap((value, i) => (value !== null && (values[i - 1] ?? values[i + 1] ?? null) === null ? i : []));
+
+/** Draws the interval of each isolated value as a bar, because its band has no width. */
+function drawBars(plot: UPlot, line: number, colour: string): void {
+  const [values, highs, lows] = plot.data.slice(3 * line + 1) as (number | null)[][];
+  const width = 3 * devicePixelRatio;
+  plot.ctx.save();
+  plot.ctx.fillStyle = colour;
+  for (const i of listIsolated(values)) {
+    const [high, low] = [highs[i], lows[i]];
+    if (high === null || low === null) continue;
+    const [top, bottom] = [high, low].map((edge) => plot.valToPos(edge, 'y', true));
+    plot.ctx.fillRect(plot.valToPos(plot.data[0][i], 'x', true) - width / 2, top, width, bottom - top);
+  }
+  plot.ctx.restore();
 }
 
 /** Pads the range of the y axis, so that a flat line is centred. */
