@@ -3,6 +3,7 @@ import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import { compatImports } from './tools/build/compat-imports.mjs';
 import { featureBoundary } from './tools/build/feature-boundary.mjs';
 import { libraries as publishedLibraries, locateLibrary } from './tools/build/published-libraries.cjs';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
@@ -425,7 +426,7 @@ export default tseslint.config(
     // A released export can never be removed, so entry points name each one.
     files: [
       'libs/internal/library/src/index.ts',
-      ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/{compat,internal}.ts`),
+      ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/{low-level,compat,internal}.ts`),
     ],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
@@ -438,8 +439,9 @@ export default tseslint.config(
       'no-restricted-syntax': [
         'error',
         {
-          selector: 'ExportAllDeclaration:not([source.value="./compat"][exportKind="value"][exported=null])',
-          message: "List each export by name. The only exception is `export * from './compat'`.",
+          selector:
+            'ExportAllDeclaration:not(:matches([source.value="./low-level"], [source.value="./compat"])[exportKind="value"][exported=null])',
+          message: "List each export by name. Use `export *` only for './low-level' and './compat'.",
         },
       ],
     },
@@ -467,6 +469,7 @@ export default tseslint.config(
     rules: { '@typescript-eslint/no-use-before-define': ['error', { functions: false, typedefs: false }] },
   },
   featureBoundary,
+  compatImports,
   ...protocolZones,
   ...nodeZones,
   ...authorityZones,

@@ -36,7 +36,7 @@ cpSync(join(root, 'examples'), join(pages, 'public/examples'), {
 process.env.VITE_EXTRA_EXTENSIONS = 'py';
 generate('node_modules/vitepress/bin/vitepress.js', 'build', '.');
 
-// Give TypeDoc one program with only the public exports, because an index also re-exports its compat.ts.
+// Give TypeDoc one program with only the public exports, because an index also re-exports low-level.ts and compat.ts.
 const entryPoints = join(root, 'tmp/reference');
 rmSync(entryPoints, { recursive: true, force: true });
 mkdirSync(entryPoints, { recursive: true });

@@ -33,7 +33,7 @@ export const exceptions = [
   {
     reason: 'Released versions of the client export the schemas of routing and priors.',
     files: [
-      'libs/client/src/compat.ts',
+      'libs/client/src/{low-level,compat}.ts',
       'libs/client/src/router-node/{local-priors,replies,router-node-client,status}.ts',
     ],
   },

@@ -15,4 +15,5 @@ export {
   type TransportOptions,
 } from '@secagg/coordinator-api';
 
+export * from './low-level';
 export * from './compat';

@@ -6,4 +6,5 @@ export { type AtRest, atRest } from './at-rest';
 export { hkdf } from './hkdf';
 export { wipe } from './wipe';
 
+export * from './low-level';
 export * from './compat';

@@ -21,4 +21,5 @@ export type { Cost } from './accountant/round-cost';
 export type { ChargeKey, DayTotal, LedgerEvent, LedgerState, OpenCharge } from './ledger/state';
 export type { Budget, Protection } from './ledger/window';
 
+export * from './low-level';
 export * from './compat';

@@ -1,365 +1,95 @@
 /**
- * Exports that are not part of the documented API. This is not dead code. The services and the CLI are built on them:
- * for example, a node calls `checkRound` before it joins a round. The published types declare these names deprecated,
- * but only to discourage their use outside Secagg. The build exempts the types that this library's documented API
- * refers to.
+ * Names that earlier releases exported, and that no other app or library of Secagg imports. This library may still use
+ * them itself, and tests and tools may import them.
  *
- * Earlier releases exported every name here, so none can be removed. Do not add to the list: a new public name belongs
- * in `index.ts`, and a new name for Secagg's own projects in `internal.ts`.
- *
- * The list stays in one file despite its length, because an index may re-export only `./compat`.
+ * This list is frozen: do not add or delete a name. If the product needs one again, move it to `low-level.ts`.
  */
-
-// Shared by all roles: steps, named checks and signed documents.
-export type { Role, Step, Transitions } from './core/role';
-export { type CheckName, checkOf, ensure } from './core/checks/check';
-export { hex, type Identity, isSignedBy, openDocument, sameBytes, signDocument } from './core/wire/documents';
 
 // The fleet: its authority, certificates, enrolment and freshness.
 export {
   allowsVersion,
   authorityKeys,
-  authorityKeysOf,
   authorityOf,
-  certificateOf,
   checkClusterMember,
   checkFleetCurrent,
-  clusterPolicy,
-  corruptCandidates,
-  type FleetDocuments,
-  type FleetView,
-  isClusterMember,
   isRevokedSince,
-  leastColluders,
-  ownKey,
   rivalHandOvers,
-  verifyFleet,
 } from './core/fleet/fleet-view';
-export {
-  type Authority,
-  type CertificateRequest,
-  clusterTerms,
-  type ClusterTerms,
-  createAuthority,
-  handOver,
-  issueCertificate,
-  policyTerms,
-  type PolicyTerms,
-  type RequiredPolicyTerms,
-  type RosterTerms,
-  signPolicy,
-  signRoster,
-} from './core/fleet/authority';
-export {
-  askToEnrol,
-  askToRenew,
-  type InvitationTerms,
-  invitationText,
-  invite,
-  isEnrolled,
-  isRenewalDue,
-  LONGEST_INVITATION_MS,
-  parseInvitation,
-  renewsAt,
-  type VerifiedEnrolment,
-  verifyEnrolment,
-} from './core/fleet/enrolment';
-export { certificateProblem, clusterUnknown, documentProblems, nameProblems } from './core/fleet/fleet-problems';
-export {
-  checkFresh,
-  documentHash,
-  documentsReport,
-  type FreshnessKeyRequest,
-  freshnessLeft,
-  freshnessOf,
-  freshnessProblem,
-  type FreshnessState,
-  type FreshnessStatus,
-  type FreshnessTaken,
-  isSameProof,
-  type Knowing,
-  lendFreshnessKey,
-  secondsLeft,
-  signFreshness,
-  signFreshnessWithKey,
-  type StatementTerms,
-  storedFreshness,
-  takeFreshness,
-  type VerifiedFreshness,
-  verifyFreshness,
-} from './core/fleet/freshness';
-export {
-  authorityOfRecord,
-  evolveFleet,
-  type FleetUpdated,
-  sameDocument,
-  updateFleet,
-} from './core/fleet/update-fleet';
-export { namedView, viewOfRound } from './core/fleet/view-of-round';
+export { freshnessLeft } from './core/fleet/freshness';
+export { evolveFleet } from './core/fleet/update-fleet';
+export { viewOfRound } from './core/fleet/view-of-round';
 
 // Epochs and rounds: verifying their terms, planning them and deciding them.
-export {
-  checkEpochTerms,
-  deriveEpoch,
-  epochHash,
-  isCurrent,
-  isWithinReach,
-  MAX_NUMBER_GAP,
-  serveTogether,
-  type VerifiedEpoch,
-  verifyEpoch,
-} from './core/epoch/verified-epoch';
+export { checkEpochTerms, MAX_NUMBER_GAP } from './core/epoch/verified-epoch';
 export {
   agreement,
-  type AnnouncedRound,
   areEnoughGroups,
   checkRoundTime,
-  configHash,
   deriveRound,
   groupOf,
   isUsable,
-  MIN_ROBUST_GROUPS,
-  ofRoundKey,
-  openAnnouncement,
   reachesMinimum,
-  readAnnouncement,
   roundBinding,
-  roundKey,
-  roundToAbort,
   type SetRules,
-  type VerifiedRound,
-  verifyAnnouncement,
 } from './core/round/verified-round';
 export {
-  bitOf,
   checkDecided,
-  type CheckedHeader,
   checkEnoughGroups,
   checkHeader,
   checkOrder,
   checkReporters,
-  type ContributionSet,
-  type DecidedGroup,
   decisionHash,
   decisionOf,
   deriveSet,
-  headerHash,
   headerHashOf,
   headersRoot,
   openReport,
   readyBody,
   reportsHash,
-  type VerifiedDecision,
-  verifyDecision,
   verifyVote,
 } from './core/round/decision';
-export { type LayoutPlan, planLayout } from './core/round/planned-layout';
-export { chooseSuite, largestTranscript, type TranscriptShape } from './core/round/choose-suite';
-export { planInputs, type PlannedInputs } from './core/verified-inputs/terms';
+export { largestTranscript } from './core/round/choose-suite';
 
 // Privacy costs, budgets and schedules.
-export {
-  breaksPromise,
-  checkLimits,
-  clusterBudget,
-  effectiveBudget,
-  type ExactRound,
-  protectionStatement,
-  type RoundLimits,
-  type RouterLimits,
-} from './core/round/budget';
 export {
   createPolicyCheck as allowIn,
   chargeEndMs,
   checkClipNorm,
   honestQuorum,
   LONGEST_CHARGE_DAYS,
-  noiseStdDevUnits,
   noiseVariance,
-  roundCost,
-  type RoundPrivacyCost,
   withNoise,
-  withPrivacyErrors,
   worstCaseRho,
   worstCaseUnits,
 } from './core/round/privacy';
-export { type Schedule, scheduleAdvice, type ScheduleAdvice } from './core/round/schedule-advice';
 
 // The router's role.
-export {
-  checkRound,
-  evidenceOfSecondAnnouncement,
-  isAnnounced,
-  observeRound,
-  quarantinedUntil,
-  receiveQuarantine,
-} from './core/router/check-round';
-export {
-  buildContribution,
-  type BuiltContribution,
-  contribute,
-  prepareContribution,
-  receiveReceipt,
-  recordContribution,
-} from './core/router/contribute';
-export {
-  answeredRound,
-  openingShown,
-  participationOf,
-  type ProvenDecision,
-  settleAborted,
-  settleAttested,
-  settleByProof,
-  type SettledRound,
-  settlePublished,
-  settleUndecided,
-} from './core/router/settle';
-export { evolveRouter, routerRole } from './core/router/role';
-export {
-  emptyRouter,
-  type Participation,
-  type RoundOutcome,
-  type RouterContext,
-  type RouterEvent,
-  type RouterState,
-  type ToldQuarantine,
-} from './core/router/state';
+export { contribute } from './core/router/contribute';
+export { participationOf } from './core/router/settle';
+export { evolveRouter } from './core/router/role';
+export { emptyRouter } from './core/router/state';
 
 // The committee member's role.
-export { answer, attestOutcome, takeTransfers, transferSeeds } from './core/member/answer';
-export { askedToAbort, decidedSet, report, voteAbort, voteReady } from './core/member/vote';
-export {
-  checkClosing,
-  type CheckedView,
-  EarlyViews,
-  type OpenedViews,
-  openViews,
-  viewChecker,
-  wipeSeeds,
-} from './core/member/check-views';
-export { checkEpochReach, epochsToErase, ownEpoch, signEpoch, takeSeat } from './core/member/epochs';
-export { evolveMember, memberRole } from './core/member/role';
-export {
-  emptyMember,
-  type EpochSecrets,
-  type MemberContext,
-  type MemberEvent,
-  type MemberRound,
-  type MemberSeat,
-  type MemberState,
-} from './core/member/state';
+export { evolveMember } from './core/member/role';
+export { emptyMember } from './core/member/state';
 
 // The coordinator's role.
-export { announceRound, planRound, type RoundPlan } from './core/coordinator/announce-round';
-export {
-  answerTurn,
-  attestedOutcome,
-  decidedRouters,
-  isOpenable,
-  isToAttest,
-  leftOut,
-  publishRound,
-  receiveAnswer,
-  receiveOutcome,
-  receiveTransfer,
-} from './core/coordinator/open-sums';
+export { planRound } from './core/coordinator/announce-round';
+export { decidedRouters, isToAttest } from './core/coordinator/open-sums';
 export { buildTranscript } from './core/coordinator/transcripts';
-export {
-  type AcceptedElsewhere,
-  checkContribution,
-  receiveContribution,
-} from './core/coordinator/receive-contribution';
-export {
-  encodeMemberViews,
-  memberViews,
-  showContribution,
-  type ShownContribution,
-  signClosing,
-} from './core/coordinator/member-views';
-export {
-  acceptedContribution,
-  acceptedHeader,
-  acceptedParts,
-  type StoredContributions,
-  storedParts,
-} from './core/coordinator/round-helpers';
-export { receiveEnrolment, waitingEnrolments } from './core/coordinator/enrolments';
-export { epochInForce, receiveEpochSignature, receiveSeat, releaseEpochs, startEpoch } from './core/coordinator/epochs';
-export { allocatedRho, checkRoom, clusterLedger } from './core/coordinator/ledger';
-export {
-  highestRoundNumber,
-  learnOfAnnouncement,
-  newestEpoch,
-  type RestoredFrom,
-  resumeFromBackup,
-} from './core/coordinator/numbering';
-export { pastRounds } from './core/coordinator/past-rounds';
-export { receiveReport, receiveVote, tickRound } from './core/coordinator/decide-round';
-export { coordinatorRole, evolveCoordinator } from './core/coordinator/role';
-export {
-  applyMisbehaviour,
-  checkStanding,
-  evidenceOfLiars,
-  isExcluded,
-  misbehaviourKey,
-  provenQuarantineEnd,
-  recordMisbehaviour,
-} from './core/coordinator/standing';
-export {
-  type CheckedContribution,
-  type CoordinatorContext,
-  type CoordinatorEvent,
-  type CoordinatorState,
-  type CoordinatorTimings,
-  emptyCoordinator,
-  epochOf,
-  type EpochState,
-  type EpochTerms,
-  type Fruitless,
-  type Numbering,
-  type PastRounds,
-  type PieceState,
-  roundOf,
-  type RoundState,
-  type WaitingEnrolment,
-} from './core/coordinator/state';
-export { type MemberKnows, workFor } from './core/coordinator/work';
-export { disputedRouters, evidenceOfDisputes } from './core/coordinator/disputes';
+export { memberViews } from './core/coordinator/member-views';
+export { storedParts } from './core/coordinator/round-helpers';
+export { newestEpoch } from './core/coordinator/numbering';
+export { evolveCoordinator } from './core/coordinator/role';
+export { applyMisbehaviour, checkStanding, provenQuarantineEnd } from './core/coordinator/standing';
+export { emptyCoordinator, epochOf } from './core/coordinator/state';
 
 // Results of rounds, and totals over cohorts.
-export type { AuditedRound, OpenedRound, OpenedSums } from './core/result/audited-round';
-export {
-  groupScores,
-  type OpenedResult,
-  publishedResult,
-  publishedResultBytes,
-  type RobustReport,
-  roundEvidence,
-  suspicionEvent,
-} from './core/result/published-result';
-export { decodeVectorSum, type VectorSummary } from './core/result/vector-result';
-export {
-  addUp,
-  catalogueOf,
-  checkTotal,
-  largestOf,
-  noiseOf,
-  openTotal,
-  signTotal,
-  sumsOfRound,
-  verifyCohortRound,
-} from './cohorts/cohort-sums';
+export { groupScores, publishedResultBytes } from './core/result/published-result';
+export { verifyCohortRound } from './cohorts/cohort-sums';
 
 // Auditing transcripts.
-export { auditInSteps } from './auditor/audit-round';
-export {
-  type AuditedFiles,
-  auditFiles,
-  type JoinedTranscript,
-  joinTranscript,
-  splitTranscript,
-  type TranscriptFiles,
-} from './auditor/transcript-files';
+export { type JoinedTranscript, joinTranscript } from './auditor/transcript-files';
 
 // Evidence of misbehaviour.
 export {
@@ -368,72 +98,29 @@ export {
   encodeEvidence,
   evidenceOfTwo,
   type EvidenceParts,
-  type Misbehaviour,
-  ProvenMisbehaviour,
   refuseSecond,
   signedCertificate,
-  verifyEvidence,
 } from './accountability/evidence/verify-evidence';
-export {
-  isHonoured,
-  receiptEvidence,
-  type ReceiptNotHonoured,
-  verifyReceiptEvidence,
-} from './accountability/evidence/receipt-not-honoured';
 
 // Proofs of a round's decision, its outcome and a contribution's inclusion.
-export { falselyAttested, verifyAttestedOutcome } from './accountability/proofs/attested-outcome';
-export {
-  type DecidedRound,
-  decisionProofOf,
-  proofOfRound,
-  verifyDecidedRound,
-  verifyDecisionProof,
-} from './accountability/proofs/decision-proof';
-export {
-  decidedList,
-  type DecidedList,
-  type DecidedParts,
-  inclusionProof,
-  listOfTranscript,
-  type VerifiedInclusion,
-  type VerifiedStanding,
-  verifyInclusionProof,
-  verifyStanding,
-} from './accountability/proofs/inclusion-proof';
-export { observeAttested, type ObservedRound, type Observer } from './accountability/proofs/observed-outcome';
+export { verifyAttestedOutcome } from './accountability/proofs/attested-outcome';
+export { verifyStanding } from './accountability/proofs/inclusion-proof';
 
 // Robust aggregation: judging groups and identifying suspects.
-export { type CombinedGroups, combineGroups, type RobustCombination } from './accountability/robust/combine';
-export { type ExaminedGroups, examineGroups, type GroupScore } from './accountability/robust/examine';
-export type { GroupSums, Implausibility, ImplausibleGroup } from './accountability/robust/plausibility';
+export { type CombinedGroups, combineGroups } from './accountability/robust/combine';
+export { type ExaminedGroups, examineGroups } from './accountability/robust/examine';
+export type { GroupSums } from './accountability/robust/plausibility';
 export {
   binomialUpperTail,
-  chanceOf,
-  type ClusterRecord,
-  ERROR_PROBABILITY,
   evolveSuspicion,
-  type KeptRecord,
-  MIN_ROUNDS,
-  noRounds,
   noSuspicion,
-  quarantineEnd,
-  recordOf,
-  recordRound,
-  type RecordTerms,
-  type RouterRecord,
   type Suspect,
-  type SuspectOptions,
   suspects,
-  type SuspicionEvent,
   type SuspicionState,
 } from './accountability/robust/cluster-record';
 
 // Parties that run in one process.
-export { LocalFleet, type LocalFleetOptions } from './local/local-fleet';
-export { LocalCoordinator } from './local/local-coordinator';
-export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-member';
-export { LocalRouter } from './local/local-router';
+export { runCommittee } from './local/local-member';
 export { fromEncryptedContribution, toEncryptedContribution } from './local/contribution-json';
 
 // Aliases for names that earlier releases exported.

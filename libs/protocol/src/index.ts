@@ -1,7 +1,8 @@
 // To use the library, start with `createSecureAggregationKeys` and the two aggregator classes.
 //
 // To read the protocol, start with its roles in `core/router`, `core/coordinator` and `core/member`. The auditor is in
-// `auditor`. The classes in `local` wrap those roles, and `compat.ts` and `internal.ts` export them for the services.
+// `auditor`. The classes in `local` wrap those roles, and `low-level.ts` and `internal.ts` export them for the
+// services.
 export { createSecureAggregationKeys, type SecureAggregationKeys } from './local/secure-aggregation-keys';
 export { type SecureAggregationOptions } from './local/secure-aggregation-options';
 export {
@@ -25,4 +26,5 @@ export { LocalVectorFleet, type LocalVectorFleetOptions, type LocalVectorResult 
 export { auditTranscript } from './auditor/audit-round';
 export { decodeAuthorityKey } from './auditor/transcript-files';
 
+export * from './low-level';
 export * from './compat';

@@ -1,207 +1,41 @@
 /**
- * Exports that are not part of the documented API. This is not dead code. The services, the CLI and the other libraries
- * import most of them, such as `joinKey` and `encodeCanonical`. The published types declare these names deprecated, but
- * only to discourage their use outside Secagg. The build exempts the types that this library's documented API refers
- * to.
+ * Names that earlier releases exported, and that no other app or library of Secagg imports. This library may still use
+ * them itself, and tests and tools may import them.
  *
- * Earlier releases exported every name here, so none can be removed. Do not add to the list: a new public name belongs
- * in `index.ts`, and a new name for Secagg's own projects in `internal.ts`.
+ * This list is frozen: do not add or delete a name. If the product needs one again, move it to `low-level.ts`.
  */
 
-// Errors, readiness and checks of JSON input.
-export { problems, unlessRefused } from './problems';
-export {
-  type CoordinatorReason,
-  coordinatorReasons,
-  type NotReady,
-  parentReasons,
-  putOffReasons,
-  type RouterNodeReason,
-  routerNodeReasons,
-} from './readiness';
-export { missingFieldMessage, withoutNulls } from './input';
-export { checkJsonStructure, MAX_JSON_DEPTH } from './json-structure';
-
 // Signals, observations and the names of model–task pairs.
-export {
-  compareKeys,
-  joinKey,
-  MAX_KEY_LENGTH,
-  modelSchema,
-  printableText,
-  signalKeySchema,
-  taskSchema,
-} from './signal/key';
-export { costPerToken } from './signal/observation';
-export { createSignalSchema, MAX_SIGNAL_KEYS } from './signal/signal';
+export { MAX_KEY_LENGTH } from './signal/key';
+export { MAX_SIGNAL_KEYS } from './signal/signal';
 
 // Layouts: encoding signals and vectors as integers, and decoding their sums.
-export {
-  accumulate,
-  type Accumulated,
-  type EncodedSignal,
-  encodeObservation,
-  encodeSignal,
-  encodeValue,
-  requestNorm,
-} from './layout/encode';
-export { type DecodeOptions, decodeSums, DEFAULT_WITHHOLD_BELOW, EntryBuilder } from './layout/decode';
-export {
-  DEFAULT_ROUND_PLAN,
-  DEFAULT_TASKS,
-  defaultFields,
-  getAdaptiveMinimum,
-  QUALITY_FIELD_OPTIONS,
-  unitsPerRequest,
-} from './layout/default-fields';
-export {
-  DENOMINATOR,
-  FIELD_NAMES,
-  fieldListProblem,
-  fieldMagnitude,
-  fieldSpecSchema,
-  MAX_UNITS,
-} from './layout/fields';
-export {
-  keyIndex,
-  layoutDimension,
-  MAX_LAYOUT_KEYS,
-  MAX_WORD_BITS,
-  NOISE_TAIL_STD_DEVS,
-  requiredWordBits,
-  roundLayoutSchema,
-  wordBitsFor,
-  type WordBitsInput,
-} from './layout/layout';
-export { withholdNoisyValues } from './layout/noisy-values';
-export {
-  computeUnitNorm,
-  createVectorLayout,
-  decodeVector,
-  encodeVector,
-  getVectorResolution,
-  getVectorShape,
-  MAX_L2_BOUND,
-  MAX_VECTOR_LENGTH,
-  measureVector,
-  MIN_L2_BOUND,
-  parseVector,
-  type VectorClipping,
-  type VectorFormat,
-  vectorFromBytes,
-  type VectorLayout,
-  vectorLayoutSchema,
-  vectorToBytes,
-} from './layout/vector';
+export { accumulate, type Accumulated, type EncodedSignal, encodeSignal, encodeValue } from './layout/encode';
+export { FIELD_NAMES, fieldSpecSchema, MAX_UNITS } from './layout/fields';
+export { roundLayoutSchema } from './layout/layout';
+export { vectorLayoutSchema } from './layout/vector';
 
 // Canonical CBOR, and the building blocks of messages.
-export { decodeCanonical, encodeCanonical, Encoded, itemsIn, viewCanonical } from './codec/canonical-cbor';
 export { defineMessage, type MessageOptions } from './messages/define';
-export {
-  clusterHash,
-  fleetId,
-  isStrictlyIncreasing,
-  maxCommittee,
-  maxPieces,
-  partyId,
-  protocolVersion,
-  signedMessage,
-  signedSchema,
-} from './messages/fields';
+export { maxPieces, protocolVersion, signedSchema } from './messages/fields';
 
 // Messages about the fleet and its epochs.
-export {
-  certificateMessage,
-  enrolmentMessage,
-  enrolmentRequestMessage,
-  type FleetDocumentsBody,
-  fleetDocumentsMessage,
-  type HandOver,
-  type HandOverBody,
-  handOverMessage,
-  invitationMessage,
-  type InvitationToken,
-  invitationTokenMessage,
-  policyMessage,
-  role,
-  type Role,
-  rosterMessage,
-} from './messages/fleet';
-export { freshnessKeyMessage, freshnessMessage, freshnessProofMessage } from './messages/freshness';
-export { type OperatorRequest, operatorRequestMessage, type RoundOverrides } from './messages/operator';
-export {
-  epochCertificateMessage,
-  epochCertificateSchema,
-  epochMessage,
-  epochSignatureMessage,
-  seatMessage,
-} from './messages/epoch';
+export { type FleetDocumentsBody, role } from './messages/fleet';
+export { epochCertificateSchema } from './messages/epoch';
 
 // Messages of a round, and totals over cohorts.
 export {
   abortReason,
   type AbortRequest,
-  abortRequestMessage,
-  type Answer,
-  answerBodyMessage,
-  answerMessage,
   type Closing,
-  closingMessage,
-  combination,
-  contributionMessage,
-  decisionMessage,
   decisionSchema,
-  headerMessage,
-  type MemberView,
-  memberViewsMessage,
-  type Outcome,
-  outcomeMessage,
-  type PieceSum,
   pieceSumSchema,
-  proposalMessage,
-  quarantineMessage,
-  type QuarantineNotice,
-  type Receipt,
-  receiptMessage,
-  reportMessage,
-  roundConfigMessage,
   type RoundPrivacy,
-  type SealedBox,
   sealedBoxSchema,
-  transferMessage,
-  voteBodyMessage,
-  voteMessage,
 } from './messages/round';
-export { openRoundMessage, roundPhase, roundStatusMessage, type WorkItem, workMessage } from './messages/work';
-export {
-  cohortRoundMessage,
-  type CohortSums,
-  cohortSumsMessage,
-  type CountedRound,
-  type Total,
-  totalMessage,
-} from './messages/total';
 
 // Evidence and proofs.
-export {
-  type Evidence,
-  evidenceKind,
-  evidenceMessage,
-  type ReceiptEvidence,
-  receiptEvidenceMessage,
-} from './messages/evidence';
-export {
-  attestedOutcomeMessage,
-  decisionProofMessage,
-  type HeaderLeaf,
-  inclusionProofMessage,
-  MAX_TRANSCRIPT_BYTES,
-  type Standing,
-} from './messages/transcript';
-
-// The coordinator's JSON documents.
-export { clusterCatalogueSchema } from './cluster-catalogue';
-export { suspicionReportSchema } from './suspicion-report';
+export { MAX_TRANSCRIPT_BYTES } from './messages/transcript';
 
 // Aliases for names that earlier releases exported.
 export { missingFieldMessage as sayWhatIsMissing } from './input';

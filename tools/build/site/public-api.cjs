@@ -1,21 +1,22 @@
 /**
  * Lists a library's exports, and is the TypeDoc plugin that shares their examples. A library's index.ts names its public
- * exports, and its compat.ts names the undocumented exports of earlier releases.
+ * exports. Two frozen lists name its undocumented exports: low-level.ts those that the product uses, and compat.ts the
+ * rest.
  */
 const { readFileSync } = require('node:fs');
 
 const COMMENT = /\/\*.*?\*\/|\/\/[^\n]*/gs;
 const EXPORT_LIST = /export (?:type )?\{([^}]*)\} from '[^']+';/g;
-const COMPAT_EXPORT = "export * from './compat';";
+const FROZEN_LIST = /export \* from '\.\/(?:low-level|compat)';/g;
 
 /**
- * @param {string} file a library's index.ts or compat.ts
+ * @param {string} file a library's index.ts, low-level.ts or compat.ts
  * @returns {string[]} the exports that the file itself names
  * @throws if the file contains a statement that could export any other name
  */
 function listNamedExports(file) {
   const source = readFileSync(file, 'utf8').replace(COMMENT, '');
-  const otherCode = source.replace(EXPORT_LIST, '').replace(COMPAT_EXPORT, '').trim();
+  const otherCode = source.replace(EXPORT_LIST, '').replace(FROZEN_LIST, '').trim();
   if (otherCode !== '') throw new Error(`${file}: expected only lists of re-exported names, got ${otherCode}`);
   // The last word of each entry is the exported name, as in `type A as B`.
   return [...source.matchAll(EXPORT_LIST)].flatMap(([, entries]) => entries.match(/\w+(?=\s*(,|$))/g) ?? []);

@@ -6,7 +6,7 @@ import {
   certificateOf,
   type CoordinatorState,
   type EpochState,
-  isOfNow,
+  isCurrent,
   startEpoch,
   verifyEpoch,
 } from '@secagg/protocol';
@@ -40,7 +40,7 @@ export function epochNeeded(
   // If the policy shortens the lifetime, a longer lead time would replace every epoch as soon as it has formed.
   const renewBeforeMs = Math.min(settings.renewBeforeMs, view.policy.committee.max_epoch_ms / 2);
   if (epoch.body.not_after_ms - nowMs < renewBeforeMs) return 'the epoch is about to expire';
-  if (!isOfNow(view, epoch.body, nowMs))
+  if (!isCurrent(view, epoch.body, nowMs))
     return 'the epoch expires too far in the future; a clock was ahead when it was created';
   for (const { id } of epoch.body.members) {
     try {

@@ -12,4 +12,5 @@ export { addStatistics, noOwnStatistics, type OwnStatistics, type RequestOutcome
 export { type PublishedPriors } from './trial/published-priors';
 export { type Exported, type PriorsPack, type TaskMapping, toLitellm, toSemanticRouter } from './pack';
 
+export * from './low-level';
 export * from './compat';

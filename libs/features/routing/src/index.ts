@@ -15,4 +15,5 @@ export { type RoutedAnswer, UsageLedger } from './report/usage-ledger';
 export { type CandidateEstimate } from './report/usage-totals';
 export { type UsagePeriod, type UsageReport } from './report/usage-schemas';
 
+export * from './low-level';
 export * from './compat';

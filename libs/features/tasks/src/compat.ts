@@ -1,13 +1,12 @@
 /**
- * Exports that are not part of the documented API. This is not dead code. The node's parser of reports imports
- * `SAFE_TASKS`, and the study that trains the weights imports the others.
+ * Names that earlier releases exported, and that no other app or library of Secagg imports. This library may still use
+ * them itself, and tests and tools may import them.
  *
- * Earlier releases exported every name here, so none can be removed. Do not add to the list: a new public name belongs
- * in `index.ts`.
+ * This list is frozen: do not add or delete a name. If the product needs one again, move it to `low-level.ts`.
  */
 
 // The classifier's labels and tasks.
-export { type Label, LABELS, SAFE_TASKS } from './find-task';
+export { type Label, LABELS } from './find-task';
 
 // The classifier's features and weights.
 export { FEATURE_BITS, featuresOf, type StoredWeights } from './weights';

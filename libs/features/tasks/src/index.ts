@@ -1,3 +1,4 @@
 export { findTask, type Task, TASKS } from './find-task';
 
+export * from './low-level';
 export * from './compat';

@@ -23,8 +23,9 @@ function readLibrary(name: string) {
   const source = readSource(name) + (name === 'client' ? readSource('coordinator-api') : '');
   const declaration = (value: string) => `export (async )?(function|class|const) ${value}\\b`;
   const documented = listNamedExports(locate(name, 'src/index.ts'));
-  const compatFile = locate(name, 'src/compat.ts');
-  const frozen = existsSync(compatFile) ? listNamedExports(compatFile) : [];
+  const frozen = ['low-level.ts', 'compat.ts']
+    .map((file) => locate(name, 'src', file))
+    .flatMap((file) => (existsSync(file) ? listNamedExports(file) : []));
   const values = documented.filter((value) => new RegExp(`^${declaration(value)}`, 'm').test(source));
   const undocumented = values.filter((value) => !new RegExp(`\\*/\n${declaration(value)}`).test(source));
   const examples = [...source.matchAll(/^ \* @example\n \* ```ts\n(.*?)^ \* ```$/gms)].map(([, code]) =>
@@ -52,9 +53,10 @@ describe.each(published)('@secagg/$name', ({ name, documented, frozen, values, u
     expect(frozen.filter((exported) => !released.has(exported))).toEqual([]);
   });
 
-  // An export of the index would silently hide one of the same name in compat.ts.
-  it('lists no name as both public and frozen', () => {
-    expect(frozen.filter((exported) => documented.includes(exported))).toEqual([]);
+  // An export of the index would silently hide one of the same name in a frozen list.
+  it('lists each name in only one of index.ts, low-level.ts and compat.ts', () => {
+    const names = [...documented, ...frozen];
+    expect(names.filter((exported, index) => names.indexOf(exported) !== index)).toEqual([]);
   });
 
   it('has TSDoc and an example for each of them', () => {
