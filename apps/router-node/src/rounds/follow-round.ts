@@ -124,7 +124,7 @@ export class RoundFollower {
     const inclusion = (this.inclusion ??= await checkInclusion(router, wait, signal));
     // Only the transcript shows why this node was left out.
     if (inclusion !== 'no-receipt' && inclusion?.standing.kind === 'included' && !this.needsTranscript) {
-      const attested = await fetchAttested(router, wait, false, signal);
+      const attested = await fetchAttested(router, wait, { includesTerms: false }, signal);
       if (attested && (await settleFromOutcome(router, key, attested, inclusion, signal))) return;
       this.needsTranscript = attested !== undefined;
     }

@@ -4,11 +4,19 @@ import {
   observeAttested,
   observeRound as verifyObserved,
   ofRoundKey,
+  type OpenedSums,
   proofOfRound,
   verifyDecidedRound,
 } from '@secagg/protocol';
 import { countDecided } from '@secagg/protocol/internal';
-import { certificateMessage, type DecisionProof, rosterMessage, roundConfigMessage, type Signed } from '@secagg/schema';
+import {
+  type AttestedOutcome,
+  certificateMessage,
+  type DecisionProof,
+  rosterMessage,
+  roundConfigMessage,
+  type Signed,
+} from '@secagg/schema';
 import { audit } from '../fleet/audit';
 import { chargeIfForgotten, isProvenAbsent } from './forgotten-rounds';
 import { OutcomeWait, type RoundSize } from './outcome-wait';
@@ -23,46 +31,82 @@ import {
 } from './results';
 import { type RouterParts, getRouterState } from './router-parts';
 
+type Outcome = 'verified' | 'before-admission';
+
 /**
  * Uses the attested outcome if possible, and otherwise the full transcript.
  * @throws SecaggError if the transcript is unavailable or invalid
  */
-export async function observeRound(
-  router: RouterParts,
-  key: string,
-  signal: AbortSignal,
-): Promise<'verified' | 'before-admission'> {
-  const { client, contact, store, now } = router;
-  const { cluster, round } = ofRoundKey(key);
-  const newest = () => store.aggregates.latestRound(cluster) ?? 0;
+export async function observeRound(router: RouterParts, key: string, signal: AbortSignal): Promise<Outcome> {
   const wait = new OutcomeWait(router, key, () => fetchSize(router, key, signal));
-  const attested = await fetchAttested(router, wait, true, signal);
-  const storeAttested = async (): Promise<boolean> => {
-    if (!attested?.terms) return false;
-    await refreshFor(router, attested.terms.announcement, signal);
-    // Only the transcript shows whether an earlier roster included this node.
-    const { roster_version: version } = roundConfigMessage.decode(attested.terms.announcement.body);
-    if (version < getRouterState(router).view.roster.version) return false;
-    const opened = observeAttested(getRouterState(router), attested, { cluster, round }, newest(), now());
-    const result = buildResult(router, opened, false);
-    if (needsRecord(result)) return false;
-    const { documents } = getRouterState(router).view;
-    if (!(await isProvenAbsent(router, wait, opened, signal))) return false;
-    await store.unlocked();
-    storeObserved(router, key, result, proofOfRound(documents, opened.round, opened.decision));
-    return true;
-  };
-  if (await tryAttested(router, key, signal, storeAttested)) return 'verified';
+  const attested = await fetchAttested(router, wait, { includesTerms: true }, signal);
+  const isStored = await tryAttested(router, key, signal, () => observeFromOutcome(router, wait, attested, signal));
+  return isStored ? 'verified' : observeFromTranscript(router, key, signal);
+}
+
+/**
+ * @returns false if the full transcript is needed
+ * @throws SecaggError if the outcome is invalid
+ */
+async function observeFromOutcome(
+  router: RouterParts,
+  wait: OutcomeWait,
+  attested: AttestedOutcome | undefined,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (!attested?.terms) return false;
+  await refreshFor(router, attested.terms.announcement, signal);
+  // Only the transcript shows whether an earlier roster included this node.
+  if (namesEarlierRoster(router, attested.terms.announcement)) return false;
+  const opened = verifyOutcome(router, wait.key, attested);
+  const result = buildResult(router, opened, { isOurs: false });
+  if (needsRecord(result)) return false;
+  return storeIfAbsent(router, wait, opened, result, signal);
+}
+
+const namesEarlierRoster = (router: RouterParts, announcement: Signed): boolean =>
+  roundConfigMessage.decode(announcement.body).roster_version < getRouterState(router).view.roster.version;
+
+function verifyOutcome(router: RouterParts, key: string, attested: AttestedOutcome): OpenedSums {
+  const { cluster, round } = ofRoundKey(key);
+  const latest = getLatestRound(router, cluster);
+  return observeAttested(getRouterState(router), attested, { cluster, round }, latest, router.now());
+}
+
+/** @returns false, without storing the result, unless the round provably lacks a contribution of this node */
+async function storeIfAbsent(
+  router: RouterParts,
+  wait: OutcomeWait,
+  opened: OpenedSums,
+  result: Result,
+  signal: AbortSignal,
+): Promise<boolean> {
+  // Read the documents that verified the outcome now, because the node can receive later ones while it waits.
+  const { documents } = getRouterState(router).view;
+  if (!(await isProvenAbsent(router, wait, opened, signal))) return false;
+  await router.store.unlocked();
+  storeObserved(router, wait.key, result, proofOfRound(documents, opened.round, opened.decision));
+  return true;
+}
+
+async function observeFromTranscript(router: RouterParts, key: string, signal: AbortSignal): Promise<Outcome> {
+  const { client, contact, now } = router;
+  const { cluster, round } = ofRoundKey(key);
   const transcript = await contact.ask('transcript', () => client.transcript(cluster, round, { signal }));
   await refreshFor(router, transcript.announcement, signal);
   const shown = await audit(getRouterState(router).view, transcript, { cluster, round }, signal);
   const isForgotten = shown.kind === 'opened' && (await chargeIfForgotten(router, shown));
   if (precedesAdmission(router, transcript.roster)) return 'before-admission';
-  const audited = verifyObserved(getRouterState(router), transcript, { cluster, round }, newest(), now(), shown);
-  if (audited.kind === 'opened')
-    storeObserved(router, key, buildResult(router, audited, false, isForgotten), decisionProofOf(transcript));
+  const latest = getLatestRound(router, cluster);
+  const audited = verifyObserved(getRouterState(router), transcript, { cluster, round }, latest, now(), shown);
+  if (audited.kind === 'opened') {
+    const result = buildResult(router, audited, { isOurs: false, isForgotten });
+    storeObserved(router, key, result, decisionProofOf(transcript));
+  }
   return 'verified';
 }
+
+const getLatestRound = ({ store }: RouterParts, cluster: string): number => store.aggregates.latestRound(cluster) ?? 0;
 
 /** Learns the size of a round from its decision. Returns undefined if the round's documents require the transcript. */
 async function fetchSize(router: RouterParts, key: string, signal: AbortSignal): Promise<RoundSize | undefined> {

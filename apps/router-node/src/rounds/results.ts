@@ -21,11 +21,14 @@ export interface Result {
   readonly vector: StoredVectorResult | undefined;
 }
 
-/**
- * @param isOurs whether the sums include the contribution that this node has recorded
- * @param isForgotten whether they include another contribution with this node's signature
- */
-export function buildResult(router: RouterParts, opened: OpenedSums, isOurs: boolean, isForgotten = false): Result {
+interface OwnContribution {
+  /** Whether the sums include the contribution that this node has recorded. */
+  readonly isOurs: boolean;
+  /** Whether the sums include another contribution with this node's signature. */
+  readonly isForgotten?: boolean;
+}
+
+export function buildResult(router: RouterParts, opened: OpenedSums, { isOurs, isForgotten }: OwnContribution): Result {
   const { withheld, participants, left_out, ...rest } = publishedResult(opened);
   const published = {
     ...rest,
@@ -80,17 +83,17 @@ export function announceResult(
 /**
  * Waits for the attestations of t committee members, each of which has recomputed the transcript
  * (docs/design/protocol.md, "Attested outcome").
- * @param terms whether the outcome must include the announcement
+ * @param options.includesTerms whether the outcome must include the announcement
  * @returns undefined if the coordinator provides no outcome
  */
 export async function fetchAttested(
   { log }: RouterParts,
   wait: OutcomeWait,
-  terms: boolean,
+  { includesTerms }: { readonly includesTerms: boolean },
   signal: AbortSignal,
 ): Promise<AttestedOutcome | undefined> {
   try {
-    return await wait.pollOutcome(terms, signal);
+    return await wait.pollOutcome(includesTerms, signal);
   } catch (error) {
     assertSecaggError(error, signal);
     log.debug({ round: ofRoundKey(wait.key).round, ...failureFields(error) }, 'no attested outcome');

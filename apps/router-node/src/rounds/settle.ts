@@ -50,7 +50,7 @@ export function settleFromOutcome(
 ): Promise<boolean> {
   return tryAttested(router, key, signal, () => {
     const { events, reply: opened } = settleAttested(getRouterState(router), key, attested, inclusion, router.now());
-    const result = buildResult(router, opened, true);
+    const result = buildResult(router, opened, { isOurs: true });
     if (needsRecord(result)) return false;
     router.store.journal.append(events, () => {
       router.claims.settle(key, 'published');
@@ -79,7 +79,7 @@ export async function settleFromTranscript(router: RouterParts, key: string, sig
   checkOneDecision(router, key, transcript.decision.body);
   const isOurs = outcome === 'included';
   const forgotten = chargeForgottenRound(getRouterState(router), router.context.identity, audited, router.now());
-  const result = buildResult(router, audited, isOurs, forgotten.length > 0);
+  const result = buildResult(router, audited, { isOurs, isForgotten: forgotten.length > 0 });
   const evidence = reply.receiptNotHonoured ? extractEvidence(router, key, transcript) : undefined;
   let isNew = false;
   store.journal.append([...events, ...forgotten], () => {
