@@ -3,54 +3,36 @@ import { type Command } from 'commander';
 import { command, group } from '../command';
 import { install, remove } from '../installer/install';
 import { ROLE_NAMES } from '../installer/layout';
+import { addInstallOptions, dryRunOption, groupInstallOptions } from '../installer/options';
 import { parseRequest } from '../installer/request';
 import { getLocalMachine } from '../installer/system/local-machine';
-import { addJoinOptions } from '../joining/join-options';
 import { oneOf } from '../parse';
 import { SERVICE_FORMS } from '../terminal/forms/service';
 
-const dryRunOption = ['--dry-run', 'list the files and commands, and change nothing'] as const;
 /** Commander would print a rejected value, which can be a secret. */
 const asIs = (text: string): string => text;
 
-const createInstallCommand = () =>
-  command(
-    'install',
-    'install, enable and start a service under systemd, as root; without a role, upgrade the installed services',
-    SERVICE_FORMS['service install'],
-  )
-    .argument('[role]', 'node, coordinator or maintainer', oneOf(...ROLE_NAMES))
-    .argument(
-      '[source]',
-      "for a node, the coordinator's URL; for the coordinator, a copy of fleet/parties/coordinator; for the " +
-        'maintainer, the fleet directory, which is moved (default: the installed files)',
-      asIs,
+const installCommand = (): Command =>
+  addInstallOptions(
+    command(
+      'install',
+      'install, enable and start a service under systemd, as root; without a role, upgrade the installed services',
+      SERVICE_FORMS['service install'],
     )
-    .argument('[invitation]', 'for a node, its invitation file, as @FILE', asIs)
-    .option('--ca <file>', 'certificate of a private certificate authority, for the services and every secagg command')
-    .option('--no-start', 'prepare the machine, even without a fleet, but neither start nor enable the service')
-    .option(...dryRunOption)
-    .option('--host <name>', "install the nginx site for this name, or renew the site's certificate")
-    .option(
-      '--cert <file>',
-      "the site's TLS certificate, followed by its chain; certbot's live/NAME/fullchain.pem is linked, and other files are copied",
-    )
-    .option('--key <file>', "the certificate's private key");
-
-function installCommand(): Command {
-  const made = addJoinOptions(createInstallCommand()).action(
-    async (role, source, invitation, { dryRun = false, json: _json, ...options }, output) => {
-      const report = await install(getLocalMachine(), parseRequest(role, source, invitation, options), dryRun);
-      return output.isReadable
-        ? report
-        : { ...report, node: report.node && { ...report.node, privacySummary: undefined } };
-    },
-  );
-  for (const option of made.options)
-    if (['host', 'cert', 'key'].includes(option.name())) option.helpGroup('For the coordinator:');
-    else if (!['ca', 'no-start', 'dry-run'].includes(option.name())) option.helpGroup('For a node, as in secagg join:');
-  return made;
-}
+      .argument('[role]', 'node, coordinator or maintainer', oneOf(...ROLE_NAMES))
+      .argument(
+        '[source]',
+        "for a node, the coordinator's URL; for the coordinator, a copy of fleet/parties/coordinator; for the " +
+          'maintainer, the fleet directory, which is moved (default: the installed files)',
+        asIs,
+      )
+      .argument('[invitation]', 'for a node, its invitation file, as @FILE', asIs),
+  ).action(async (role, source, invitation, { dryRun = false, json: _json, ...options }, output) => {
+    const report = await install(getLocalMachine(), parseRequest(role, source, invitation, options), dryRun);
+    return output.isReadable
+      ? report
+      : { ...report, node: report.node && { ...report.node, privacySummary: undefined } };
+  });
 
 const removeCommand = (): Command =>
   command(
@@ -63,4 +45,9 @@ const removeCommand = (): Command =>
     .action((role, { dryRun = false }) => remove(getLocalMachine(), role, dryRun));
 
 export const serviceCommand = (): Command =>
-  group('service', 'install, upgrade and remove the systemd services', installCommand(), removeCommand());
+  group(
+    'service',
+    'install, upgrade and remove the systemd services',
+    groupInstallOptions(installCommand()),
+    removeCommand(),
+  );

@@ -1,18 +1,10 @@
 /** Turns the arguments of `secagg service install` into the request of one role. */
-import { type JoinOptions } from '../joining/join';
 import { UsageError } from '../output';
-import { parseText, serviceUrl, toFlag } from '../parse';
+import { parseText, serviceUrl } from '../parse';
 import { readCertificateChain, readServerIdentity, type ServerIdentity, toPem } from './certificates';
 import { type InstallRequest } from './install';
 import { type RoleName } from './layout';
-
-interface SiteOptions {
-  readonly host?: string;
-  readonly cert?: string;
-  readonly key?: string;
-}
-
-type InstallOptions = JoinOptions & SiteOptions & { readonly start?: boolean; readonly ca?: string };
+import { checkRoles, type InstallOptions, pickJoinOptions } from './options';
 
 /** The name becomes a part of nginx's configuration and of two paths. */
 const HOST_NAME = /^(?=.{1,240}$)[a-z\d][\w-]*(\.[\w-]+)*$/;
@@ -22,12 +14,13 @@ export function parseRequest(
   role: RoleName | undefined,
   source: string | undefined,
   invitation: string | undefined,
-  { start = true, ca, host, cert, key, ...options }: InstallOptions,
+  given: InstallOptions,
 ): InstallRequest {
-  if (role !== 'node') rejectOptions(options, 'node');
-  if (role !== 'coordinator') rejectOptions({ host, cert, key }, 'coordinator');
+  checkRoles(given, role);
+  const { start = true, ca } = given;
   const common = { start, ca: ca === undefined ? undefined : toPem(readCertificateChain(ca)) };
   if (role === 'node') {
+    const options = pickJoinOptions(given);
     if (source?.startsWith('@') && invitation === undefined)
       return { role, ...common, invitationFile: parseInvitationPath(source), options };
     const url = source === undefined ? undefined : serviceUrl(source.trim());
@@ -38,12 +31,7 @@ export function parseRequest(
   const directory = source === undefined ? undefined : parseText(source);
   if (directory === '') throw new UsageError('the path of the directory is empty');
   if (role === 'maintainer') return { role, ...common, source: directory };
-  return { role, ...common, source: directory, site: parseSite({ host, cert, key }) };
-}
-
-function rejectOptions(options: object, role: RoleName): void {
-  const [name] = Object.entries(options).find(([, value]) => value !== undefined) ?? [];
-  if (name) throw new UsageError(`${toFlag(name)} applies only to the role ${role}`);
+  return { role, ...common, source: directory, site: parseSite(given) };
 }
 
 function parseInvitationPath(argument: string | undefined): string | undefined {
@@ -53,7 +41,7 @@ function parseInvitationPath(argument: string | undefined): string | undefined {
   return parseText(argument.replace(/^@/, ''));
 }
 
-function parseSite({ host, cert, key }: SiteOptions): ServerIdentity | undefined {
+function parseSite({ host, cert, key }: InstallOptions): ServerIdentity | undefined {
   if (host === undefined && cert === undefined && key === undefined) return undefined;
   if (host === undefined || cert === undefined || key === undefined)
     throw new UsageError('the nginx site needs all of --host, --cert and --key');
