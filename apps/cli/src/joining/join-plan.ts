@@ -12,6 +12,7 @@ import {
 } from '@secagg/schema';
 import { type SignalDeclarations } from '@secagg/schema/internal';
 import { readAuthorityKey } from '../authority/directory/fleet-directory';
+import { DirectoryConflict } from '../node/directory-conflict';
 import {
   isNodeRunning,
   isStandalone,
@@ -88,9 +89,10 @@ function checkSameFleet(directory: string, view: FleetView): void {
   if (!existsSync(file)) return;
   const known = readAuthorityKey(file);
   if (authorityKeysOf(view).some((key) => sameBytes(key, known))) return;
-  throw new CommandError(
-    `${directory} belongs to another fleet, or to an earlier one with the same name; choose a different directory ` +
-      'with --dir, or stop that node and move its directory away',
+  throw new DirectoryConflict(
+    (remedy) =>
+      `${directory} belongs to another fleet, or to an earlier one with the same name; ${remedy}, ` +
+      'or stop that node and move its directory away',
   );
 }
 

@@ -15,7 +15,7 @@ import {
   type SharingOptions,
 } from '../features/sharing/opt-in';
 import { withFileLock } from '../files';
-import { createTakenNameError } from './rejoin';
+import { TakenNameError } from './rejoin';
 import { getInvitedId } from '../invitation-format/invitation-file';
 import {
   describeCeiling,
@@ -40,6 +40,7 @@ import { pickLocalSettings, saveSettings } from './member-settings';
 import { describeSignalTerms } from './signal-declarations';
 
 const RETRY_INTERVAL_MS = 2000;
+const START_NODE = 'start or restart the router-node; it is already on the roster';
 
 export type JoinOptions = MemberOptions & SharingOptions;
 
@@ -75,13 +76,13 @@ export async function prepareJoin(
   const plan = await planJoin(client, request).catch((error: unknown) => {
     // A private fleet's coordinator rejects the read itself, and advises only a replacement.
     const isTaken = error instanceof SecaggError && error.code === 'duplicate';
-    throw isTaken ? createTakenNameError(getInvitedId(request.token)) : error;
+    throw isTaken ? new TakenNameError(getInvitedId(request.token)) : error;
   });
   const watched = await fetchWatchList(client, plan, request.options);
   return { plan, watched, optIn: planOptIn(request.directory, request.options, watched) };
 }
 
-function join(url: string, token: InvitationToken, options: JoinOptions): Promise<Joined> {
+function join(url: string, token: InvitationToken, options: JoinOptions, whenAdmitted: string): Promise<Joined> {
   const directory = chooseDirectory(getInvitedId(token), options);
   return withCoordinator(url, { node: directory, invitation: token }, async (client) => {
     const { plan, watched, optIn } = await prepareJoin(client, { url, token, directory, options });
@@ -91,15 +92,21 @@ function join(url: string, token: InvitationToken, options: JoinOptions): Promis
     const warnings = listWarnings(plan, node, settings, optIn?.warnings);
     const guarantee = recordGuarantee(plan, settings);
     const gatewayLines = recordGatewayLines(directory, plan.policy?.layout, settings);
-    return describeJoin(plan, { node, watched, guarantee, gatewayLines, warnings });
+    return describeJoin(plan, { node, watched, guarantee, gatewayLines, warnings }, whenAdmitted);
   });
 }
 
-export async function joinOnce(url: string, source: JoinSource, options: JoinOptions): Promise<Joined> {
+/** @param whenAdmitted the output's `next` if the node is already on the roster */
+export async function joinOnce(
+  url: string,
+  source: JoinSource,
+  options: JoinOptions,
+  whenAdmitted: string = START_NODE,
+): Promise<Joined> {
   if (!source.token) return updateMember(url, source.joined, options);
   // Only one of several concurrent commands may take over a standalone node.
   const mayTakeOver = options.dir === undefined && isStandalone(readNodeSettings(STANDALONE_DIRECTORY));
-  const run = () => join(url, source.token, options);
+  const run = () => join(url, source.token, options, whenAdmitted);
   return mayTakeOver ? withFileLock(STANDALONE_DIRECTORY, run) : run();
 }
 
@@ -181,6 +188,7 @@ async function fetchWatchList(client: CoordinatorClient, plan: JoinPlan, { watch
 async function describeJoin(
   { directory, invitation, policy }: JoinPlan,
   { node, watched, guarantee, gatewayLines, warnings }: JoinOutcome,
+  whenAdmitted: string,
 ): Promise<Joined> {
   const config = getConfigPath(directory);
   return {
@@ -194,7 +202,7 @@ async function describeJoin(
     ...(await describeSharing(directory, watched)),
     connect_gateway: gatewayLines,
     next: node.isAdmitted
-      ? 'start or restart the router-node; it is already on the roster'
+      ? whenAdmitted
       : 'unless the invitation is preapproved, ask the fleet authority to run secagg routers approve',
     ...(warnings.length > 0 && { warnings }),
   };

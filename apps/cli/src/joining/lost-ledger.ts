@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
 import { type Predecessor } from '@secagg/schema/internal';
 import { copyOwner } from '../files';
-import { CommandError } from '../output';
 import { nonNegative } from '../parse';
+import { DirectoryConflict } from '../node/directory-conflict';
 import { NEW_NODE_SETTINGS, readLocalSetUp, readNodeSettings } from '../node/node-directory';
 
 export const assumeSpentOption = [
@@ -44,9 +44,11 @@ export function recordLostLedger(
     // A ledger that began under another key leaves a marker. A backup that was restored without its keys does not.
     const isForeign = replacement?.isMember === false || (replacement?.isSuperseded && marker && !marker.predecessor);
     if (isForeign && assumedRho !== 0)
-      throw new CommandError(
-        `this node replaces another, whose spending the ledger in ${dataDir} lacks; choose an empty directory with ` +
-          '--dir, or pass --assume-spent-rho 0 if the other node spent nothing',
+      throw new DirectoryConflict(
+        (remedy) =>
+          `this node replaces another, whose spending the ledger in ${dataDir} lacks; ${remedy}, ` +
+          'or pass --assume-spent-rho 0 if the other node spent nothing',
+        'choose an empty directory with --dir',
       );
     // The database may be empty, for example if the node was started before it could reach the fleet.
     const needsMarker = replacement && !isForeign && (marker ? assumedRho !== undefined : !replacement.isRepeated);

@@ -8,16 +8,20 @@ import { predates } from '@secagg/protocol/internal';
 import { partyKey } from '../node/party-key';
 import { readUsedInvitation } from './join-source';
 
-export const REPEAT_FOR_OWN_NODE =
+const REPEAT_FOR_OWN_NODE =
   "if that node is yours, repeat the command with --dir and the node's directory, or pass the same arguments to " +
   'secagg service install node if it runs as a service';
 
-export const createTakenNameError = (id: string): SecaggError =>
-  new SecaggError(
-    'duplicate',
-    `${id} already has a certificate for a different key; ${REPEAT_FOR_OWN_NODE}; only to replace a lost node, the ` +
-      `operator must run secagg routers revoke ${id} and then secagg routers invite ${id} --preapprove`,
-  );
+/** @param remedy the advice for a user who owns the other node */
+export const describeTakenName = (id: string, remedy: string): string =>
+  `${id} already has a certificate for a different key; ${remedy}; only to replace a lost node, the ` +
+  `operator must run secagg routers revoke ${id} and then secagg routers invite ${id} --preapprove`;
+
+export class TakenNameError extends SecaggError {
+  constructor(readonly id: string) {
+    super('duplicate', describeTakenName(id, REPEAT_FOR_OWN_NODE));
+  }
+}
 
 function readKeys(directory: string, { id, public_key: publicKey }: Certificate) {
   const file = join(directory, 'identity.key');
@@ -61,7 +65,7 @@ export function checkNameIsFree(view: FleetView, invitation: Invitation): void {
   const certificate = view.certificates.get(id);
   if (!certificate) return;
   const isRevoked = view.revoked.has(certificate.serial);
-  if (!isRevoked && Date.now() <= certificate.not_after_ms) throw createTakenNameError(id);
+  if (!isRevoked && Date.now() <= certificate.not_after_ms) throw new TakenNameError(id);
   if (isRevoked && predates(invitation, certificate))
     throw new SecaggError(
       'duplicate',

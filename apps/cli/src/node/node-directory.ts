@@ -9,6 +9,7 @@ import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../f
 import { CommandError } from '../output';
 import { isConfigured, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
 import { type NodeChanges, type NodeSettingName } from '../service-settings';
+import { DirectoryConflict } from './directory-conflict';
 
 /** The default directory of `secagg start`. */
 export const STANDALONE_DIRECTORY = 'secagg-node';
@@ -140,9 +141,10 @@ export function readStandaloneKey(directory: string, id: PartyId): { secretKey: 
   const { storeKeyFile = join(directory, 'store.key'), groupAccess } = setUp;
   // The node could not open the observations that it has sealed for any other id.
   if (current !== STANDALONE_PARTY && current !== id)
-    throw new CommandError(
-      `the node in ${directory} has the id ${current}, but the invitation is for ${id}; request an invitation for ` +
-        `${current}, or choose a different directory with --dir`,
+    throw new DirectoryConflict(
+      (remedy) =>
+        `the node in ${directory} has the id ${current}, but the invitation is for ${id}; request an invitation for ` +
+        `${current}, or ${remedy}`,
     );
   const { sealing } = readStoreKey('storeKeyFile', storeKeyFile, groupAccess);
   const read = (owner: PartyId) => readIdentityFile('identityKeyFile', file, owner, sealing, groupAccess).secretKey;

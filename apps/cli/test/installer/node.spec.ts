@@ -204,10 +204,10 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     });
 
     it('checks a new certificate authority, even without an invitation', async () => {
-      const failure = { cause: 'tls', code: 'unavailable', message: 'rejected; to trust a private CA, set a variable' };
+      const failure = { cause: 'tls', message: 'TLS failed: the certificate is self-signed' };
       machine.outcomes.set('/opt/secagg/bin/secagg --join', { stdout: JSON.stringify({ failure }) });
       await machine
-        .expectRejected('to --ca', 'node', [], { ca: createCertificate().cert })
+        .expectRejected(failure.message, 'node', [], { ca: createCertificate().cert })
         .finally(() => machine.outcomes.clear());
     });
 

@@ -5,11 +5,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { isTlsCode } from '@secagg/host';
 import { verifyFleet } from '@secagg/protocol';
-import { SecaggError, unlessRefused } from '@secagg/schema';
+import { unlessRefused } from '@secagg/schema';
 import { readAuthorityKey } from '../../authority/directory/fleet-directory';
-import { describeFailure, isOutcomeUnknown } from '../../failure';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { checkJoinOptions, type Joined, joinOnce, type JoinOptions, prepareJoin } from '../../joining/join';
 import { checkNameIsFree } from '../../joining/rejoin';
@@ -18,6 +16,10 @@ import { JOIN_FOR_INSTALLER } from '../../programs';
 import { withCoordinator } from '../../services';
 import { EXECUTABLE } from '../layout';
 import { type Machine, type RunOptions, toOneLine } from '../system/machine';
+import { type JoinFailure, toJoinFailure } from './join-failure';
+
+/** The installer starts the node itself. */
+const WHEN_ADMITTED = 'the node is already on the roster';
 
 export interface JoinTask {
   /** A check contacts the coordinator, and writes nothing. */
@@ -27,12 +29,6 @@ export interface JoinTask {
   /** Without an invitation, `join` changes only the local settings of a node that has joined. */
   readonly invitation?: string;
   readonly options: JoinOptions;
-}
-
-export interface JoinFailure {
-  readonly cause: 'unreachable' | 'tls' | 'rejected';
-  readonly code: string;
-  readonly message: string;
 }
 
 export interface JoinReply {
@@ -51,14 +47,15 @@ export function runJoinTask(machine: Machine, task: JoinTask, options: RunOption
 export async function serveJoinTask(): Promise<void> {
   process.umask(0o077);
   const task = (await json(process.stdin)) as JoinTask;
-  const reply = await perform(task).catch((error: unknown): JoinReply => ({ failure: toFailure(error) }));
+  const reply = await perform(task).catch((error: unknown): JoinReply => ({ failure: toJoinFailure(error) }));
   process.stdout.write(JSON.stringify(reply));
 }
 
 async function perform({ action, url, directory, invitation, options: given }: JoinTask): Promise<JoinReply> {
   const token = invitation === undefined ? undefined : parseAnyInvitation(invitation);
   const options = { ...given, dir: directory };
-  if (action === 'join') return { joined: await joinOnce(url, token ? { token } : { joined: directory }, options) };
+  if (action === 'join')
+    return { joined: await joinOnce(url, token ? { token } : { joined: directory }, options, WHEN_ADMITTED) };
   checkJoinOptions(directory, options);
   await withCoordinator(url, { node: directory, invitation: token }, async (client) => {
     if (token) {
@@ -71,10 +68,4 @@ async function perform({ action, url, directory, invitation, options: given }: J
       throw new CommandError("the coordinator at that URL does not belong to the node's fleet");
   });
   return {};
-}
-
-function toFailure(error: unknown): JoinFailure {
-  const { code, message } = describeFailure(error);
-  if (!(error instanceof SecaggError) || !isOutcomeUnknown(error.code)) return { cause: 'rejected', code, message };
-  return { cause: isTlsCode(String(error.details.network)) ? 'tls' : 'unreachable', code, message };
 }
