@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { pause } from '@secagg/client';
 import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host';
+import * as z from 'zod';
 import { describeFailure } from '../failure';
 import { CommandError } from '../output';
 import { readBackupIdentity } from './backup-identity';
@@ -12,8 +13,20 @@ import { addBackup } from './backup-series';
 /** After a boot, the timer can elapse while the coordinator is still opening its database. */
 const START_TIMEOUT_MS = 300_000;
 const POLL_MS = 500;
-/** SQLite reports the size limit in the same way as a failing disk. */
-const WRITE_FAILURE = /SIGXFSZ|file too large|no space left|cannot write to the disk/i;
+const SPACE_CODES: readonly (string | undefined)[] = ['EFBIG', 'ENOSPC'];
+/**
+ * The words of SQLite and pg_dump, and the signal that kills pg_dump, because these errors have no code of their own.
+ * SQLite reports the size limit in the same way as a failing disk.
+ */
+const FOREIGN_SPACE_ERROR = /disk I\/O error|file too large|no space left|SIGXFSZ/i;
+
+const failureSchema = z.object({ code: z.string(), message: z.string() });
+
+interface BackupFailure {
+  /** Absent if the command did not start, or crashed. */
+  readonly code?: string;
+  readonly message: string;
+}
 
 /** @param runtimeDirectory the directory in which the coordinator records its database */
 export async function runDailyBackup(runtimeDirectory: string, backupDirectory: string): Promise<void> {
@@ -47,17 +60,28 @@ async function waitForDatabase(directory: string): Promise<DatabaseRecord> {
 
 /** The kernel enforces the size limit, because the size of a dump cannot be predicted. */
 function writeBackup({ dataDir, variables, workingDirectory }: DatabaseRecord, file: string, maxBytes: number): void {
-  const backup = [process.execPath, process.argv[1], 'backup', dataDir ?? '--postgres', file];
+  const backup = [process.execPath, process.argv[1], 'backup', dataDir ?? '--postgres', file, '--json'];
   const { status, stderr, error } = spawnSync('prlimit', [`--fsize=${maxBytes}`, '--core=0', ...backup], {
     cwd: workingDirectory,
     env: { PATH: process.env.PATH, ...variables },
     encoding: 'utf8',
   });
   if (status === 0) return;
-  const cause = error?.message ?? (stderr.trim().replace(/^secagg: \w+: /, '') || 'its process was killed');
-  if (!WRITE_FAILURE.test(cause)) throw new CommandError(`the backup failed: ${cause}`);
+  const { code, message: cause }: BackupFailure = error ? { message: error.message } : readFailure(stderr);
+  if (!SPACE_CODES.includes(code) && !FOREIGN_SPACE_ERROR.test(cause))
+    throw new CommandError(`the backup failed: ${cause}`);
   throw new CommandError(
     `the backup probably exceeds the ${Math.floor(maxBytes / 1e6)} MB that it may use in ${dirname(file)}, because a ` +
       `part of that disk must stay free; free up space, or enlarge the volume (${cause})`,
   );
+}
+
+/** With `--json`, a command prints its error as the last line, after any warnings of Node.js. */
+function readFailure(stderr: string): BackupFailure {
+  const text = stderr.trim();
+  try {
+    return failureSchema.parse(JSON.parse(text.slice(text.lastIndexOf('\n') + 1)));
+  } catch {
+    return { message: text || 'its process was killed' };
+  }
 }

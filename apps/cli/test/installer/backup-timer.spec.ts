@@ -1,6 +1,6 @@
 /** Runs the timer's job against a real coordinator, and checks what `doctor` reports about the timer. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { ServiceProcess } from '@secagg/fixtures/processes';
@@ -25,30 +25,42 @@ onLinux("the timer's job", () => {
   const runtime = join(root, 'run', readUnit('coordinator', 'RuntimeDirectory'));
   let config: string;
 
-  function runJob() {
+  function runJob(path: string | undefined = process.env.PATH) {
     const args = readUnit('backup', 'ExecStart')
       .split(' ')
       .slice(1)
       .map((word) => (word.startsWith('/') ? root + word : word));
     return spawnSync(process.execPath, [findShippedProgram('cli'), ...args], {
       encoding: 'utf8',
-      env: { PATH: process.env.PATH },
+      env: { PATH: path },
     });
   }
 
-  /** Returns the path of a backup of a coordinator that has these variables. */
-  async function backUp(variables: Record<string, string>): Promise<string> {
+  /** Calls `act` while a coordinator runs with these variables. */
+  async function whileRunning<Result>(variables: Record<string, string>, act: () => Result): Promise<Result> {
     mkdirSync(runtime, { recursive: true });
     const environment = { ...variables, SECAGG_CONFIG: config, SECAGG_PORT: '0', RUNTIME_DIRECTORY: runtime };
     const service = new ServiceProcess({ name: 'coordinator', script: findShippedProgram('coordinator'), environment });
     try {
       await service.port;
-      expect(runJob()).toMatchObject({ status: 0, stderr: '' });
-      return join(backups, listBackups(backups)[0].name);
+      return act();
     } finally {
       await service.stop();
       rmSync(runtime, { recursive: true });
     }
+  }
+
+  /** Returns the path of a backup of a coordinator that has these variables. */
+  async function backUp(variables: Record<string, string>): Promise<string> {
+    expect(await whileRunning(variables, runJob)).toMatchObject({ status: 0, stderr: '' });
+    return join(backups, listBackups(backups)[0].name);
+  }
+
+  /** Returns the job's error if a shell script replaces `prlimit`. */
+  async function readError(variables: Record<string, string>, script: string): Promise<string> {
+    const directory = createDirectory();
+    writeFileSync(join(directory, 'prlimit'), `#!/bin/sh\nPATH=\${PATH#*:}\n${script}\n`, { mode: 0o755 });
+    return (await whileRunning(variables, () => runJob(`${directory}:${process.env.PATH}`))).stderr;
   }
 
   beforeAll(async () => {
@@ -69,6 +81,26 @@ onLinux("the timer's job", () => {
     expect(readFileSync(file, 'latin1').slice(0, 5)).toBe('PGDMP');
     expect(file).toMatch(/Z-[0-9a-f]{8}-00002\.backup$/);
   });
+
+  describe('when the backup exceeds its size limit', () => {
+    const LOWER_LIMIT = 'shift; exec prlimit --fsize=1000 "$@"';
+
+    it('advises freeing space for the embedded database', async () =>
+      expect(await readError({}, LOWER_LIMIT)).toMatch(/enlarge the volume \(cannot write to the disk .*\)\n$/));
+
+    (postgres ? it : it.skip)('advises freeing space for PostgreSQL', async () => {
+      const variables = { DATABASE_URL: String(postgres?.createDatabase()) };
+      expect(await readError(variables, LOWER_LIMIT)).toContain('enlarge the volume (pg_dump failed: ');
+    });
+  });
+
+  it.each([
+    ["the command's error", 'touch "$7"; exec prlimit "$@"', '/\\S+ already exists'],
+    ['a crash', 'echo it crashed >&2; exit 1', 'it crashed'],
+    ['a kill', 'kill -9 $$', 'its process was killed'],
+  ])('reports %s without advice on space', async (_, script, cause) =>
+    expect(await readError({}, script)).toMatch(new RegExp(`^secagg: refused: the backup failed: ${cause}\\n$`)),
+  );
 
   it('fails if the coordinator is stopped', () =>
     expect(runJob()).toMatchObject({ status: 1, stderr: expect.stringContaining('no running coordinator') }));
