@@ -92,11 +92,11 @@ const inviteCommand = () =>
     .option(...coordinatorOption)
     .addOption(fleetDir())
     .action(async (names, options, output) => {
-      const { result, invited, expires, join, warnings } = await inviteRouters(names, options);
+      const { result, invited, expires, url, warnings } = await inviteRouters(names, options);
       const coordinator = repeatLocation(options.coordinator).flatMap((shown) => ['--coordinator', shown]);
       const paragraphs = [
         `Send each node's owner the invitation file, as you would send a password. It expires at ${expires}.`,
-        ...invited.map(({ token }) => describeInvitation(token, join, options.preapprove && options.dir)),
+        ...invited.map(({ token }) => describeInvitation(token, url, options.preapprove && options.dir)),
         getInstalledUnit()
           ? 'docs/guide/join-a-fleet.md describes that command, the option --ca, and other ways to run a node.'
           : 'That command runs the node in a terminal. For a service, the owner follows docs/guide/join-a-fleet.md instead.',
@@ -113,16 +113,16 @@ const inviteCommand = () =>
  * Advises a file, because an argument would appear in the process list and in npm's log.
  * @param directory the fleet directory, if it has the invitation in a file
  */
-function describeInvitation(token: InvitationToken, join: string, directory: FleetDirectory | undefined): string {
+function describeInvitation(token: InvitationToken, url: string, directory: FleetDirectory | undefined): string {
   const id = getInvitedId(token);
   const path = directory && locateInvitations(directory, id);
   const file = path ? basename(path) : `${id}.txt`;
   const source = path ? `send ${path}` : `save this line as ${file}\n  ${formatShortInvitation(token)}`;
   // The name of the directory selects a line of the shared file.
   const selection = file === INVITATION_FILE ? ` --dir ${id}` : '';
-  const install = `${join.replace('secagg join', `${EXECUTABLE} service install node`)} ${shellQuote(`@${file}`)}`;
+  const args = `${shellQuote(url)} ${shellQuote(`@${file}`)}`;
   const line = getInstalledUnit()
-    ? `${selection && `SECAGG_ID=${id} `}${install}`
-    : `${join} ${shellQuote(`@${file}`)} --start${selection}`;
+    ? `${selection && `SECAGG_ID=${id} `}${EXECUTABLE} service install node ${args}`
+    : `secagg join ${args} --start${selection}`;
   return `${id}: ${source}\nNext to the file, its owner runs:\n  ${line}`;
 }

@@ -1,4 +1,5 @@
 /** Reports when the coordinator's TLS certificate expires. */
+import { isDeepStrictEqual } from 'node:util';
 import { renderCondition } from '@secagg/conditions';
 import { checkExpiries, checkSite, describeExpiry, shellQuote, type TlsExpiry, tlsUnchecked } from '@secagg/host';
 import { type Owner } from './conditions';
@@ -10,9 +11,12 @@ export function checkTls(expiries: readonly TlsExpiry[], owner: Owner): Finding[
   const nowMs = Date.now();
   const expired = expiries.filter(({ expiresMs }) => expiresMs < nowMs);
   const conditions = checkExpiries(expiries, nowMs, owner);
-  const summary = `the coordinator's TLS certificate ${describeExpiry({ ...expiries[0], nowMs })}`;
+  const [server] = expiries;
+  const [serverCondition] = checkExpiries([server], nowMs, owner);
+  const isServerReported = conditions.some((condition) => isDeepStrictEqual(condition, serverCondition));
+  const summary = `the coordinator's TLS certificate ${describeExpiry({ ...server, nowMs })}`;
   return [
-    ...(conditions.some(({ detail }) => detail.startsWith(summary)) ? [] : [ok('tls_certificate', summary)]),
+    ...(isServerReported ? [] : [ok('tls_certificate', summary)]),
     ...checkExpiries(expired, nowMs, owner).map((condition) => report(condition, owner)),
     ...toReportedFindings(
       conditions.map((condition) => renderCondition(condition, { actors: [owner], quote: shellQuote })),

@@ -16,12 +16,13 @@ const HEADINGS: Readonly<Record<string, string>> = {
 
 /** Returns undefined if the fleet needs more than these lines: exact names, or precomputed signals. */
 export const listGatewayLines = (layout: ClusterPolicy['layout'], settings: NodeSettings): GatewayLines | undefined =>
-  layout?.pairs && layout.input !== 'signals' ? buildLines(settings) : undefined;
+  layout?.pairs && layout.input !== 'signals' ? buildLines(settings, getDirectoryComment()) : undefined;
 
-function buildLines({ port }: NodeSettings): GatewayLines {
+/** `cmd` has no comments at the end of a line. */
+const getDirectoryComment = (): string => (detectShell() === 'cmd' ? '' : ' # in the directory of config.yaml');
+
+function buildLines({ port }: NodeSettings, comment: string = ''): GatewayLines {
   const url = `http://127.0.0.1:${Number(port ?? NEW_NODE_SETTINGS.port)}`;
-  // `cmd` has no comments at the end of a line.
-  const comment = detectShell() === 'cmd' ? '' : ' # in the directory of config.yaml';
   return {
     litellm_shell: [`secagg litellm init${comment}`, formatSetVariable('ROUTER_NODE_URL', url)],
     litellm_config_yaml: ['litellm_settings: { callbacks: [secagg_router.secagg_router] }'],
@@ -35,12 +36,10 @@ function buildLines({ port }: NodeSettings): GatewayLines {
 
 export const locateGatewayLines = (directory: string): string => join(directory, 'gateway.txt');
 
-/** Drops comments, which an interactive zsh would pass as arguments. */
-const formatLine = (line: string): string => `  ${line.replace(/ # .*/, '')}`;
-
+/** The file has no comments, because an interactive zsh would pass them as arguments. */
 export function saveGatewayLines(directory: string, settings: NodeSettings): void {
   const blocks = Object.entries(buildLines(settings)).map(([name, lines]) =>
-    [HEADINGS[name], ...lines.map(formatLine)].join('\n'),
+    [HEADINGS[name], ...lines.map((line) => `  ${line}`)].join('\n'),
   );
   replaceFile(locateGatewayLines(directory), Buffer.from(`${blocks.join('\n\n')}\n`));
 }

@@ -19,8 +19,10 @@ const RUN: CaseRun = {
   calls: [],
   skipped: [],
   rejected: [],
+  hasFailureWithoutModel: false,
 };
 const ANSWERED: CaseRun = { ...RUN, calls: [{ ...failure, success: true }] };
+const WITHOUT_MODEL: Partial<CaseRun> = { rejected: ['an error'], hasFailureWithoutModel: true };
 const [serverError] = CASES.filter(({ name }) => name === 'status_500');
 
 describe('for a server error', () => {
@@ -28,7 +30,7 @@ describe('for a server error', () => {
     ['2 failures', { calls: [failure, failure], tracers: ['a', 'b'] }, 'only one instrumentation'],
     ['2 failures', { calls: [failure, failure], tracers: ['a'] }, 'several spans for one request'],
     ['0 calls (no_model_call)', { skipped: ['no_model_call'] }, "Instrument the provider's SDK"],
-    ['0 calls (rejected)', { rejected: ['the span of a failed call names no model'] }, "Instrument the provider's SDK"],
+    ['0 calls (rejected)', WITHOUT_MODEL, "Instrument the provider's SDK"],
     ['3 failures', { calls: [failure, failure, failure], requests: 3, maxSpansPerTracer: 3 }, 'Each attempt counts'],
     ['0 calls (no span)', { spans: 0 }, 'Flush the exporter'],
     ['0 calls (rejected)', { rejected: ['model is missing'] }, 'model is missing'],
@@ -101,14 +103,11 @@ describe.each<[string, Partial<CaseRun>, RegExp]>([
 ])("when the provider's SDK is %s", (_, source, general) => {
   const answer = { ...ANSWERED, ...source };
 
-  it.each([{ skipped: ['no_model_call'] }, { rejected: ['names no model'] }])(
-    'does not advise instrumenting it for %j',
-    (run) => {
-      const [{ remedy }] = judgeCase(serverError, { ...RUN, ...run }, answer);
-      expect(remedy).toContain('gen_ai.request.model');
-      expect(remedy).not.toContain('SDK');
-    },
-  );
+  it.each([{ skipped: ['no_model_call'] }, WITHOUT_MODEL])('does not advise instrumenting it for %j', (run) => {
+    const [{ remedy }] = judgeCase(serverError, { ...RUN, ...run }, answer);
+    expect(remedy).toContain('gen_ai.request.model');
+    expect(remedy).not.toContain('SDK');
+  });
 
   it('advises plain observations instead', () => {
     expect(chooseGeneralRemedy(answer)).toMatch(general);

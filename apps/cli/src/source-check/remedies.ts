@@ -43,7 +43,7 @@ export function chooseRemedy(testCase: Case, run: CaseRun, answer: CaseRun): str
   const { calls, rejected, spans } = run;
   if (calls.length > 1 && testCase.expected !== 'skipped') return adviseOnSurplus(run, answer);
   if (calls.length > 0) return adviseOnOutcome(testCase, run);
-  if (rejected.some((message) => message.includes('names no model')))
+  if (run.hasFailureWithoutModel)
     return (
       'The span of a failed call names no model, so the node rejects it. ' +
       (canInstrumentSdk(answer) ? INSTRUMENT_SDK : 'Set gen_ai.request.model when the span starts.')

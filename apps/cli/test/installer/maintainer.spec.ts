@@ -55,7 +55,7 @@ needsLinux(describe, 'systemd')('installing the maintainer', () => {
   });
 
   it('warns if the running maintainer cannot use the coordinator', async () => {
-    machine.outcomes.set('journalctl', { stdout: 'warning: maintenance failed, retrying every 5 s: unknown CA\n' });
+    machine.write('/run/secagg-maintainer/pass.json', JSON.stringify({ endedAtMs: Date.now(), error: 'unknown CA' }));
     expect((await machine.install('maintainer', [source])).warnings).toEqual([expect.stringContaining('unknown CA')]);
   });
 

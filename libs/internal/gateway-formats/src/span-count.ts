@@ -17,4 +17,6 @@ export interface SpanCount {
   readonly skipped: readonly string[];
   /** The distinct errors with which the node rejected spans or exports. */
   readonly rejected: readonly string[];
+  /** Whether the node rejected the span of a failed call because that span names no model. */
+  readonly hasFailureWithoutModel: boolean;
 }

@@ -1,4 +1,4 @@
-/** Lets `secagg status` see how the installed maintainer's latest pass ended, because the process survives failures. */
+/** Lets `status` and the installer see how the maintainer's latest pass ended, because the process survives failures. */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type Environment } from '@secagg/host';

@@ -52,14 +52,13 @@ export async function inviteRouters(names: readonly string[], options: InviteOpt
       }),
     );
   const { invited, expires } = await (isReadOnly ? issue() : directory.withLock(issue));
-  const join = `secagg join ${shellQuote(url)}`;
   const file = options.preapprove && locateInvitations(directory, ids.length === 1 ? ids[0] : undefined);
   // The JSON has the long form, which every release accepts.
   const invitations = invited.map(({ token, ...party }) => ({
     ...party,
-    join: `${join} ${invitationText(token)}`,
+    join: `secagg join ${shellQuote(url)} ${invitationText(token)}`,
   }));
   const warnings = [...warnAboutCertified(directory, ids), ...warnAboutMembership(directory)];
   const result = addWarnings({ ends_at: expires, invitations, file }, warnings);
-  return { result, invited, expires, join, warnings };
+  return { result, invited, expires, url, warnings };
 }

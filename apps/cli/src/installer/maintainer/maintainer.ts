@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { checkAuthority } from '../../authority/directory/authority-key';
 import { FleetDirectory } from '../../authority/directory/fleet-directory';
 import { coordinatorUrl } from '../../authority/directory/fleet-lookup';
+import { readPassRecord, RUNTIME_DIRECTORY } from '../../authority/maintainer/pass-record';
 import { INVITATION_DIRECTORY, INVITATION_FILE } from '../../invitation-format/invitation-file';
 import { CommandError, UsageError } from '../../output';
 import { createOwnerError, inspectDirectory } from '../accounts';
@@ -11,7 +12,8 @@ import { COORDINATOR_SETTINGS, ROLES } from '../layout';
 import { type Plan } from '../plan';
 import { type CommonRequest, planPreparation } from '../preparation';
 import { locateProxyFile, planProxy } from '../proxy-variables';
-import { isStarted, readLog, readProperty, readUnitVariables } from '../system/systemd';
+import { getAccount } from '../system/machine';
+import { isStarted, readUnitVariables } from '../system/systemd';
 import { planStart } from '../units';
 import { checkSource, FLEET_PATH, planMove, planSourceRemoval } from './fleet-move';
 
@@ -44,8 +46,10 @@ export function planMaintainer(plan: Plan, request: MaintainerRequest): void {
 
 /** The maintainer keeps running if it cannot use the coordinator, for example without the right certificate authority. */
 function reportFailedPass({ machine, warnings }: Plan): void {
-  const lines = readLog(machine, readProperty(machine, ROLE.service, 'InvocationID'));
-  const cause = /maintenance failed, [^:]*: (.*)/.exec(lines.at(-1) ?? '')?.[1];
+  // The service owns the directory, so root must not follow a link in it.
+  const cause = machine.actAs(getAccount(machine, ROLE.user), () =>
+    readPassRecord(machine.at(RUNTIME_DIRECTORY)),
+  )?.error;
   if (cause) warnings.push(`the maintainer is retrying, which is expected only until the coordinator runs: ${cause}`);
 }
 

@@ -81,7 +81,7 @@ function adviseOnSetting(machine: Machine, unit: string, cause: string): string 
 }
 
 /** Returns the last messages of one run of a service, apart from routine ones. */
-export function readLog(machine: Machine, invocation: string): string[] {
+function readLog(machine: Machine, invocation: string): string[] {
   const options = ['--quiet', '--output=cat', `--lines=${LOG_LINES}`];
   const { stdout } = machine.run(['journalctl', ...options, `_SYSTEMD_INVOCATION_ID=${invocation}`]);
   return stdout
