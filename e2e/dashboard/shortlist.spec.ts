@@ -140,7 +140,7 @@ const listTraffic = (round: number): PairTraffic[] =>
     });
 
     it('treats markup in a link as text', async () => {
-      await open(service, `?${new URLSearchParams({ models: MARKUP, task: MARKUP, open: MARKUP })}`);
+      await open(service, `?${new URLSearchParams({ models: MARKUP, task: MARKUP, open: MARKUP }).toString()}`);
       await expectText(page, 'No model matches the filter');
       expect([await getFilter().inputValue(), await page.locator('img').count()]).toEqual([MARKUP, 0]);
       expect(await findPageProblems(page, `${service}-no-match`)).toEqual([]);

@@ -79,7 +79,7 @@ export async function simulateUnevenFleet(stored: PublishedSignal): Promise<Reco
   for (const count of [1, 4, 28, 100])
     responses[`/signal?rounds=${count}`] = serveSignal(stored, rounds.slice(0, count));
   for (const pair of DEFAULT_TASKS.map((task) => `atlas-pro:${task}`))
-    responses[`/signal/history?${new URLSearchParams({ pair })}`] = await buildPairHistory(
+    responses[`/signal/history?${new URLSearchParams({ pair }).toString()}`] = await buildPairHistory(
       pair,
       rounds,
       new AbortController().signal,

@@ -21,7 +21,7 @@ interface Props {
 export function TableControls({ hasPeriods, pooled, rows, filterSummary }: Props): JSX.Element {
   const { period, models, task } = useView();
   const tasks = listTasks(rows);
-  const options = Object.fromEntries([['', 'All tasks'], ...tasks.map((name) => [name, name])]);
+  const options = Object.fromEntries([['', 'All tasks'] as const, ...tasks.map((name) => [name, name] as const)]);
   return (
     <>
       <div class="controls">
