@@ -138,6 +138,18 @@ it('combines a year into days', async () => {
   expect(listEstimates(history, 'total_samples')[0].value / (6 * USUAL.requests)).toBeCloseTo(1, 1);
 });
 
+describe('if a day or a week has more rounds than a point can combine', () => {
+  const findStep = async (model: string, intervalMs: number) => {
+    const rounds = month.map((entry) => ({ ...entry, timeMs: entry.round * intervalMs }));
+    return (await build(model, rounds)).measures.quality_score?.step;
+  };
+
+  it('does not present two hours as two days', async () => expect(await findStep('steady', 60_000)).toBe('round'));
+
+  it('does not present two days as two weeks', async () =>
+    expect(await findStep('rarely-scored', 15 * 60_000)).toBe('day'));
+});
+
 describe('after the fleet has changed from signals to requests', () => {
   const changed = [...month.slice(0, 60), ...simulate('signals', 60)];
 

@@ -21,7 +21,7 @@ import {
   type MeasureHistory,
   type PairHistory,
 } from './schema';
-import { groupByTime, type Step, type TimeGroup } from './time-groups';
+import { countPeriods, groupByTime, type Step, type TimeGroup } from './time-groups';
 
 /** A chart cannot separate more single rounds than this. A month has 120 rounds by default. */
 const MAX_SINGLE_ROUNDS = 150;
@@ -90,8 +90,7 @@ export async function buildPairHistory(
 /** Lists the steps that yield a readable line, shortest first. Rounds without sums cannot be combined. */
 function listSteps(rounds: readonly HistorySource[]): Step[] {
   if (!isPoolable(rounds[0])) return ['round'];
-  const countPoints = (step: Step): number => groupByTime(rounds, step).filter(({ sources }) => sources.length).length;
-  const [days, weeks] = [countPoints('day'), countPoints('week')];
+  const [days, weeks] = [countPeriods(rounds, 'day'), countPeriods(rounds, 'week')];
   const steps: Step[] = rounds.length <= MAX_SINGLE_ROUNDS || days === 1 ? ['round'] : [];
   if (days > 1 && (days < rounds.length || steps.length === 0)) steps.push('day');
   if (weeks > 1) steps.push('week');

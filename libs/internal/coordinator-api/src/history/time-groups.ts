@@ -26,15 +26,26 @@ function findUsualInterval(rounds: readonly Timed[]): number {
   return intervals.sort((a, b) => a - b)[(intervals.length - 1) >> 1] ?? 0;
 }
 
+const LENGTHS_MS = { round: 0, day: DAY_MS, week: 7 * DAY_MS };
+
+const findAge = (round: Timed, latest: Timed, step: Step): number =>
+  Math.floor((latest.timeMs - round.timeMs + JITTER_MS) / LENGTHS_MS[step]);
+
+/**
+ * Counts the days or weeks that have a round. One that has too many rounds to pool has several groups, but counts once.
+ * @param rounds latest first
+ */
+export const countPeriods = (rounds: readonly Timed[], step: 'day' | 'week'): number =>
+  new Set(rounds.map((round) => findAge(round, rounds[0], step))).size;
+
 /**
  * Counts days and weeks back from the latest round, so that the latest one has as many peak hours as the others.
  * @param rounds latest first
  * @returns the groups, oldest first
  */
 export function groupByTime<Round extends Timed>(rounds: readonly Round[], step: Step): TimeGroup<Round>[] {
-  const lengthMs = { round: 0, day: DAY_MS, week: 7 * DAY_MS }[step];
-  const pauseMs = Math.max(lengthMs, PAUSE_INTERVALS * findUsualInterval(rounds));
-  const getAge = ({ timeMs }: Timed): number => Math.floor((rounds[0].timeMs - timeMs + JITTER_MS) / lengthMs);
+  const pauseMs = Math.max(LENGTHS_MS[step], PAUSE_INTERVALS * findUsualInterval(rounds));
+  const getAge = (round: Timed): number => findAge(round, rounds[0], step);
   const groups: { fromMs: number; toMs: number; sources: Round[] }[] = [];
   for (const round of rounds) {
     const { timeMs } = round;
