@@ -150,6 +150,20 @@ describe('if a day or a week has more rounds than a point can combine', () => {
     expect(await findStep('rarely-scored', 15 * 60_000)).toBe('day'));
 });
 
+describe('after the fleet has changed to daily rounds', () => {
+  const slowed = month.map((entry) => ({
+    ...entry,
+    timeMs: entry.timeMs + Math.max(0, entry.round - 100) * 64_800_000,
+  }));
+  const countGaps = async (rounds: typeof month) =>
+    listPoints(await build('steady', rounds), 'total_samples').filter(({ estimate }) => !estimate).length;
+
+  it('has no gap between the daily rounds', async () => expect(await countGaps(slowed)).toBe(0));
+
+  it('leaves a gap for a missing round of either schedule', async () =>
+    expect(await countGaps(slowed.filter(({ round }) => round !== 50 && round !== 110))).toBe(2));
+});
+
 describe('after the fleet has changed from signals to requests', () => {
   const changed = [...month.slice(0, 60), ...simulate('signals', 60)];
 

@@ -20,9 +20,13 @@ interface Timed {
 const JITTER_MS = 5 * MINUTE_MS;
 /** One missing round doubles the usual interval. */
 const PAUSE_INTERVALS = 1.75;
+/** The usual interval comes from this many intervals on each side, because a fleet can change its schedule. */
+const NEARBY_INTERVALS = 4;
 
-function findUsualInterval(rounds: readonly Timed[]): number {
-  const intervals = rounds.slice(1).map(({ timeMs }, i) => rounds[i].timeMs - timeMs);
+/** Returns the median of the intervals around the one between `rounds[index - 1]` and `rounds[index]`. */
+function findUsualInterval(rounds: readonly Timed[], index: number): number {
+  const nearby = rounds.slice(Math.max(0, index - 1 - NEARBY_INTERVALS), index + 1 + NEARBY_INTERVALS);
+  const intervals = nearby.slice(1).map(({ timeMs }, i) => nearby[i].timeMs - timeMs);
   return intervals.sort((a, b) => a - b)[(intervals.length - 1) >> 1] ?? 0;
 }
 
@@ -44,10 +48,9 @@ export const countPeriods = (rounds: readonly Timed[], step: 'day' | 'week'): nu
  * @returns the groups, oldest first
  */
 export function groupByTime<Round extends Timed>(rounds: readonly Round[], step: Step): TimeGroup<Round>[] {
-  const pauseMs = Math.max(LENGTHS_MS[step], PAUSE_INTERVALS * findUsualInterval(rounds));
   const getAge = (round: Timed): number => findAge(round, rounds[0], step);
   const groups: { fromMs: number; toMs: number; sources: Round[] }[] = [];
-  for (const round of rounds) {
+  for (const [index, round] of rounds.entries()) {
     const { timeMs } = round;
     const later = groups.at(-1);
     const ageDifference = later && step !== 'round' ? getAge(round) - getAge(later.sources[0]) : undefined;
@@ -56,6 +59,7 @@ export function groupByTime<Round extends Timed>(rounds: readonly Round[], step:
       later.fromMs = timeMs;
       continue;
     }
+    const pauseMs = Math.max(LENGTHS_MS[step], PAUSE_INTERVALS * findUsualInterval(rounds, index));
     if (later && later.fromMs - timeMs > pauseMs) groups.push({ fromMs: timeMs, toMs: later.fromMs, sources: [] });
     groups.push({ fromMs: timeMs, toMs: timeMs, sources: [round] });
   }
