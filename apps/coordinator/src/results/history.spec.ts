@@ -164,6 +164,16 @@ describe('after the fleet has changed to daily rounds', () => {
     expect(await countGaps(slowed.filter(({ round }) => round !== 50 && round !== 110))).toBe(2));
 });
 
+it('shows the value of the last day if every week withholds it', async () => {
+  const rounds = createRoundSimulator('history', { input: 'requests' })(56, (_router, _task, round) => ({
+    ...USUAL,
+    scored: round > 52 ? 0.05 : 0,
+  }));
+  const inTable = readDisplayedValue(serveSignal(stored, rounds.slice(0, 4)), 'm:chat', 'quality_score')!;
+  expect(inTable.isWithheld).toBe(false);
+  expect(listEstimates(await build('m', rounds), 'quality_score')).toMatchObject([{ value: inTable.value }]);
+});
+
 describe('after the fleet has changed from signals to requests', () => {
   const changed = [...month.slice(0, 60), ...simulate('signals', 60)];
 

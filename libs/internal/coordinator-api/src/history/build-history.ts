@@ -114,6 +114,8 @@ const isUsable = (quantity: HistoryQuantity, { error = 0 }: Measurement): boolea
  */
 function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
   const steps = Object.keys(groups) as Step[];
+  // A week adds the noise of all its rounds, so it can withhold a value that one of its days has.
+  while (steps.length > 1 && !groups[steps[steps.length - 1]]?.some(({ values }) => values[quantity])) steps.pop();
   const longest = steps[steps.length - 1];
   const measured = groups[longest]?.filter(({ values }) => values[quantity]) ?? [];
   const isRelevant = ({ rounds, toMs }: DecodedGroup): boolean =>
