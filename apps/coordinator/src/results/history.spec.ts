@@ -183,6 +183,12 @@ describe('after the fleet has changed from signals to requests', () => {
     expect(history.other_settings_until).toBe('1970-01-16T00:00:00.000Z');
   });
 
+  it('shows the new latencies in the point that includes the change', async () => {
+    const history = await build('steady', [...month.slice(0, 10), ...simulate('signals', MONTH - 10)]);
+    const measured = listPoints(history, 'latency_p50').filter(({ estimate }) => estimate);
+    expect(measured.reduce((sum, { rounds }) => sum + rounds, 0)).toBe(10);
+  });
+
   it('omits the latencies that included failures', async () => {
     const first = listPoints(await build('steady', changed), 'avg_latency').find(({ estimate }) => estimate);
     expect(first?.from).toBe('1970-01-16T06:00:00.000Z');

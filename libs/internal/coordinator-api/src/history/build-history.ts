@@ -129,11 +129,11 @@ function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
   return found ?? longest;
 }
 
-/** @param afterMs Points with a round at or before this time are gaps. */
+/** @param afterMs Points whose values come only from rounds at or before this time are gaps. */
 function buildMeasure(groups: Groups, quantity: HistoryQuantity, afterMs: number): MeasureHistory {
   const step = selectStep(groups, quantity);
-  const points = (groups[step] ?? []).map(({ fromMs, toMs, rounds, values }): HistoryPoint => {
-    const shown = fromMs > afterMs ? values[quantity]?.shown : undefined;
+  const points = (groups[step] ?? []).map(({ fromMs, toMs, rounds, latestMs = fromMs, values }): HistoryPoint => {
+    const shown = latestMs > afterMs ? values[quantity]?.shown : undefined;
     const point = { from: toTime(fromMs), to: toTime(toMs), rounds };
     if (!shown) return point;
     // A total would fall in every day that lacks a round.

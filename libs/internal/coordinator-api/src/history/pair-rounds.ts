@@ -34,6 +34,8 @@ export interface Measurement {
 export interface PairValues {
   /** The number of rounds behind the values. */
   readonly rounds: number;
+  /** The time of the latest of those rounds, whose settings the others share. */
+  readonly latestMs?: number;
   readonly values: Partial<Record<HistoryQuantity, Measurement>>;
 }
 
@@ -80,13 +82,13 @@ export function decodePair(rounds: readonly HistorySource[], key: string): PairV
   if (!latest) return { rounds: 0, values: {} };
   if (!isPoolable(latest)) {
     const stored = { ...(latest.result as DecodedSums), withheld: [], privacy, robust: latest.isRobust };
-    return { rounds: 1, values: readValues(presentResult(stored, []), key) };
+    return { rounds: 1, latestMs: latest.timeMs, values: readValues(presentResult(stored, []), key) };
   }
   const pooled = selectPoolable(open.filter(isPoolable));
   const totals = addRounds(pooled);
   const result = presentResult({ ...decodeTotals(latest.layout, totals, buildHeader('', pooled)), privacy }, pooled);
   const errors = computeTotalErrors(result, latest.layout, totals).get(key);
-  return { rounds: pooled.length, values: readValues(result, key, errors) };
+  return { rounds: pooled.length, latestMs: latest.timeMs, values: readValues(result, key, errors) };
 }
 
 function readValues(
