@@ -39,6 +39,12 @@ it('states the first and the latest value in words', () =>
 it('does not magnify small differences', () =>
   expect([success.axis, latency.axis]).toEqual([{ from: 0.9, max: 1 }, { from: 0 }]));
 
+it('spans ten points for a rate near zero', () => {
+  const points = [createPoint(1, { value: 0.01, low: 0.005, high: 0.015, error: 0.0025 })];
+  const [{ axis }] = listCharts({ pair: 'm:t', measures: { success_rate: { step: 'round', points } } }, []);
+  expect(axis).toEqual({ from: 0, to: 0.1, max: 1 });
+});
+
 it('states how far the history reaches', () =>
   expect(describeReach(history, charts)).toMatch(/back to 1\sJan\s2031, and covers 3 rounds.*"at least"/));
 

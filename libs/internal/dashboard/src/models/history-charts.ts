@@ -16,7 +16,7 @@ export interface HistoryChart {
   readonly lines: readonly Omit<ChartLine, 'colour'>[];
   /** Converts a value to the unit of the title. */
   readonly factor: number;
-  readonly axis: { readonly from?: number; readonly min?: number; readonly max?: number };
+  readonly axis: { readonly from?: number; readonly to?: number; readonly min?: number; readonly max?: number };
 }
 
 /** The axis of a rate spans at least ten points, and any other starts at 0, so that noise does not look like a change. */
@@ -33,6 +33,7 @@ function chooseAxis(column: ColumnName, { band }: Pick<ChartLine, 'band'>): Hist
   if (column === 'comparison') return { min: -1, max: 1 };
   if (COLUMNS[column].max === undefined) return { from: 0 };
   const edges = [...(band?.lows ?? []), ...(band?.highs ?? [])].filter((edge) => edge !== null);
+  if (Math.max(...edges) < MIN_RATE_SPAN) return { from: 0, to: MIN_RATE_SPAN, max: 1 };
   return { from: Math.min(...edges, Math.max(...edges) - MIN_RATE_SPAN), max: 1 };
 }
 
