@@ -55,6 +55,7 @@ describe("the coordinator's OpenAPI document", () => {
         cluster: [cluster],
         round: ['1'],
         router: routers.map(({ id }) => id),
+        pair: ['m1:t1'],
         member: ['0'],
         from: ['0'],
       },

@@ -19,6 +19,7 @@ const UNKNOWN: Readonly<Record<string, string>> = {
   member: '0',
   from: '0',
   router: 'router-0',
+  pair: 'none:none',
 };
 
 describe('read requests', () => {

@@ -1,7 +1,6 @@
 import { buildPairHistory, type HistorySource, pairHistorySchema } from '@secagg/coordinator-api';
 import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
-import { signalKeySchema } from '@secagg/schema';
-import { omitsFailedLatencies } from '@secagg/schema/internal';
+import { describePairParameter, omitsFailedLatencies } from '@secagg/schema/internal';
 import { type RouterParts } from '../rounds/router-parts';
 import { type RoundHistory } from '../store/router/round-history';
 
@@ -10,7 +9,7 @@ export const getSignalHistory = ({ store, config }: RouterParts): Operation =>
     id: 'get-signal-history',
     path: '/v1/signal/history',
     summary: "Returns the fleet's measures of one model–task pair over the verified rounds that this node retains",
-    query: { pair: signalKeySchema.describe('The model–task pair, as model:task.') },
+    query: { pair: describePairParameter() },
     replies: { 200: describeReply(json(pairHistorySchema), 'The history') },
     handle: async ({ query: { pair }, signal }) =>
       jsonReply(await buildPairHistory(pair, readHistory(store.history, config.cluster), signal)),

@@ -43,7 +43,7 @@ describe('the OpenAPI document of a router-node', () => {
     api = await Conformance.of({
       origin: url,
       authorization: `Bearer ${token}`,
-      known: { cluster: [fleet.cluster], round: ['1'], model: ['m1'], task: ['t1'] },
+      known: { cluster: [fleet.cluster], round: ['1'], model: ['m1'], task: ['t1'], pair: ['m1:t1'] },
     });
   });
   afterAll(async () => {
