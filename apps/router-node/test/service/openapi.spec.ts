@@ -3,11 +3,26 @@ import { eventually } from '@secagg/test-support/wait';
 import { RouterNodeClient } from '@secagg/client';
 import { Conformance } from '@secagg/fixtures/api/conformance';
 import { databaseContent } from '@secagg/fixtures/api/database-content';
+import { BackgroundTasks } from '@secagg/host';
+import { RetentionClock } from '../../src/connection/retention-clock';
 import { type RouterNode } from '../../src/handle';
 import { startRouterNode } from '../../src/service';
+import { TASKS } from '../../src/tasks';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { findWorkerScript } from '../support/test-node';
+
+/** Waits for each node's first cleanup, which writes to its store soon after startup. No route reports it. */
+function watchCleanups(): (nodes: number) => Promise<void> {
+  const times = jest.spyOn(RetentionClock.prototype, 'now').mock;
+  const attempts = jest.spyOn(BackgroundTasks.prototype, 'attempt').mock;
+  return async (nodes) => {
+    await eventually('the cleanups', () => times.results.filter(({ value }) => value !== undefined).length >= nodes);
+    await Promise.all(
+      attempts.results.filter((_, i) => attempts.calls[i][0] === TASKS.retention).map(({ value }) => value),
+    );
+  };
+}
 
 describe('the OpenAPI document of a router-node', () => {
   const fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
@@ -17,6 +32,7 @@ describe('the OpenAPI document of a router-node', () => {
   let api: Conformance;
 
   beforeAll(async () => {
+    const waitForCleanups = watchCleanups();
     await coordinator.listen();
     const workerScript = findWorkerScript();
     const limits = { SECAGG_TOKEN_FILE: fleet.write('token', token, 0o600) };
@@ -37,6 +53,7 @@ describe('the OpenAPI document of a router-node', () => {
     // The store's thread still writes after the result has appeared. The regression report waits for those writes.
     await eventually('the release', async () => (await client.status()).observations.taken === 0);
     await client.regressions();
+    await waitForCleanups(nodes.length);
     await client.close();
     // Disconnect the coordinator, so that only the test's requests can change the node's state.
     await coordinator.hangUp();
