@@ -18,6 +18,8 @@ const MODELS: Record<string, (round: number) => Partial<Traffic>> = {
   cheaper: (round) => ({ cost: round > 60 ? 2e-6 : 4e-6 }),
   slower: (round) => ({ latency: round > 60 ? 4 : 2 }),
   paused: (round) => ({ requests: round > 40 && round <= 60 ? 0 : 600 }),
+  'closed-at-night': (round) => ({ requests: round % 4 ? 600 : 0 }),
+  new: (round) => ({ requests: round > 112 ? 600 : 0 }),
   unscored: () => ({ scored: 0 }),
   'rarely-scored': () => ({ scored: 0.01 }),
   'newly-scored': (round) => ({ scored: round > 100 ? 0.2 : 0 }),
@@ -122,6 +124,13 @@ it.each([
   ['newly-scored', 'day'],
 ])('gives the quality of the model %s the step %s', async (model, step) =>
   expect((await build(model)).measures.quality_score?.step).toBe(step),
+);
+
+it.each([
+  ['closed-at-night', 'day'],
+  ['new', 'round'],
+])('gives the median latency of the model %s the step %s', async (model, step) =>
+  expect((await build(model)).measures.latency_p50?.step).toBe(step),
 );
 
 it.each(['unknown', '__proto__'])('has no measures for the model %s', async (model) =>

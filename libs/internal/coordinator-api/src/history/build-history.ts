@@ -28,6 +28,8 @@ const MAX_SINGLE_ROUNDS = 150;
 /** Single rounds are precise if the margin of a rate is within two points, and any other within a tenth of its value. */
 const PRECISE_RATE_MARGIN = 0.02;
 const PRECISE_RELATIVE_MARGIN = 0.1;
+/** This share of single rounds must be precise. A gap in every night, or one round in four, would fragment the line. */
+const PRECISE_SHARE = 0.8;
 /** Days are mostly noise if they have no value, or if the margin of a rate exceeds ten points. */
 const USABLE_RATE_MARGIN = 0.1;
 
@@ -109,7 +111,7 @@ const isUsable = (quantity: HistoryQuantity, { error = 0 }: Measurement): boolea
   !isRate(quantity) || 2 * error <= USABLE_RATE_MARGIN;
 
 /**
- * Selects the shortest step at which most points are clear enough, or else the longest. It ignores the times at which
+ * Selects the shortest step at which enough points are clear, or else the longest. It ignores the times at which
  * even the longest step has no value, so that a measure which began recently is not reduced to one point.
  */
 function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
@@ -122,11 +124,23 @@ function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
     rounds > 0 && measured.some((group) => toMs >= group.fromMs && toMs <= group.toMs);
   const found = steps.slice(0, -1).find((step) => {
     const relevant = groups[step]?.filter(isRelevant) ?? [];
-    const isClear = step === 'round' && steps.includes('day') ? isPrecise : isUsable;
-    const clear = relevant.filter(({ values }) => values[quantity] && isClear(quantity, values[quantity]));
-    return clear.length > relevant.length / 2;
+    if (step === 'round' && steps.includes('day')) return hasPreciseRounds(groups.round ?? [], relevant, quantity);
+    const usable = relevant.filter(({ values }) => values[quantity] && isUsable(quantity, values[quantity]));
+    return usable.length > relevant.length / 2;
   });
   return found ?? longest;
+}
+
+/** Considers every round from the first relevant one to the last, including those in which the pair stayed encrypted. */
+function hasPreciseRounds(
+  rounds: readonly DecodedGroup[],
+  relevant: readonly DecodedGroup[],
+  quantity: HistoryQuantity,
+): boolean {
+  if (relevant.length === 0) return false;
+  const span = rounds.slice(rounds.indexOf(relevant[0]), rounds.indexOf(relevant[relevant.length - 1]) + 1);
+  const precise = span.filter(({ values }) => values[quantity] && isPrecise(quantity, values[quantity]));
+  return precise.length > PRECISE_SHARE * span.filter(({ sources }) => sources.length > 0).length;
 }
 
 /** @param afterMs Points whose values come only from rounds at or before this time are gaps. */
