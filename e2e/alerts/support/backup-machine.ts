@@ -25,9 +25,10 @@ export class BackupMachine {
     writeFileSync(this.timerLink, '');
   }
 
-  /** Returns the names of all files, in the order of `ls`. */
+  /** Returns the names of all files by serial number, because a test can start two backups within a second. */
   list(): string[] {
-    return readdirSync(this.backups).sort();
+    const getSerial = (name: string): number => Number(/-(\d+)\.backup/.exec(name)?.[1]);
+    return readdirSync(this.backups).sort((a, b) => getSerial(a) - getSerial(b));
   }
 
   /** systemd does this when the coordinator stops. */
