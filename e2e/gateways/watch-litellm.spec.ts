@@ -187,6 +187,8 @@ jest.setTimeout(1_200_000);
   it('every node has contributed one comparison per request', async () => {
     for (const [i, { client }] of nodes.entries()) {
       const count = requestCounts[i];
+      // A node counts the last round's comparisons when it releases their rows, which can be after the result.
+      await eventually('the release', async () => (await client.status()).observations.taken === 0, WAIT_MS);
       const { shared_comparisons: shared } = await client.status();
       expect(shared).toMatchObject({ drawn: count, completed: count, contributed: count });
     }
