@@ -119,6 +119,7 @@ function createRequireFunction(scheduler: Scheduler, simulated: Modules, root: s
     // The services use this module only to compare addresses.
     'node:net': real('node:net'),
     'node:dns': createUnusedStub('node:dns'),
+    'node:tls': createUnusedStub('node:tls'),
     'node:zlib': createUnusedStub('node:zlib'),
     'node:perf_hooks': createUnusedStub('node:perf_hooks'),
     // A simulated service must not tune the simulator's own heap.
