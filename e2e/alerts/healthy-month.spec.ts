@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { needsLinux, needsProgram } from '@secagg/test-support/platform';
-import { pollUntil } from '@secagg/test-support/wait';
+import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { BackupMachine } from './support/backup-machine';
 import { MonitoredFleet } from './support/monitored-fleet';
 import { MINUTE_MS, Recording } from './support/recording';
@@ -31,6 +31,18 @@ needsProgram(needsLinux(describe, 'systemd'), 'promtool')('a healthy fleet whose
     return statuses.flatMap(({ due = [] }) => due).filter(({ severity }) => severity !== 'note');
   }
 
+  /** A scrape lasts for a day, so it must not catch a node in the moment before it loads a renewed document. */
+  async function waitForDocuments(): Promise<void> {
+    for (const document of ['policy', 'roster']) {
+      const series = `secure_agg_expires_in_seconds{document="${document}"}`;
+      const latestMs = 1000 * Number(await fleet.read('coordinator', series));
+      for (const id of fleet.ids) {
+        const isCurrent = async () => Math.abs(1000 * Number(await fleet.read(id, series)) - latestMs) < HOUR_MS;
+        await eventually(`the ${document} on ${id}`, isCurrent, WAIT_LIMIT_MS);
+      }
+    }
+  }
+
   /** Does the maintainer's work until every status is well, and records a scrape. */
   async function catchUp(): Promise<void> {
     let problems: unknown[] = [];
@@ -40,6 +52,7 @@ needsProgram(needsLinux(describe, 'systemd'), 'promtool')('a healthy fleet whose
       return (problems = await listProblems()).length === 0;
     }, WAIT_LIMIT_MS);
     expect(problems).toEqual([]);
+    await waitForDocuments();
     await fleet.record();
   }
 
