@@ -117,6 +117,7 @@ const WITH_CURRENT_SCHEMA: readonly string[] = [
   '9d10cc06',
   'ce6b8ff5',
   '646770a3',
+  '8774a3e5',
 ];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {

@@ -41,6 +41,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
   '9d10cc06': { requests: routedRequests, reads: allReads },
   ce6b8ff5: { requests: routedRequests, reads: allReads },
   '646770a3': { requests: routedRequests, reads: allReads },
+  '8774a3e5': { requests: routedRequests, reads: allReads },
   '05eb19e3': { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */

@@ -4,6 +4,7 @@ import { extractArchive, type FindProgram, readArchive, type Release } from './r
 
 /** The released commits, latest first. */
 export const RELEASES = [
+  '8774a3e5',
   '646770a3',
   'ce6b8ff5',
   '9d10cc06',
