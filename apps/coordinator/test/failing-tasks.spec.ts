@@ -6,7 +6,7 @@ import { eventually } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { JoiningPeriod } from '../src/fleet/joining';
 import { Scores } from '../src/fleet/scores';
-import { SiteCertificate } from '../src/fleet/site-certificate';
+import { SiteCertificate } from '../src/monitoring/site-certificate';
 import { CoordinatorJournal } from '../src/journal/journal';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { ReplicaStore } from '../src/replicas/replica-store';

@@ -10,7 +10,7 @@ import { until } from '@secagg/test-support/wait';
 import { Pool, request } from 'undici';
 import { WaitingRouters } from '../src/fleet/waiting-routers';
 import { SharedContributionStore } from '../src/replicas/shared-contributions';
-import { type ContributionStore, JournalContributionStore } from '../src/rounds/contributions';
+import { type ContributionStore, JournalContributionStore } from '../src/state/contributions';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';

@@ -19,12 +19,12 @@ import { type Bytes, defaultFields, encodeCanonical, receiptMessage, SecaggError
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';
-import { encodeEntry } from '../src/journal/journal-entries';
+import { encodeEntry } from '../src/store/journal-entries';
 import { openReplica } from '../src/replicas';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { splitLaneCapacity, OpenRounds } from '../src/replicas/open-rounds';
 import { PostgresLog } from '../src/replicas/postgres-log';
-import { type StoreResult } from '../src/rounds/contributions';
+import { type StoreResult } from '../src/state/contributions';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 
 type Replica = Awaited<ReturnType<typeof openReplica>>;

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Part } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';
 import { TASKS } from '../tasks';
 import { type MemberLiveness } from './member-liveness';

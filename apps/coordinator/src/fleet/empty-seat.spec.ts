@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { epochInForce, LocalFleet, newestEpoch } from '@secagg/protocol';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { AutoEpochs } from './epochs';
 import { MemberLiveness } from './member-liveness';
 

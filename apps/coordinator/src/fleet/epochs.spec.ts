@@ -12,7 +12,7 @@ import {
 } from '@secagg/protocol';
 import { certificateMessage, policyMessage, rosterMessage, type Signed } from '@secagg/schema';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { AutoEpochs, epochNeeded } from './epochs';
 import { MemberLiveness } from './member-liveness';
 

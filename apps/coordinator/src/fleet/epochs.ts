@@ -12,7 +12,7 @@ import {
 } from '@secagg/protocol';
 import { findPendingSetup, isSkippedEpoch, proposeWithEmptySeat } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type MemberLiveness } from './member-liveness';
 
 /** The minimum time between attempts to fill an empty seat, because the polls that prompt them may be unsigned. */

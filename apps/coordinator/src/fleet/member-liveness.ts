@@ -3,7 +3,7 @@ import { type CommitteeFigures } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, serveTogether } from '@secagg/protocol';
 import { findPendingSetup, listEligibleCandidates, minCommitteeSize } from '@secagg/protocol/internal';
 import { type MemberIndex } from '@secagg/schema';
-import { waitOfPhase } from '../rounds/live-rounds';
+import { waitOfPhase } from '../state/live-rounds';
 
 /** A member counts as responsive for this long after a poll. Must exceed the longest long poll. */
 const WINDOW_MS = 120_000;

@@ -3,7 +3,7 @@
  *
  * A node's mark is the earliest period start that it accepts, so the node declines a round whose period starts before
  * its mark. The coordinator derives two values from the marks of each node:
- * - The mark from which schedule/periods.ts chooses the next period ({@link selectMark}).
+ * - The mark from which planning/periods.ts chooses the next period ({@link selectMark}).
  * - Whether the mark advances with the clock, which schedule/advancing-marks.ts reports ({@link extendSeries}).
  */
 import { MINUTE_MS } from '@secagg/schema/internal';

@@ -3,7 +3,7 @@ import { type Journal } from '@secagg/journal';
 import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol';
 import { encodeCanonical, SecaggError } from '@secagg/schema';
 import { failpoint } from '../failpoint';
-import { encodeEntry, getRoundKey, listDeletedKeys, roundsClosedBy } from './journal-entries';
+import { encodeEntry, getRoundKey, listDeletedKeys, roundsClosedBy } from '../store/journal-entries';
 import { type JournalEntry, type JournalTransaction, type TaskChange, type UsedNonce } from '../store/journal-log';
 
 export type CoordinatorRole = Role<CoordinatorState, CoordinatorEvent>;

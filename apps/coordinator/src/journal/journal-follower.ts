@@ -15,7 +15,7 @@ import {
 } from '../store/checkpoint';
 import { type JournalLog, type JournalTransaction, type Newer } from '../store/journal-log';
 import { type CoordinatorRole, JournalBatch, type Memory } from './journal-batch';
-import { decodeEntry } from './journal-entries';
+import { decodeEntry } from '../store/journal-entries';
 import { recoverFromRollback, replayUnderLock } from './journal-recovery';
 import { type ReplayedJournal, replayJournal } from './journal-replay';
 

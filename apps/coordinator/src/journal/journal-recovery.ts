@@ -13,7 +13,7 @@ import {
 import { hasSkipped, listUsedNumbers, resumeAfterRollback } from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema';
 import { type CoordinatorRole, type Decide, JournalBatch } from './journal-batch';
-import { parseEpochKey } from './journal-entries';
+import { parseEpochKey } from '../store/journal-entries';
 import { type ReplayedJournal, replayJournal } from './journal-replay';
 import { advancePosition, type Checkpoint } from '../store/checkpoint';
 import { type JournalLog, type JournalTransaction, readPages } from '../store/journal-log';

@@ -3,7 +3,7 @@ import { getErrorMessage } from '@secagg/host';
 import { Journal } from '@secagg/journal';
 import { type Bytes, decodeCanonical, SecaggError } from '@secagg/schema';
 import { type CoordinatorRole, type Memory } from './journal-batch';
-import { decodeEntry, getEntryKey } from './journal-entries';
+import { decodeEntry, getEntryKey } from '../store/journal-entries';
 import { advancePosition, EMPTY_POSITION, type JournalPosition } from '../store/checkpoint';
 import { type JournalEntry } from '../store/journal-log';
 

@@ -11,7 +11,7 @@ import { unlessRefused } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
 import { roundTooSmall } from '../conditions/service-conditions';
 import { eligibleRouters } from '../fleet/routers';
-import { withPeriodMinimum } from '../schedule/periods';
+import { withPeriodMinimum } from './periods';
 import { predictRoundSize } from './round-size';
 
 /** Sizing a proof is too slow to repeat at every health check. */

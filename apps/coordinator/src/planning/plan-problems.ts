@@ -23,7 +23,7 @@ import { eligibleRouters, findCluster, requireCluster } from '../fleet/routers';
 import { estimateCost, getConfiguredUnits, getTargetUnits } from './round-cost';
 import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
-import { withPeriodMinimum } from '../schedule/periods';
+import { withPeriodMinimum } from './periods';
 import { predictRoundSize } from './round-size';
 import { listSamplingWarnings, withActiveInterval } from './sampling';
 

@@ -7,7 +7,7 @@ import { openSqlite } from '@secagg/journal/sqlite';
 import { acceptedContribution } from '@secagg/protocol';
 import { type Kysely, sql } from 'kysely';
 import type Libsql from 'libsql';
-import { encodeEntry } from '../journal/journal-entries';
+import { encodeEntry } from '../store/journal-entries';
 import { type Migration, migrate, migrations, postgresTypes, rejectUnknownVersions } from '../store/migrations';
 import { type Tables } from '../store/tables';
 import { kyselyOn, NO_LIMITS, openPool } from './connect';

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { listNotices } from '@secagg/postgres';
 import { sql } from 'kysely';
 import type pg from 'pg';
-import { type StorageBackend, type StorageOptions, openJournal } from '../startup/storage-backend';
+import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
 import { migrate, migrations, postgresTypes } from '../store/migrations';
 import { StoreFailures } from '../store/store-failures';
 import { TASKS } from '../tasks';

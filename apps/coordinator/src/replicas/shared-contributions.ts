@@ -7,7 +7,7 @@ import { acceptedHeader, type CoordinatorState, type RoundState } from '@secagg/
 import { type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 import { type CoordinatorJournal } from '../journal/journal';
-import { type Arrival, type ContributionStore, type StoreResult } from '../rounds/contributions';
+import { type Arrival, type ContributionStore, type StoreResult } from '../state/contributions';
 import { createUnavailableError } from '../store/store-failures';
 import { type Lane, splitLaneCapacity, type NewContribution, type OpenRounds } from './open-rounds';
 

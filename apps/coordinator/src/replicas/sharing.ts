@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { ConfigError, type Part } from '@secagg/host';
 import { type TriggeredCluster } from '../cluster-config';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type MemberLiveness } from '../fleet/member-liveness';
 import { type RouterActivity } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';

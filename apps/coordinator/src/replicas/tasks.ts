@@ -10,8 +10,8 @@ import {
 } from '@secagg/protocol';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { sql } from 'kysely';
-import { type RuntimeState } from '../runtime-state';
-import { getRoundKey } from '../journal/journal-entries';
+import { type RuntimeState } from '../state/runtime-state';
+import { getRoundKey } from '../store/journal-entries';
 import { publish } from '../rounds/round-driver';
 import { type RoundFinisher } from '../rounds/round-finisher';
 import { type UnstoredRounds } from '../rounds/unstored-rounds';

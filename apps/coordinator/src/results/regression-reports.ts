@@ -6,7 +6,7 @@ import { RegressionFollower, type RoundSummary } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type StoredRound } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { isUnavailable } from '../store/store-failures';
 import { NO_SUMMARY } from '../store/summary-store';
 import { TASKS } from '../tasks';

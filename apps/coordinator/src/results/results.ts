@@ -10,10 +10,10 @@ import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type CoordinatorState, roundKey } from '@secagg/protocol';
 import { decisionMessage, voteBodyMessage } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
-import { getRoundStatus } from '../rounds/live-rounds';
+import { getRoundStatus } from '../state/live-rounds';
 import { roundAdvice } from './round-advice';
 
 type Result = ListedRound['result'];

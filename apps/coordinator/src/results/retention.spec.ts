@@ -5,7 +5,7 @@ import { type CoordinatorState, emptyCoordinator, LocalFleet } from '@secagg/pro
 import { getAttestationTimes } from '@secagg/protocol/internal';
 import { defaultFields } from '@secagg/schema';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { createRetentionTask, RetentionClock } from './retention';
 
 const DAY_MS = 86_400_000;

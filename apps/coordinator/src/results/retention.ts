@@ -7,7 +7,7 @@ import { type CoordinatorState, releaseEpochs, type RoundState } from '@secagg/p
 import { countDecided, getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
 import { clamp, isFinalPhase, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { TRUST_MS } from '../retention-limits';
 import { TASKS } from '../tasks';
 

@@ -11,7 +11,7 @@ import {
 import { type RoundSummary, summariseWithinLimit } from '@secagg/regressions';
 import { transcriptMessage } from '@secagg/schema';
 import { type PoolableRound } from '@secagg/schema/internal';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { NO_SUMMARY } from '../store/summary-store';
 
 export interface StoredSummary extends RoundSummary {

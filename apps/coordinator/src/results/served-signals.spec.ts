@@ -1,5 +1,5 @@
 import { roundKey } from '@secagg/protocol';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { ServedSignals } from './results';
 
 const cluster = 'c0ffee';

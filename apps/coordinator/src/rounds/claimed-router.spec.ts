@@ -1,5 +1,5 @@
 import { encodeCanonical } from '@secagg/schema';
-import { claimedRouter } from './contributions';
+import { claimedRouter } from '../state/contributions';
 
 const body = (router: unknown): Buffer =>
   Buffer.from(

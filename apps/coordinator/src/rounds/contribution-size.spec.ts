@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { LocalFleet } from '@secagg/protocol';
 import { defaultFields, type FleetPolicy } from '@secagg/schema';
-import { HARD_CAP_BYTES, largestContribution } from './contributions';
+import { HARD_CAP_BYTES, largestContribution } from '../state/contributions';
 
 const now = Date.UTC(2026, 0, 1);
 

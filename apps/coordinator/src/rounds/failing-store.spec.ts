@@ -7,10 +7,10 @@ import { type Bytes, defaultFields, type PartyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { RouterActivity } from '../fleet/router-activity';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type StoredContribution } from '../store/journal-log';
 import { type FinishedRound } from '../store/round-store';
-import { JournalContributionStore } from './contributions';
+import { JournalContributionStore } from '../state/contributions';
 import { RoundDriver } from './round-driver';
 import { RoundFinisher } from './round-finisher';
 

@@ -34,8 +34,8 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
-import { type RuntimeState } from '../runtime-state';
-import { recordedStatus } from './live-rounds';
+import { type RuntimeState } from '../state/runtime-state';
+import { recordedStatus } from '../state/live-rounds';
 import { type RoundStore } from '../store/round-store';
 
 interface ProvableRound {

@@ -24,8 +24,8 @@ import {
 } from '@secagg/protocol';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
-import { getRoundKey } from '../journal/journal-entries';
-import { type RuntimeState } from '../runtime-state';
+import { getRoundKey } from '../store/journal-entries';
+import { type RuntimeState } from '../state/runtime-state';
 import { type RoundStore } from '../store/round-store';
 import { TASKS } from '../tasks';
 

@@ -26,7 +26,7 @@ import { addBounds, isFinalPhase, omitWatchKeys } from '@secagg/schema/internal'
 import { addRound, type PollRecords } from '../fleet/round-attendance';
 import { countRound } from '../fleet/scores';
 import { encodeSummary } from '../results/round-summaries';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundOutput } from '../store/round-store';
 import { encodeOutline } from '../store/transcript-parts';

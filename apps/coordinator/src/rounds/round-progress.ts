@@ -7,7 +7,7 @@ import { type RoundState } from '@secagg/protocol';
 import { type MemberIndex, type PartyId } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { formatTime } from '../conditions/format';
-import { waitOfPhase } from './live-rounds';
+import { waitOfPhase } from '../state/live-rounds';
 
 /** The maximum number of parties listed per step. In a large fleet, a sample is enough to see who is missing. */
 const MAX_LISTED_PARTIES = 100;

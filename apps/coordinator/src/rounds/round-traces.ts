@@ -2,8 +2,8 @@
 import { type Traces } from '@secagg/host';
 import { type RoundState } from '@secagg/protocol';
 import { isFinalPhase } from '@secagg/schema/internal';
-import { getRoundKey } from '../journal/journal-entries';
-import { type RuntimeState } from '../runtime-state';
+import { getRoundKey } from '../store/journal-entries';
+import { type RuntimeState } from '../state/runtime-state';
 
 /** The phase in which a round was last seen. Its span has not been emitted yet. */
 interface OpenSpan {

@@ -9,7 +9,7 @@ import { type CoordinatorState, isOpenable, type RoundState } from '@secagg/prot
 import { type RoundPhase, SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 
 /** Decrypting and storing a large round takes many seconds, so a shorter wait is not reported. */
 const OVERDUE_MS = 60_000;

@@ -9,13 +9,13 @@ import {
   pageOperations,
   sessionOperations,
 } from '@secagg/http';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { committeeRoutes } from './committee';
 import { fleetRoutes } from './fleet';
 import { operatorRoutes } from './operator-requests';
 import { reportRoutes } from './reports';
 import { roundRoutes } from './rounds';
-import { type RouteParts } from './route';
+import { type RouteParts } from '../route-parts';
 
 const LOGIN_HELP =
   "To log in, run `secagg login link` on the machine that has the operator's key, and open the link that it prints.";

@@ -7,7 +7,7 @@ import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { type ClusterPlan } from '../cluster-config';
 import { nodesRetainTooLittle } from '../conditions/router-conditions';
 import { type RouterActivity } from '../fleet/router-activity';
-import { findNextPeriod, listExpectedRouters, withPeriodMinimum } from './periods';
+import { findNextPeriod, listExpectedRouters, withPeriodMinimum } from '../planning/periods';
 
 /** @param withNames Whether the caller may see the names of the nodes. */
 export function checkAdvancingMarks(

@@ -2,11 +2,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type OpenRound, roundConfigMessage } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
-import { liveRound, toOpenRound } from '../rounds/live-rounds';
+import { liveRound, toOpenRound } from '../state/live-rounds';
 import { UnstoredRoundError, type UnstoredRounds } from '../rounds/unstored-rounds';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type UsedNonce } from '../store/journal-log';
-import { type Marks } from './periods';
+import { type Marks } from '../planning/periods';
 import { createAnnouncementStep } from './start-rounds';
 
 /** The maximum wait for an earlier round's outcome to be stored, and the interval between attempts during that wait. */

@@ -22,7 +22,7 @@ import { findRetryTime } from '../planning/adaptive-minimum';
 import { getAccount } from '../planning/budget';
 import { estimateNextCost } from '../planning/round-cost';
 import { getSamplingPpm, withActiveInterval } from '../planning/sampling';
-import { waitOfPhase } from '../rounds/live-rounds';
+import { waitOfPhase } from '../state/live-rounds';
 import { findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
 
 export interface NextRound {

@@ -17,7 +17,7 @@ import {
   type Marks,
   MAX_WAIT_MS,
   type NextPeriod,
-} from './periods';
+} from '../planning/periods';
 
 /** The time that the remaining nodes get to reconnect once an overdue round has enough nodes. */
 const RECONNECT_MS = 45_000;

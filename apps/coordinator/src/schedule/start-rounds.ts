@@ -7,18 +7,18 @@ import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds
 import { type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
 import { clamp, isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { TASKS } from '../tasks';
 import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
 import { withTargetCost } from '../planning/round-cost';
 import { getActiveDuration } from '../planning/duration';
-import { collectingRounds } from '../rounds/live-rounds';
+import { collectingRounds } from '../state/live-rounds';
 import { type UnstoredRounds } from '../rounds/unstored-rounds';
 import { nextDue, type NextRound, type Deferral, type Situation, waitsFor } from './next-round';
 import { withRosterLimit } from '../planning/participant-limit';
 import { PeriodWaits } from './period-wait';
-import { findNextPeriod, type Marks, requireStart, withPeriodMinimum } from './periods';
+import { findNextPeriod, type Marks, requireStart, withPeriodMinimum } from '../planning/periods';
 import { assertMinimumAccepted, assertPlanAllowed } from '../planning/plan-problems';
 import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './vector-schedule';
 

@@ -5,7 +5,7 @@ import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol';
 import { accumulate, defaultFields, type SecaggError } from '@secagg/schema';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type Trigger } from '../cluster-config';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { WaitingRouters } from '../fleet/waiting-routers';
 import { type Interval, type Deferral } from './next-round';
 import { createAnnouncementStep, RoundTriggers } from './start-rounds';

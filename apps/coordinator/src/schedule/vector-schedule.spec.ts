@@ -4,7 +4,7 @@ import { coordinatorRole, LocalFleet, pastRounds, roundKey, runCommittee } from 
 import { memoryJournal } from '../../test/support/memory-journal';
 import { cluster } from '../cluster-config';
 import { WaitingRouters } from '../fleet/waiting-routers';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { scheduleWarnings } from '../planning/plan-problems';
 import { RoundTriggers } from './start-rounds';
 

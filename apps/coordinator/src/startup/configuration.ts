@@ -6,7 +6,7 @@ import { configSchema } from '../config';
 import { type Coordinator } from '../handle';
 import { ClusterReloader } from '../planning/clusters';
 import { logUnsignedModels } from '../planning/unsigned-models';
-import { type ReplicaParts } from './storage-backend';
+import { type ReplicaParts } from '../storage-backend';
 import { type Monitoring } from './monitoring';
 import { type RoundParts } from './rounds';
 import { warnAboutSchedules } from './schedule';

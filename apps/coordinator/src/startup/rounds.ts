@@ -1,13 +1,13 @@
 /** Creates the parts that advance a round after its announcement, and that store and serve its result. */
 import { isFinalPhase } from '@secagg/schema/internal';
-import { EvidenceRecorder } from '../fleet/misbehaviour';
+import { EvidenceRecorder } from '../rounds/misbehaviour';
 import { RegressionReports } from '../results/regression-reports';
 import { ProofSource, ViewSource } from '../rounds/proofs';
 import { RoundLister, ServedSignals } from '../results/results';
 import { RoundDriver } from '../rounds/round-driver';
 import { RoundFinisher } from '../rounds/round-finisher';
-import { type RouteParts } from '../routes/route';
-import { type RuntimeState } from '../runtime-state';
+import { type RouteParts } from '../route-parts';
+import { type RuntimeState } from '../state/runtime-state';
 import { TASKS } from '../tasks';
 import { type SharedParts } from './shared-parts';
 

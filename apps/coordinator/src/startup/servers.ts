@@ -6,7 +6,7 @@ import { AuthenticationLog } from '../access/authentication-log';
 import { ReadAccess } from '../access/read-access';
 import { ReplayCutoff } from '../access/replay-cutoff';
 import { formatSetting } from '../config';
-import { HARD_CAP_BYTES } from '../rounds/contributions';
+import { HARD_CAP_BYTES } from '../state/contributions';
 import { createOperations } from '../routes';
 import { certifiedLogin } from '../routes/operator-requests';
 import { type Configuration } from './configuration';

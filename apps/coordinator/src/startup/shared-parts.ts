@@ -8,7 +8,7 @@ import { MemberLiveness } from '../fleet/member-liveness';
 import { RouterActivity } from '../fleet/router-activity';
 import { WaitingRouters } from '../fleet/waiting-routers';
 import { type LoadedState } from './load-state';
-import { attachLogsAndMetrics } from '../logs-and-metrics';
+import { attachLogsAndMetrics } from '../monitoring/logs-and-metrics';
 import { type LiveClusters } from '../planning/clusters';
 import { UnstoredRounds } from '../rounds/unstored-rounds';
 

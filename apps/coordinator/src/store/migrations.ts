@@ -3,7 +3,7 @@ import { ConfigError } from '@secagg/host';
 import { type CoordinatorEvent } from '@secagg/protocol';
 import { type Bytes, decodeCanonical, encodeCanonical } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
-import { getEntryKey } from '../journal/journal-entries';
+import { getEntryKey } from './journal-entries';
 import { failpoint } from '../failpoint';
 import { SEPARATE_CONTRIBUTIONS, JOURNAL_LOCK, TRANSCRIPTS_IN_PARTS } from './journal-log';
 import { type Tables } from './tables';

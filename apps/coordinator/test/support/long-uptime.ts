@@ -18,7 +18,7 @@ import {
 } from '@secagg/protocol';
 import { contributionMessage, defaultFields, enrolmentRequestMessage, type Signed } from '@secagg/schema';
 import { pino } from 'pino';
-import { type StorageBackend } from '../../src/startup/storage-backend';
+import { type StorageBackend } from '../../src/storage-backend';
 import { type Config } from '../../src/config';
 import { openStorageBackend } from '../../src/startup/load-state';
 import { type JournalLog } from '../../src/store/journal-log';

@@ -20,13 +20,13 @@ import { findPresence, isClosed, limitPresence } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { cluster as clusterSchema, type TriggeredCluster } from '../../src/cluster-config';
 import { listDue } from '../../src/conditions/render';
-import { assessHealth } from '../../src/fleet/health';
+import { assessHealth } from '../../src/overview/health';
 import { NodeClocks } from '../../src/fleet/node-clocks';
 import { RouterActivity } from '../../src/fleet/router-activity';
 import { WaitingRouters } from '../../src/fleet/waiting-routers';
 import { type NextRound } from '../../src/schedule/next-round';
 import { createAnnouncementStep, RoundTriggers } from '../../src/schedule/start-rounds';
-import { type RuntimeState } from '../../src/runtime-state';
+import { type RuntimeState } from '../../src/state/runtime-state';
 import { memoryJournal } from './memory-journal';
 
 const HOUR_MS = 3_600_000;

@@ -5,7 +5,7 @@ import { listEligibleRouters, recommendCommittee } from '@secagg/protocol/intern
 import { type ClusterPolicy } from '@secagg/schema';
 import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { smallCommittee } from '../conditions/fleet-conditions';
-import { listRosterRouters } from './routers';
+import { listRosterRouters } from '../fleet/routers';
 
 /** From this size, the larger committee adds only about a tenth to the noise of a recommended fleet. */
 const MIN_ROUTERS = 10;

@@ -1,24 +1,24 @@
 import { type Condition } from '@secagg/conditions';
 import { type Logins } from '@secagg/http';
 import { type CoordinatorMetrics } from '@secagg/metrics';
-import { type ReadAccess } from '../access/read-access';
-import { type ReplayCutoff } from '../access/replay-cutoff';
-import { type Config } from '../config';
-import { type Contacts } from '../fleet/contacts';
-import { type MemberLiveness } from '../fleet/member-liveness';
-import { type EvidenceRecorder } from '../fleet/misbehaviour';
-import { type Readiness } from '../fleet/readiness';
-import { type RouterActivity } from '../fleet/router-activity';
-import { type WaitingRouters } from '../fleet/waiting-routers';
-import { type Scores } from '../fleet/scores';
-import { type RegressionReports } from '../results/regression-reports';
-import { type SiteCertificate } from '../fleet/site-certificate';
-import { type LiveClusters } from '../planning/clusters';
-import { type ProofSource, type ViewSource } from '../rounds/proofs';
-import { type RoundLister, type ServedSignals } from '../results/results';
-import { type RoundFinisher } from '../rounds/round-finisher';
-import { type UnstoredRounds } from '../rounds/unstored-rounds';
-import { type RoundTriggers } from '../schedule/start-rounds';
+import { type ReadAccess } from './access/read-access';
+import { type ReplayCutoff } from './access/replay-cutoff';
+import { type Config } from './config';
+import { type Contacts } from './fleet/contacts';
+import { type MemberLiveness } from './fleet/member-liveness';
+import { type EvidenceRecorder } from './rounds/misbehaviour';
+import { type Readiness } from './monitoring/readiness';
+import { type RouterActivity } from './fleet/router-activity';
+import { type WaitingRouters } from './fleet/waiting-routers';
+import { type Scores } from './fleet/scores';
+import { type RegressionReports } from './results/regression-reports';
+import { type SiteCertificate } from './monitoring/site-certificate';
+import { type LiveClusters } from './planning/clusters';
+import { type ProofSource, type ViewSource } from './rounds/proofs';
+import { type RoundLister, type ServedSignals } from './results/results';
+import { type RoundFinisher } from './rounds/round-finisher';
+import { type UnstoredRounds } from './rounds/unstored-rounds';
+import { type RoundTriggers } from './schedule/start-rounds';
 
 /** The services that operations use in addition to the runtime state. */
 export interface RouteParts {

@@ -6,10 +6,10 @@ import { memoryJournal } from '../../test/support/memory-journal';
 import { type ClusterPlan } from '../cluster-config';
 import { RouterActivity } from '../fleet/router-activity';
 import { WaitingRouters } from '../fleet/waiting-routers';
-import { type RuntimeState } from '../runtime-state';
-import { PeriodWaits } from './period-wait';
+import { type RuntimeState } from '../state/runtime-state';
+import { PeriodWaits } from '../schedule/period-wait';
 import { findNextPeriod, type NextPeriod, withPeriodMinimum } from './periods';
-import { RoundTriggers } from './start-rounds';
+import { RoundTriggers } from '../schedule/start-rounds';
 
 const HOUR_MS = 3_600_000;
 const START_MS = Date.UTC(2026, 0, 1);

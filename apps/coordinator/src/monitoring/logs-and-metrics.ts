@@ -12,12 +12,12 @@ import {
 import { type SecaggError, voteBodyMessage } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { EVENT_MESSAGES } from './event-messages';
-import { type RuntimeState } from './runtime-state';
-import { getRoundKey } from './journal/journal-entries';
-import { type JoiningPeriod } from './fleet/joining';
-import { type NewSuspect } from './fleet/scores';
-import { type Deferral } from './schedule/next-round';
-import { type FinishedRound } from './store/round-store';
+import { type RuntimeState } from '../state/runtime-state';
+import { getRoundKey } from '../store/journal-entries';
+import { type JoiningPeriod } from '../fleet/joining';
+import { type NewSuspect } from '../fleet/scores';
+import { type Deferral } from '../schedule/next-round';
+import { type FinishedRound } from '../store/round-store';
 
 /** Logs every event except contributions, because a busy round receives hundreds of those per second. */
 export function attachLogsAndMetrics(

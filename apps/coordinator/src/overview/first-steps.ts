@@ -1,7 +1,7 @@
 import { type Condition } from '@secagg/conditions';
 import { type CoordinatorState } from '@secagg/protocol';
 import { fleetForming, noRouters } from '../conditions/fleet-conditions';
-import { listRosterRouters } from './routers';
+import { listRosterRouters } from '../fleet/routers';
 
 /**
  * Reports a fleet that still waits for its first nodes.

@@ -3,9 +3,9 @@ import { type BackgroundTasks } from '@secagg/host';
 import { type Changes, poll } from '@secagg/http';
 import { type CoordinatorContext, type CoordinatorEvent } from '@secagg/protocol';
 import { roundConfigMessage, type RoundPhase } from '@secagg/schema';
-import { type CoordinatorJournal } from './journal/journal';
-import { type ContributionStore } from './rounds/contributions';
-import { type RoundStore } from './store/round-store';
+import { type CoordinatorJournal } from '../journal/journal';
+import { type ContributionStore } from './contributions';
+import { type RoundStore } from '../store/round-store';
 
 export interface RuntimeState {
   readonly journal: CoordinatorJournal;

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { Changes, poll } from '@secagg/http';
 import { type CoordinatorEvent, emptyCoordinator, LocalFleet } from '@secagg/protocol';
-import { memoryJournal, memoryLog } from '../test/support/memory-journal';
+import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { pollState, wakeOnEvents } from './runtime-state';
-import { type EventListener } from './journal/journal';
+import { type EventListener } from '../journal/journal';
 
 const nowMs = Date.UTC(2026, 0, 1);
 const { view } = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random: randomBytes, nowMs });

@@ -4,7 +4,7 @@ import { defaultFields, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { pino } from 'pino';
 import { memoryJournal } from '../../test/support/memory-journal';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { EvidenceRecorder } from './misbehaviour';
 
 const start = Date.UTC(2026, 0, 1);

@@ -10,7 +10,7 @@ import {
 } from '@secagg/regressions';
 import { historyRecovering, historyRestored, retentionTooShort } from '../conditions/service-conditions';
 import { withActiveInterval } from '../planning/sampling';
-import { type RouteParts } from '../routes/route';
+import { type RouteParts } from '../route-parts';
 
 type Sources = Pick<RouteParts, 'regressions' | 'clusters' | 'config'>;
 

@@ -11,7 +11,7 @@ import {
   listLostBackups,
   readBackupTimer,
 } from '@secagg/host';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 
 export interface BackupHealth {
   readonly conditions: readonly Condition[];

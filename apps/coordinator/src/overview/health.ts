@@ -18,14 +18,14 @@ import { type NextRound } from '../schedule/next-round';
 import { explainWait, listObstacles, type NextFacts } from '../schedule/obstacles';
 import { checkOverdue } from '../schedule/overdue';
 import { checkParticipantLimit } from '../planning/participant-limit';
-import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../schedule/periods';
+import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../planning/periods';
 import { listScheduleProblems } from '../planning/plan-problems';
 import { checkClosedPairs } from '../schedule/quiet-schedule';
-import { type RouteParts } from '../routes/route';
+import { type RouteParts } from '../route-parts';
 import { type Attendance, checkAttendance } from './attendance';
-import { listNodes } from './contacts';
+import { listNodes } from '../fleet/contacts';
 import { checkFleet } from './fleet-actions';
-import { eligibleRouters } from './routers';
+import { eligibleRouters } from '../fleet/routers';
 
 type Sources = Pick<
   RouteParts,

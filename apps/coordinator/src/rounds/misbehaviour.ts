@@ -17,8 +17,8 @@ import {
 } from '@secagg/protocol';
 import { type Bytes, type EvidenceKind } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type RuntimeState } from '../runtime-state';
-import { readContributions } from '../rounds/round-driver';
+import { type RuntimeState } from '../state/runtime-state';
+import { readContributions } from './round-driver';
 import { TASKS } from '../tasks';
 
 export class EvidenceRecorder {

@@ -17,19 +17,19 @@ import {
 } from '@secagg/protocol';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type TriggeredCluster } from '../cluster-config';
-import { type Config, formatSetting } from '../config';
-import { type RuntimeState } from '../runtime-state';
-import { encodeEntry } from '../journal/journal-entries';
-import { CoordinatorJournal } from '../journal/journal';
-import { type JournalOptions } from '../journal/journal-follower';
-import { recoverFromBackup, repairJournal } from '../journal/journal-recovery';
-import { BrokenHistory, type ReplayedJournal, replayJournal } from '../journal/journal-replay';
-import { type OtherReplicas } from '../planning/clusters';
-import { type ContributionStore } from '../rounds/contributions';
-import { type RoundStore } from '../store/round-store';
-import { type StoreFailures } from '../store/store-failures';
-import { type RouteParts } from '../routes/route';
+import { type TriggeredCluster } from './cluster-config';
+import { type Config, formatSetting } from './config';
+import { type RuntimeState } from './state/runtime-state';
+import { encodeEntry } from './store/journal-entries';
+import { CoordinatorJournal } from './journal/journal';
+import { type JournalOptions } from './journal/journal-follower';
+import { recoverFromBackup, repairJournal } from './journal/journal-recovery';
+import { BrokenHistory, type ReplayedJournal, replayJournal } from './journal/journal-replay';
+import { type OtherReplicas } from './planning/clusters';
+import { type ContributionStore } from './state/contributions';
+import { type RoundStore } from './store/round-store';
+import { type StoreFailures } from './store/store-failures';
+import { type RouteParts } from './route-parts';
 
 export interface StorageBackend {
   readonly journal: CoordinatorJournal;

@@ -8,7 +8,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { SEPARATE_CONTRIBUTIONS, TRANSCRIPTS_IN_PARTS, type JournalEntry } from '../store/journal-log';
+import { SEPARATE_CONTRIBUTIONS, TRANSCRIPTS_IN_PARTS, type JournalEntry } from './journal-log';
 
 /** Returns the key of an event's round, or undefined for fleet and epoch events, which outlive all rounds. */
 export function getRoundKey(event: CoordinatorEvent): string | undefined {

@@ -18,9 +18,9 @@ import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { summarise } from '../conditions/render';
 import { planConflict, shuttingDown, storeUnwritable } from '../conditions/service-conditions';
-import { type RuntimeState } from '../runtime-state';
+import { type RuntimeState } from '../state/runtime-state';
 import { planProblems, planProblemText } from '../planning/plan-problems';
-import { type JoiningPeriod } from './joining';
+import { type JoiningPeriod } from '../fleet/joining';
 
 type Problem = NotReady<CoordinatorReason>;
 
