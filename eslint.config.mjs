@@ -5,6 +5,7 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import { compatImports } from './tools/build/compat-imports.mjs';
 import { featureBoundary } from './tools/build/feature-boundary.mjs';
+import { layers } from './tools/build/layers.mjs';
 import { libraries as publishedLibraries, locateLibrary } from './tools/build/published-libraries.cjs';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
@@ -162,77 +163,6 @@ const protocolZones = [
     ),
   })),
 ];
-
-/** The layers of apps/router-node/src, from the lowest to the highest. No module may import from a higher layer. */
-const nodeLayers = [
-  ['config', 'failpoint', 'handle', 'secrets'],
-  ['conditions', 'connection', 'store'],
-  ['worker'],
-  ['node'],
-  ['ingest'],
-  ['fleet'],
-  ['committee', 'rounds'],
-  ['features/feature-host', 'monitoring', 'recovery'],
-  ['routes'],
-  ['startup'],
-  ['features/main', 'features/worker', 'service'],
-  ['main', 'observations-worker', 'source-check-worker'],
-];
-const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
-  const higher = nodeLayers.slice(index + 1).flat();
-  const zone = (pattern, prefix) => ({
-    files: layer.map((name) => `apps/router-node/src/${name}${pattern}`),
-    ignores: ['**/*.spec.ts'],
-    rules: {
-      '@typescript-eslint/no-restricted-imports': [
-        'error',
-        {
-          patterns: [
-            {
-              regex: `^${prefix}(${higher.join('|')})(/|$)`,
-              message:
-                'this module is in a higher layer of the node; move the shared code down (apps/router-node/README.md)',
-            },
-          ],
-        },
-      ],
-    },
-  });
-  // Match only imports that climb to `src`, because `worker` has its own `ingest` and `rounds`.
-  const nested = [1, 2, 3].map((depth) => zone(`${'/*'.repeat(depth)}.ts`, `(\\.\\./){${depth}}`));
-  return [zone('.ts', '\\.\\.?/'), ...nested];
-});
-
-/** The directories of apps/cli/src/authority, from the lowest to the highest. Each may import only earlier ones. */
-const authorityLayers = [
-  'directory',
-  'signing',
-  'policy',
-  'publishing',
-  'membership',
-  'clusters',
-  'policy-change',
-  'init',
-  'maintainer',
-];
-const authorityZones = authorityLayers.slice(0, -1).map((layer, index) => ({
-  files: [`apps/cli/src/authority/${layer}/**/*.ts`],
-  ignores: ['**/*.spec.ts'],
-  rules: {
-    '@typescript-eslint/no-restricted-imports': [
-      'error',
-      {
-        patterns: [
-          {
-            regex: `^(\\.\\./)+(authority/)?(${authorityLayers.slice(index + 1).join('|')})/`,
-            message:
-              'this module is in a higher layer of the authority; move the shared code down (apps/cli/README.md)',
-          },
-        ],
-      },
-    ],
-  },
-}));
 
 const pureLibraries = [
   'schema',
@@ -471,6 +401,5 @@ export default tseslint.config(
   featureBoundary,
   compatImports,
   ...protocolZones,
-  ...nodeZones,
-  ...authorityZones,
+  ...layers,
 );
