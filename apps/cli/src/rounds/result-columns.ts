@@ -36,6 +36,7 @@ export function readCell(
 ): DisplayedValue | undefined {
   const cell = readDisplayedValue(result, key, quantity);
   if (!cell || cell.isWithheld) return undefined;
-  const { value, low, high, error } = cell;
-  return { ...cell, value: value * factor, low: low * factor, high: high * factor, error: error && error * factor };
+  const { value, low, high, error, unlimited } = cell;
+  const optional = { error: error && error * factor, unlimited: unlimited && unlimited * factor };
+  return { ...cell, value: value * factor, low: low * factor, high: high * factor, ...optional };
 }

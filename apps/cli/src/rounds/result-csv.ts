@@ -35,7 +35,10 @@ const COLUMNS: readonly ColumnGroup[] = [
   defineColumn('latency_of', ({ result }) => result.latency_of ?? 'all'),
   defineColumn('withheld', ({ withheldReason }) => withheldReason ?? ''),
   defineEstimate('speed_p50_tokens_per_s', 'speed_p50'),
-  defineColumn('latency_limit_s', formatLatencyLimit),
+  defineLimit('latency_limit_s', 'avg_latency', 'latency_limit_s'),
+  definePlainMean('latency_plain_mean_s', 'avg_latency'),
+  defineLimit('limit_usd_per_1m_tokens', 'cost_efficiency', 'cost_limit_usd_per_token'),
+  definePlainMean('plain_mean_usd_per_1m_tokens', 'cost_efficiency'),
 ];
 
 function defineColumn(heading: string, format: (row: Row) => string | number): ColumnGroup {
@@ -49,6 +52,25 @@ function defineEstimate(heading: string, quantity: DisplayedQuantity): ColumnGro
     headings: [heading, `${heading}_low`, `${heading}_high`],
     format: ({ result, key }) => formatCells(readCell(result, key, column)),
   };
+}
+
+function defineLimit(
+  heading: string,
+  quantity: DisplayedQuantity,
+  field: 'latency_limit_s' | 'cost_limit_usd_per_token',
+): ColumnGroup {
+  return defineColumn(heading, ({ result, key, withheldReason }) => {
+    const limit = withheldReason === undefined ? result.details[key][field] : undefined;
+    return limit === undefined ? '' : formatNumber(getResultColumn(quantity).factor * limit);
+  });
+}
+
+/** The cell is empty unless the mean is limited. */
+function definePlainMean(heading: string, quantity: DisplayedQuantity): ColumnGroup {
+  return defineColumn(heading, ({ result, key }) => {
+    const mean = readCell(result, key, getResultColumn(quantity))?.unlimited;
+    return mean === undefined ? '' : formatNumber(mean);
+  });
 }
 
 const MAX_DECIMALS = 6;
@@ -74,11 +96,6 @@ function formatCells(cell: DisplayedValue | undefined): string[] {
   if (!cell) return ['', '', ''];
   const { value, low, high } = cell;
   return high === Infinity ? ['', formatNumber(low), ''] : [value, low, high].map(formatNumber);
-}
-
-function formatLatencyLimit({ result, key, withheldReason }: Row): string {
-  const limit = withheldReason === undefined ? result.details[key].latency_limit_s : undefined;
-  return limit === undefined ? '' : formatNumber(limit);
 }
 
 function listRows(result: PublishedSignal): Row[] {

@@ -139,20 +139,43 @@ describe('with speed, and a router that reports milliseconds', () => {
   const source = { kind: 'sums', sums: accumulate(layout, rows).vector, noiseVariance: 0 } as const;
   const served = serveSignal(createResult(), [{ round: 1, timeMs: 0, participants: 6, layout, source }]);
 
-  it.each([/tokens\/s\n.* 2\.1\d ±[\d.]+\* +- +6\d \(\d+–\d+\)\n/, /\* indicates a mean/, /Speed is the median/])(
-    'shows %s in the table',
-    (pattern) => {
-      expect(formatResultTable(served, layout)).toMatch(pattern);
-    },
-  );
+  it.each([
+    /tokens\/s\n.* 2\.1\d ±[\d.]+\* \(plain mean 22\) +- +6\d \(\d+–\d+\)\n/,
+    /\* indicates a mean/,
+    /Speed is the median/,
+  ])('shows %s in the table', (pattern) => {
+    expect(formatResultTable(served, layout)).toMatch(pattern);
+  });
 
   it('appends the speed and the limit to the released columns of the CSV', () => {
     const [headings, cells] = formatResultCsv([served])
       .split('\n')
-      .map((line) => line.split(',').slice(27));
+      .map((line) => line.split(',').slice(27, 32));
     const speed = 'speed_p50_tokens_per_s';
     expect(headings).toEqual(['withheld', speed, `${speed}_low`, `${speed}_high`, 'latency_limit_s']);
     expect(cells.slice(1).map(Number)).toEqual([64, 56, 72, 16].map((value) => expect.closeTo(value, -1)));
+  });
+});
+
+describe('when a sixth of the costs is in cents', () => {
+  const measures = ['success', 'cost', 'speed'];
+  const fields = buildSignedFields(createSignedLayout({ measures, pairs: { models: ['m'], maxRequests: 1 } }));
+  const layout = { keys: ['m:t'], fields, max_requests_per_router: 10_000 } as RoundLayout;
+  const request = { model: 'm', task: 't', success: true, latency_s: 2, tokens: 1e6, cost_usd: 2 };
+  const rows = Array.from({ length: 600 }, (_, i) => (i < 100 ? { ...request, cost_usd: 200 } : request));
+  const source = { kind: 'sums', sums: accumulate(layout, rows).vector, noiseVariance: 0 } as const;
+  const served = serveSignal(createResult(), [{ round: 1, timeMs: 0, participants: 6, layout, source }]);
+
+  it.each([' 2* (plain mean 35) ', 'omits requests above 24 times the median'])('shows "%s" in the table', (text) => {
+    expect(formatResultTable(served, layout)).toContain(text);
+  });
+
+  it('has the limited mean, the limit and the plain mean in the CSV', () => {
+    const [headings, cells] = formatResultCsv([served])
+      .split('\n')
+      .map((line) => line.split(','));
+    const read = (name: string): number => Number(cells[headings.indexOf(`${name}_usd_per_1m_tokens`)]);
+    expect(['mean', 'limit', 'plain_mean'].map(read)).toEqual([2, expect.closeTo(52, -1), expect.closeTo(35, 2)]);
   });
 });
 

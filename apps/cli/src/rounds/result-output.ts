@@ -7,11 +7,12 @@ import {
   coversExchange,
   describeClosedPairs,
   type DisplayedValue,
+  explainLimits,
   findHistogram,
+  formatPlainMean,
   formatRange,
   isPercentile,
   LIMITED_SUFFIX,
-  LIMITED_NOTE,
   LOWER_BOUND_NOTE,
   ROWS_PER_NODE,
   SPEED_NOTE,
@@ -80,20 +81,21 @@ function formatPairs(served: PublishedSignal, layout: Layout): string[] {
   const cells = keys.map((key) => columns.map((column) => readCell(served, key, column)));
   const lines = alignColumns([
     ['model:task', ...columns.map(({ heading }) => heading)],
-    ...keys.map((key, i) => [
-      key,
-      ...cells[i].map((cell) => formatCell(cell) + (cell?.unlimited ? LIMITED_SUFFIX : '')),
-    ]),
+    ...keys.map((key, i) => [key, ...cells[i].map((cell) => formatCell(cell) + markLimit(cell))]),
   ]);
   lines.push('Margins and ranges are 95% intervals.', ...describeLimits(layout), WEIGHT_NOTE);
   if (served.latency_of === 'successes') lines.push('Latency covers only successful requests.');
   if (cells.flat().some((cell) => cell?.high === Infinity)) lines.push(LOWER_BOUND_NOTE);
-  if (cells.flat().some((cell) => cell?.unlimited)) lines.push(LIMITED_NOTE);
+  const limited = columns.filter((_, c) => cells.some((row) => row[c]?.unlimited));
+  lines.push(...limited.map(({ quantity }) => explainLimits([quantity])));
   if (keys.some((key) => served.signal.reward_signals[key].cost_efficiency !== undefined)) lines.push(COST_NOTE);
   if (keys.some((key) => served.details[key].speed_interval)) lines.push(SPEED_NOTE);
   if (cells.flat().includes(undefined)) lines.push('- indicates a value that is withheld or not collected.');
   return lines;
 }
+
+const markLimit = (cell: DisplayedValue | undefined): string =>
+  cell?.unlimited ? `${LIMITED_SUFFIX} (${formatPlainMean(cell.unlimited)})` : '';
 
 /** A transcript does not reveal a node's own limit, so the table can only state the initial values. */
 function describeLimits(layout: Layout): string[] {

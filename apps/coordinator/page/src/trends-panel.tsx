@@ -3,14 +3,14 @@ import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/co
 import { UNTIL_CHANGED, usePolled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart';
 import { formatEstimate, formatNumber, isKnown } from '@secagg/dashboard/parts/format';
-import { getBounds, listSeries, qualifyLatency, MEASURE_LABELS, readEstimate } from '@secagg/dashboard/parts/measures';
+import { getBounds, listSeries, qualifyMean, MEASURE_LABELS, readEstimate } from '@secagg/dashboard/parts/measures';
 import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Select } from '@secagg/dashboard/parts/select';
 import { formatTick, TIME_STEPS } from '@secagg/dashboard/parts/time-axis';
 import { changeView, useView } from '@secagg/dashboard/view/current-view';
 import { ModelSearch } from '@secagg/dashboard/view/model-search';
 import { createNameFilter } from '@secagg/dashboard/view/name-filter';
-import { LIMITED_NOTE, LOWER_BOUND_NOTE, splitKey } from '@secagg/schema/internal';
+import { explainLimits, LOWER_BOUND_NOTE, splitKey } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 
@@ -113,8 +113,8 @@ function Lines({ trends, task, models, signal }: LinesProps): JSX.Element {
     .flatMap(({ model, series }) => {
       const key = `${model}:${task}`;
       let last = series.findLast((point) => point !== null);
-      if (last && measure === 'avg_latency') {
-        const latest = (signal && readEstimate(signal, key, measure)) ?? qualifyLatency(last, signal, key);
+      if (last && (measure === 'avg_latency' || last.isLimited)) {
+        const latest = (signal && readEstimate(signal, key, measure)) ?? qualifyMean(last, signal, key, measure);
         // The legend also stands for the earlier points of the line.
         last = { ...latest, isLimited: latest.isLimited ?? last.isLimited };
       }
@@ -149,7 +149,7 @@ function Lines({ trends, task, models, signal }: LinesProps): JSX.Element {
       {coloured.some(({ last }) => last.atLeast !== undefined) ? (
         <p class="note">{LOWER_BOUND_NOTE} The lines and bands also omit those requests.</p>
       ) : null}
-      {coloured.some(({ last }) => last.isLimited) ? <p class="note">{LIMITED_NOTE}</p> : null}
+      {coloured.some(({ last }) => last.isLimited) ? <p class="note">{explainLimits([measure])}</p> : null}
       {models.length > MAX_LINES ? (
         <p class="note">
           The chart shows the {MAX_LINES} busiest of {models.length} models. Use the filter to choose others.

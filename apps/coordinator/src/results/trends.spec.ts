@@ -28,18 +28,21 @@ describe('when the second round counts only the latency of successes', () => {
   });
 });
 
-it('follows the served mean latency, which limits slow requests', async () => {
+it.each([
+  ['avg_latency', 2.15],
+  ['cost_efficiency', 2e-6],
+] as const)('follows the served %s, which is limited', async (measure, expected) => {
   const signed = createSignedLayout({
-    measures: ['success', 'latency', 'speed'],
+    measures: ['success', 'latency', 'cost', 'speed'],
     pairs: { models: ['m'], maxRequests: 1 },
   });
   const layout = createSignedRoundLayout(['m:t'], signed);
-  const request = { model: 'm', task: 't', success: true };
+  const request = { model: 'm', task: 't', success: true, tokens: 1e6 };
   const source = sumRows(
     layout,
     [
-      [{ ...request, latency_s: 2 }, 9000],
-      [{ ...request, latency_s: 2048 }, 100],
+      [{ ...request, latency_s: 2, cost_usd: 2 }, 9000],
+      [{ ...request, latency_s: 2048, cost_usd: 200 }, 100],
     ],
     0,
     unsafeSeededRandom('none'),
@@ -54,12 +57,12 @@ it('follows the served mean latency, which limits slow requests', async () => {
     finishedRounds: async () => [{ key: '1', round: 1, finishedAtMs: 1 }],
     signal: async () => JSON.stringify(result),
   } as unknown as Parameters<typeof buildTrends>[0];
-  const { keys, limited } = await buildTrends(store, 'c', 'avg_latency', 1, async (round) => ({
+  const { keys, limited } = await buildTrends(store, 'c', measure, 1, async (round) => ({
     round,
     layout,
     source,
   }));
-  expect(keys['m:t'][0]?.[0]).toBeCloseTo(2.15, 1);
+  expect((keys['m:t'][0]?.[0] ?? NaN) / expected).toBeCloseTo(1, 1.5);
   expect(limited).toEqual(['m:t']);
 });
 

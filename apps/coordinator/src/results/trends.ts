@@ -3,7 +3,7 @@
  * has a series with one element per round, oldest first. The element is null if the round has no value for that pair.
  */
 import { type PublishedSignal, serveSignal, type Trends } from '@secagg/coordinator-api';
-import { isPlaceholder, type StoredRound } from '@secagg/schema/internal';
+import { isPlaceholder, readDisplayedValue, type StoredRound } from '@secagg/schema/internal';
 import { type RoundStore } from '../store/round-store';
 
 /** One pair's measure in one round. */
@@ -11,11 +11,11 @@ interface Point {
   readonly estimate: [value: number, standardError: number];
   /** The number of requests or scores behind the value, or null if the standard error already includes the sampling error. */
   readonly requests: number | null;
-  /** Whether the value is a mean of latencies that were each cut off at a limit. */
+  /** Whether the value is a limited mean of latency or cost. */
   readonly isLimited: boolean;
 }
 
-/** @param findRound returns a round's sums, from which the served mean latency and the number of scores follow */
+/** @param findRound returns a round's sums, from which the limited means and the number of scores follow */
 export async function buildTrends(
   store: Pick<RoundStore, 'finishedRounds' | 'signal'>,
   cluster: string,
@@ -36,7 +36,7 @@ export async function buildTrends(
     const text = await store.signal(roundKey);
     if (text === undefined) continue;
     const stored = JSON.parse(text) as PublishedSignal;
-    const needsSums = measure === 'quality_score' || (isLatency && stored.latency_of);
+    const needsSums = measure === 'quality_score' || (measure !== 'success_rate' && stored.latency_of);
     const sums = needsSums ? await findRound?.(round) : undefined;
     const served = sums && serveSignal(stored, undefined, sums);
     if (isLatency && stored.latency_of !== latencyOf) {
@@ -75,7 +75,7 @@ export async function buildTrends(
 
 /**
  * Returns undefined if the round did not measure the pair.
- * @param served The signal as clients receive it. Present only for latency and quality.
+ * @param served The signal as clients receive it. Absent if the measure is served as it is stored.
  */
 function readPoint(
   stored: PublishedSignal,
@@ -93,7 +93,7 @@ function readPoint(
     ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
     : entry.total_samples;
   const scores = measure === 'quality_score' ? served?.details[key]?.quality_samples : undefined;
-  const limitedMean = measure === 'avg_latency' ? readLimitedMean(served, key) : undefined;
+  const limitedMean = readLimitedMean(served, key, measure);
   return {
     estimate: limitedMean ?? [value, stored.details[key]?.standard_errors[measure] ?? 0],
     requests: stored.robust ? null : (scores ?? requests),
@@ -101,8 +101,11 @@ function readPoint(
   };
 }
 
-function readLimitedMean(served: PublishedSignal | undefined, key: string): Point['estimate'] | undefined {
-  const details = served?.details[key];
-  if (!served || details?.latency_limit_s === undefined || details.latency_withheld) return undefined;
-  return [served.signal.reward_signals[key].avg_latency, details.standard_errors.avg_latency];
+function readLimitedMean(
+  served: PublishedSignal | undefined,
+  key: string,
+  measure: Trends['measure'],
+): Point['estimate'] | undefined {
+  const shown = served && readDisplayedValue(served, key, measure);
+  return shown?.unlimited === undefined ? undefined : [shown.value, shown.error ?? 0];
 }

@@ -19,6 +19,7 @@ import {
 } from '@secagg/schema/internal';
 
 export interface ComparisonRow {
+  readonly column: ColumnName;
   readonly title: string;
   /** Undefined if the row covers all tasks. */
   readonly task: string | undefined;
@@ -58,6 +59,7 @@ function buildRow(column: ColumnName, source: OwnComparison | OwnTaskComparison)
   const common: CommonValues | undefined = source.common_mix[column];
   const difference: OwnDifference | undefined = source.differences[column];
   return {
+    column,
     title: COLUMNS[column].title,
     task: 'task' in source ? source.task : undefined,
     own: common && toOwnCell(column, common.own),

@@ -1,9 +1,8 @@
 /** Answers "is it the model, or is it me?" for the selected model on a node's page. */
 import { usePolled } from '@secagg/dashboard/api/request';
-import { LIMITED_NOTE, LIMITED_SUFFIX, type OwnComparison } from '@secagg/schema/internal';
+import { explainLimits, type OwnComparison } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { OWN_POLL_MS, type OwnComparisonProps } from '@secagg/dashboard/models/own-values';
-import { type Cell } from '@secagg/dashboard/models/rows';
 import { renderCell } from '@secagg/dashboard/models/value-column';
 import { listComparisonRows, listUncomparedTasks } from './comparison-rows';
 import { formatRounds } from '@secagg/dashboard/parts/format';
@@ -15,8 +14,6 @@ const MIX_NOTE =
   'plain averages. A difference is highlighted if chance does not explain it. Prompts, hosts and the hours within a ' +
   'round can still differ.';
 const UNMATCHED_NOTE = 'If the others have too little matching data for a measure, your value is not weighted.';
-
-const isLimited = (cell: Cell | undefined): boolean => cell?.text.endsWith(LIMITED_SUFFIX) === true;
 
 export function OwnComparisonTable({ model, rounds, latestRound }: OwnComparisonProps): JSX.Element {
   const path = `/v1/own-values/comparison?model=${encodeURIComponent(model)}&rounds=${rounds}`;
@@ -36,6 +33,7 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
       <p class="note">This node has no record of your requests in the published values of {model} for this period.</p>
     );
   const rows = listComparisonRows(comparison);
+  const limited = rows.filter((row) => row.own?.plainMean ?? row.others?.plainMean).map(({ column }) => column);
   const uncompared = listUncomparedTasks(comparison);
   return (
     <>
@@ -70,7 +68,7 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
         {uncompared.length > 0
           ? ` These tasks have too little data to compare latency or speed: ${uncompared.join(', ')}.`
           : ''}
-        {rows.some((row) => isLimited(row.own) || isLimited(row.others)) ? ` ${LIMITED_NOTE}` : ''}
+        {limited.length > 0 ? ` ${explainLimits(limited)}` : ''}
       </p>
     </>
   );

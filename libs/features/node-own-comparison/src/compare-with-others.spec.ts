@@ -306,3 +306,14 @@ it.each([SIGNED, LINEAR].map((fields) => ({ fields })))(
     expect(readPart).toHaveBeenCalledTimes(rounds.length);
   },
 );
+
+describe('when a sixth of the other costs has a wrong unit', () => {
+  const drawOthers = (): RewardObservation[] => [...drawRequests(10_000), ...drawRequests(2000, { cost: 1e-3 })];
+
+  it.each([
+    [3e-6, []],
+    [4e-6, ['cost_efficiency']],
+  ])('compares a cost of %d with the limited mean', (cost, expected) => {
+    expect(listClear(createRound(drawRequests(2000, { cost }), drawOthers()))).toEqual(expected);
+  });
+});

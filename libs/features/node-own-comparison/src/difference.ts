@@ -8,6 +8,7 @@ import {
   computeMaxDeviation,
   computeQuantileError,
   decodeHistogram,
+  estimateLimitedMean,
   estimateQuantile,
   findHistogram,
   findMeasureBound,
@@ -72,12 +73,15 @@ export const listComparedQuantities = (fields: readonly FieldSpec[]): ComparedQu
   'speed_p50',
 ];
 
-function readHistogram({ fields, sums, noiseVariance }: Side, measure: string) {
+function readHistogram({ profile, fields, sums, noiseVariance }: Side, measure: string) {
   const histogram = findHistogram(fields, measure);
   if (!histogram) return undefined;
   const { knots, scale } = histogram;
   const error = Math.sqrt(noiseVariance) / scale;
-  const estimate = decodeHistogram(knots, readKnotCounts(histogram, sums, 0), error);
+  const counts = readKnotCounts(histogram, sums, 0);
+  // The spread of the requests that the compared mean omits would hide every difference.
+  const isLimited = measure === 'cost' && profile.estimates?.cost_efficiency?.unlimited !== undefined;
+  const estimate = isLimited ? estimateLimitedMean(measure, { counts, error }) : decodeHistogram(knots, counts, error);
   return estimate && { ...estimate, knots, error };
 }
 

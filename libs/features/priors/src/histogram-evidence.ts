@@ -8,11 +8,10 @@
 import {
   decodeHistogram,
   findHistogram,
+  findKnotLimit,
   hasVersion2Fields,
   type HISTOGRAM_MEASURES,
-  limitKnots,
   readKnotCounts,
-  selectKnots,
   sumKnots,
   TOTALS,
 } from '@secagg/schema/internal';
@@ -32,14 +31,16 @@ interface RoundHistogram {
   readonly variance: number;
   /** The weight of the round, including its age. */
   readonly weight: number;
-  /** Whether the mean that the round publishes limits the effect of slow requests. */
-  readonly limitsSlowRequests: boolean;
+  /** Whether the mean that the round publishes limits the effect of values far above the median. */
+  readonly hasLimit: boolean;
 }
 
 /** How the histograms of all rounds are read. */
 interface KnotSelection {
   /** The value at which each knot's requests count. */
   readonly knots: readonly number[];
+  /** The fraction of each knot's requests that count. */
+  readonly weights: readonly number[];
   readonly selected: readonly boolean[];
   /** How much the next knot, which is not selected, could add to a round's sum per standard error of a count. */
   readonly hiddenSumPerError: number;
@@ -61,11 +62,11 @@ export function resolveHistograms(
 
 function resolveTogether(cells: readonly WeightedCell[], measure: HistogramMeasureName): readonly WeightedCell[] {
   const histograms = cells.flatMap((weighted) => readHistogram(weighted, measure) ?? []);
-  const selection = selectCommonKnots(histograms);
+  const selection = selectCommonKnots(histograms, measure);
   if (!selection) return cells;
-  const { knots, selected, hiddenSumPerError } = selection;
+  const { knots, weights, selected, hiddenSumPerError } = selection;
   const resolved = histograms.map(({ weighted, cell, counts, variance }): WeightedCell => {
-    const ratio = sumKnots(knots, counts, variance, selected);
+    const ratio = sumKnots(knots, weigh(counts, weights), variance, selected);
     ratio.sumVariance += variance * hiddenSumPerError * hiddenSumPerError;
     return { ...weighted, cell: { ...cell, ratios: { ...cell.ratios, [measure]: ratio } } };
   });
@@ -93,26 +94,32 @@ function readHistogram(weighted: WeightedCell, measure: HistogramMeasureName): R
     counts: allCounts.map((count, i) => count - (ownCounts?.[i] ?? 0)),
     variance: noiseVariance / histogram.scale ** 2,
     weight: weighted.ageWeight * weighted.roundWeight.weight,
-    limitsSlowRequests: measure === 'latency' && hasVersion2Fields(fields),
+    hasLimit: hasVersion2Fields(fields),
   };
 }
 
 /** Returns undefined if no knot stands out from the noise. */
-function selectCommonKnots(histograms: readonly RoundHistogram[]): KnotSelection | undefined {
+function selectCommonKnots(
+  histograms: readonly RoundHistogram[],
+  measure: HistogramMeasureName,
+): KnotSelection | undefined {
   if (histograms.length === 0) return undefined;
   const allKnots = histograms[0].knots;
   const pooled = allKnots.map((_, i) => histograms.reduce((sum, { counts, weight }) => sum + weight * counts[i], 0));
   const error = Math.sqrt(histograms.reduce((sum, { variance, weight }) => sum + weight * weight * variance, 0));
-  const selected = selectKnots(pooled, error);
-  if (!selected.includes(true)) return undefined;
+  const decoded = decodeHistogram(allKnots, pooled, error);
+  if (!decoded) return undefined;
 
-  // Like the served mean, the prior limits slow requests, so that one router cannot ruin it.
-  const isLimited = histograms.some(({ limitsSlowRequests }) => limitsSlowRequests);
-  const decoded = isLimited ? decodeHistogram(allKnots, pooled, error) : undefined;
-  const knots = decoded ? limitKnots(decoded) : allKnots;
+  // Like the served mean, the prior limits extreme requests, so that one router cannot ruin it.
+  const limit = histograms.some(({ hasLimit }) => hasLimit) ? findKnotLimit(measure, decoded) : undefined;
+  const { knots, weights } = limit ?? { knots: allKnots, weights: allKnots.map(() => 1) };
+  const selected = weigh(decoded.shares, weights).map((share) => share > 0);
 
   // Knots double. As in the published standard error, the next knot can hide two standard errors of requests.
-  const { sum, count } = sumKnots(knots, pooled, 0, selected);
+  const { sum, count } = sumKnots(knots, weigh(pooled, weights), 0, selected);
   const nextKnot = 2 * knots[Math.max(1, selected.lastIndexOf(true))];
-  return { knots, selected, hiddenSumPerError: 2 * (nextKnot - sum / count) };
+  return { knots, weights, selected, hiddenSumPerError: 2 * (nextKnot - sum / count) };
 }
+
+const weigh = (counts: readonly number[], weights: readonly number[]): number[] =>
+  counts.map((count, i) => count * weights[i]);

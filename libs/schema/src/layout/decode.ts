@@ -54,6 +54,11 @@ export interface KeyDetails {
    * without that limit. It is not part of `signal.json`.
    */
   readonly latency_limit_s?: number;
+  /**
+   * Present if the served `cost_efficiency` omits requests that cost more than this. `unclamped` then has the mean of
+   * all requests. It is not part of `signal.json`.
+   */
+  readonly cost_limit_usd_per_token?: number;
   /** The estimated median of the output tokens per second. Absent if it is not collected, or hidden by the noise. */
   readonly speed_p50?: number;
   /** The 95% interval of `speed_p50`, which is served like `latency_intervals`. */

@@ -19,7 +19,7 @@ export interface DisplayedValue {
   readonly error?: number;
   /** Whether the signal withholds the value as mostly noise. Never show such a value without its interval. */
   readonly isWithheld?: boolean;
-  /** For a mean latency that limits slow requests, the mean without that limit. Show {@link LIMITED_MARK} with it. */
+  /** For a limited mean of latency or cost, the plain mean. Show {@link LIMITED_SUFFIX} after the limited value. */
   readonly unlimited?: number;
 }
 
@@ -34,9 +34,23 @@ export const WEIGHT_NOTE =
 export const COST_NOTE = 'Cost is a mean over requests, not the bill divided by the tokens.';
 export const LOWER_BOUND_NOTE = '"At least" means that slower requests may be hidden.';
 export const LIMITED_SUFFIX = '*';
-export const LIMITED_NOTE = `${LIMITED_SUFFIX} indicates a mean that counts slower requests as eight times the median.`;
+const LIMITED_NOTES = {
+  avg_latency: `${LIMITED_SUFFIX} indicates a mean latency that counts slower requests as eight times the median.`,
+  cost_efficiency: `${LIMITED_SUFFIX} indicates a mean cost that omits requests above 24 times the median.`,
+};
 export const SPEED_NOTE =
   'Speed is the median of output tokens per second of the whole call, for answers of at least 100 tokens.';
+
+/** Explains {@link LIMITED_SUFFIX}. Pass the quantities of which a limited value is shown, in any order. */
+export const explainLimits = (quantities: readonly string[]): string =>
+  Object.entries(LIMITED_NOTES)
+    .flatMap(([quantity, note]) => (quantities.includes(quantity) ? [note] : []))
+    .join(' ');
+
+/** Returns true if a service has replaced this mean with a limited one. */
+const isLimitedMean = (details: KeyDetails, measure: Measure): boolean =>
+  (measure === 'avg_latency' && details.latency_limit_s !== undefined) ||
+  (measure === 'cost_efficiency' && details.cost_limit_usd_per_token !== undefined);
 
 /**
  * Returns the standard error of a success rate, combining noise and sampling error. The sampling error is computed
@@ -77,7 +91,8 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const isLatency = measure === 'avg_latency';
   if (isLatency && decoded.latency_withheld) return undefined;
   const published = isLatency && result.details[key].latency_withheld ? undefined : entry[measure];
-  if (isLatency && published === undefined && decoded.latency_limit_s !== undefined) return undefined;
+  const isLimited = isLimitedMean(decoded, measure);
+  if (isLimited && published === undefined) return undefined;
   const estimate = published ?? decoded.unclamped[measure];
   if (estimate === undefined) return undefined;
 
@@ -90,11 +105,11 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const error = isRate && samples !== undefined && !result.robust ? rateError(value, noise, samples) : noise;
   const low = clamp(value - 2 * error, 0, max);
   const high = clamp(value + 2 * error, 0, max);
-  const symmetric = { value, error, low, high, isWithheld: published === undefined };
+  const plainMean = isLimited && { unlimited: decoded.unclamped[measure] };
+  const symmetric = { value, error, low, high, isWithheld: published === undefined, ...plainMean };
   if (!isLatency || decoded.highest_knots?.avg_latency === undefined) return symmetric;
   const interval = decoded.latency_intervals?.mean;
-  const unlimitedMean = decoded.latency_limit_s !== undefined && { unlimited: decoded.unclamped.avg_latency };
-  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity, ...unlimitedMean };
+  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity };
 }
 
 /**
@@ -118,6 +133,9 @@ function formatTwoDigits(value: number, round: (scaled: number) => number): stri
   const digits = round(Number((value / step).toFixed(6)));
   return String(Number((digits * step).toPrecision(2)));
 }
+
+/** Formats the plain mean that accompanies a limited one. */
+export const formatPlainMean = (value: number): string => `plain mean ${formatTwoDigits(value, Math.round)}`;
 
 /** Returns the number that {@link formatRange} shows for a lower bound. */
 export const roundLowerBound = (low: number): number => Number(formatTwoDigits(low, Math.floor));

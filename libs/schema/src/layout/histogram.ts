@@ -111,7 +111,16 @@ export function decodeHistogram(
   error: number,
 ): HistogramEstimate | undefined {
   const selected = selectKnots(counts, error);
-  if (!selected.includes(true)) return undefined;
+  return selected.includes(true) ? summariseKnots(knots, counts, error, selected) : undefined;
+}
+
+/** @param selected must include at least one knot */
+export function summariseKnots(
+  knots: readonly number[],
+  counts: readonly number[],
+  error: number,
+  selected: readonly boolean[],
+): HistogramEstimate {
   const addSelected = (term: (i: number) => number): number =>
     selected.reduce((sum, isSelected, i) => (isSelected ? sum + term(i) : sum), 0);
   const count = addSelected((i) => counts[i]);

@@ -9,7 +9,7 @@ import { type DisplayedQuantity, readDisplayedValue } from './displayed-values';
 import { type FieldSpec, findMeasureBound, getDenominator, hasVersion2Fields } from './fields';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
 import { computeQuantileError } from './histogram-intervals';
-import { limitKnots } from './limited-mean';
+import { estimateLimitedMean } from './limited-mean';
 import { type KnotTotals, type NoisySums, type PoolableRound, readKnotTotals } from './pool-rounds';
 import { computeHistogramDeviation, computeMaxDeviation, MIN_SKEWED_VALUES } from './sampling-error';
 
@@ -109,14 +109,20 @@ function findReferences(histograms: ReadonlyMap<string, Histogram>): Map<string,
   return references;
 }
 
-/** Returns the value at which each knot counts in the served mean. */
-const listMeanKnots = ({ measure }: Statistic, estimate: HistogramEstimate, hasLimit: boolean): readonly number[] =>
-  hasLimit && measure === 'latency' ? limitKnots(estimate) : KNOTS[measure];
+/** Returns the estimate from which the served mean follows, and the value at which each knot counts in it. */
+function findServedMean(
+  { measure }: Statistic,
+  histogram: Histogram,
+  hasLimit: boolean,
+): HistogramEstimate & { readonly knots: readonly number[] } {
+  const limited = hasLimit && measure !== 'speed' ? estimateLimitedMean(measure, histogram) : undefined;
+  return limited ?? { ...histogram, knots: KNOTS[measure] };
+}
 
-function evaluate(statistic: Statistic, estimate: HistogramEstimate, hasLimit: boolean): number {
+function evaluate(statistic: Statistic, histogram: Histogram, hasLimit: boolean): number {
   const { measure, rank } = statistic;
-  if (rank !== undefined) return estimateQuantile(KNOTS[measure], estimate.shares, rank);
-  return listMeanKnots(statistic, estimate, hasLimit).reduce((sum, knot, i) => sum + knot * estimate.shares[i], 0);
+  if (rank !== undefined) return estimateQuantile(KNOTS[measure], histogram.shares, rank);
+  return findServedMean(statistic, histogram, hasLimit).mean;
 }
 
 /**
@@ -135,7 +141,7 @@ function estimateHiddenShift(
   const coarse = decodeHistogram(KNOTS[statistic.measure], reference.counts, error);
   // If nothing of the reference remains, the value may be wrong by its own size.
   if (!coarse) return value;
-  const visible = evaluate(statistic, coarse, hasLimit);
+  const visible = evaluate(statistic, { ...coarse, counts: reference.counts, error }, hasLimit);
   const shift = Math.abs(evaluate(statistic, reference, hasLimit) - visible);
   // The shift shrinks with a smaller value. It never grows, because a nearly free reference would multiply it without limit.
   return value < visible ? (shift * value) / visible : shift;
@@ -145,7 +151,6 @@ function estimateHiddenShift(
 function computeRandomError(statistic: Statistic, histogram: Histogram, hasLimit: boolean): number {
   const { measure, rank } = statistic;
   if (rank !== undefined) return computeQuantileError(KNOTS[measure], histogram, histogram.error, rank);
-  const knots = listMeanKnots(statistic, histogram, hasLimit);
-  const mean = evaluate(statistic, histogram, hasLimit);
-  return computeHistogramDeviation(knots, { ...histogram, mean }) / Math.sqrt(histogram.count);
+  const served = findServedMean(statistic, histogram, hasLimit);
+  return computeHistogramDeviation(served.knots, served) / Math.sqrt(served.count);
 }

@@ -3,7 +3,7 @@ import { type Prior, type PriorsPack, type PublishedSignal, type TrendMeasure } 
 import { usePolled } from '@secagg/dashboard/api/request';
 import { type Estimate } from '@secagg/dashboard/parts/format';
 import { type HeatCell, HeatMap } from '@secagg/dashboard/parts/heat-map';
-import { qualifyLatency, MEASURE_LABELS, toEstimate } from '@secagg/dashboard/parts/measures';
+import { qualifyMean, MEASURE_LABELS, toEstimate } from '@secagg/dashboard/parts/measures';
 import { Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Select } from '@secagg/dashboard/parts/select';
 import { useRef, useState } from 'preact/hooks';
@@ -62,8 +62,8 @@ const listCells = (priors: readonly Prior[], measure: TrendMeasure, latest: Prop
     if (!estimate) return [];
     const { model, task } = prior;
     const isOwn = prior.own_measures?.includes(PRIOR_MEASURES[measure]) === true;
-    const isFleetLatency = measure === 'avg_latency' && !isOwn && prior.rounds > prior.rounds_withheld;
-    const shown = isFleetLatency ? qualifyLatency(estimate, latest, `${model}:${task}`) : estimate;
+    const isFromFleet = !isOwn && prior.rounds > prior.rounds_withheld;
+    const shown = isFromFleet ? qualifyMean(estimate, latest, `${model}:${task}`, measure) : estimate;
     return [{ model, task, estimate: shown, isOwn }];
   });
 

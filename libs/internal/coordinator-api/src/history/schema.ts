@@ -24,7 +24,7 @@ const pointSchema = z.object({
       low: z.number(),
       high: z.number().nullable().describe('Null if only the lower bound is known.'),
       error: z.number().optional().describe('One standard error, if the interval is symmetric.'),
-      unlimited: z.number().optional().describe('If a mean latency limits slow requests, the mean without that limit.'),
+      unlimited: z.number().optional().describe('If a mean latency or cost is limited, the plain mean.'),
     })
     .optional()
     .describe('The value and its 95% interval, in the units of a signal. Absent if the point is a gap.'),

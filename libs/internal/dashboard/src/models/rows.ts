@@ -3,6 +3,7 @@ import { type PairSeries } from '@secagg/regressions';
 import {
   type DisplayedQuantity,
   type DisplayedValue,
+  formatPlainMean,
   formatRange,
   LIMITED_SUFFIX,
   type ModelProfile,
@@ -43,6 +44,8 @@ const NAMES = Object.keys(COLUMNS) as ColumnName[];
 export interface Cell {
   readonly text: string;
   readonly detail?: string;
+  /** Accompanies a limited mean. */
+  readonly plainMean?: string;
   /** Absent if the cell only explains why it has no value. */
   readonly sortValue?: number;
   /** The value and its interval, in the units of a signal. Only pooled values have it. */
@@ -68,12 +71,17 @@ export interface Order {
 export function toCell(column: ColumnName, shown: DisplayedValue | undefined): Cell | undefined {
   if (!shown || shown.isWithheld) return undefined;
   const { value, error, low, high } = shown;
-  const suffix = shown.unlimited ? LIMITED_SUFFIX : '';
-  if (high === Infinity) return { text: formatRange(shown) + suffix, sortValue: low };
+  if (high === Infinity) return markLimit(column, { text: formatRange(shown), sortValue: low }, shown.unlimited);
   if (error === undefined) return { text: formatRange(shown), sortValue: value };
   const { factor = 1, max } = COLUMNS[column];
   const text = formatEstimate({ value: factor * value, error: factor * error }, Infinity, max);
-  return { text: text + suffix, sortValue: value };
+  return markLimit(column, { text, sortValue: value }, shown.unlimited);
+}
+
+function markLimit(column: ColumnName, cell: Cell, plainMean: number | undefined): Cell {
+  if (plainMean === undefined) return cell;
+  const { factor = 1 } = COLUMNS[column];
+  return { ...cell, text: cell.text + LIMITED_SUFFIX, plainMean: formatPlainMean(factor * plainMean) };
 }
 
 export function toReportCell(series: PairSeries | undefined): Cell | undefined {
@@ -100,7 +108,7 @@ export function toOwnCell(
   if (!shown) return undefined;
   const value = (COLUMNS[column].factor ?? 1) * shown.value;
   const text = column === 'total_samples' ? formatCount(value) : formatOwnValue(column, value);
-  return { text: text + (shown.unlimited ? LIMITED_SUFFIX : ''), sortValue: shown.value };
+  return markLimit(column, { text, sortValue: shown.value }, shown.unlimited);
 }
 
 export const toOwnRow = (profile: ModelProfile): Row =>

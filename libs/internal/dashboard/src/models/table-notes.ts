@@ -3,8 +3,7 @@ import { type PublishedSignal } from '@secagg/coordinator-api';
 import {
   COST_NOTE,
   describeClosedPairs,
-  LIMITED_NOTE,
-  LIMITED_SUFFIX,
+  explainLimits,
   listClosedModels,
   LOWER_BOUND_NOTE,
   type RegressionReport,
@@ -71,11 +70,10 @@ export const explainComparison = (rows: readonly FleetRow[], hasPlot: boolean): 
 
 export function explainValues(rows: readonly FleetRow[], result: PublishedSignal | undefined): string {
   const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests. ' : '';
-  const isLimited = rows.some(({ cells }) => cells.avg_latency?.text.endsWith(LIMITED_SUFFIX));
   const notes: Partial<Record<ColumnName, string>> = {
     own_success:
       "Your success covers your part of these requests, without noise. Your busy hours can differ from the fleet's.",
-    avg_latency: scope + LOWER_BOUND_NOTE + (isLimited ? ` ${LIMITED_NOTE}` : ''),
+    avg_latency: scope + LOWER_BOUND_NOTE,
     cost_efficiency: COST_NOTE,
     speed_p50: SPEED_NOTE,
     comparison:
@@ -94,6 +92,7 @@ export function explainValues(rows: readonly FleetRow[], result: PublishedSignal
       `Values without a number of rounds are from round ${result.signal.aggregation_round}.`,
     result?.robust && 'Intervals include the variation between groups.',
     ...listColumns(rows).map((column) => notes[column]),
+    explainLimits(listColumns(rows).filter((column) => rows.some(({ cells }) => cells[column]?.plainMean))),
   ]
     .filter(Boolean)
     .join(' ');

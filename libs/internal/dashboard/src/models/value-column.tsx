@@ -11,6 +11,7 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
     <>
       {value}
       <small class={cell.sortValue === undefined ? 'hint' : undefined}>{cell.detail ?? interval}</small>
+      {cell.plainMean ? <small class="hint"> {cell.plainMean}</small> : null}
     </>
   );
   if (cell.note)

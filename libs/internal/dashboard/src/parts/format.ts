@@ -1,5 +1,5 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
-import { DAY_MS, formatRange, HOUR_MS, LIMITED_SUFFIX, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, formatPlainMean, formatRange, HOUR_MS, LIMITED_SUFFIX, MINUTE_MS } from '@secagg/schema/internal';
 
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');
 
@@ -27,8 +27,10 @@ export interface Estimate {
   readonly error: number;
   /** Present for a mean latency of which only this lower bound is known. */
   readonly atLeast?: number;
-  /** Whether a mean latency limits slow requests. */
+  /** Whether a mean limits the effect of slow or expensive requests. */
   readonly isLimited?: boolean;
+  /** The mean without that limit, if it is known. */
+  readonly plainMean?: number;
 }
 
 /** If two standard errors exceed this limit, the interval is wider than a rate's whole range of 0 to 1. */
@@ -46,8 +48,9 @@ export const isKnown = ({ error }: Estimate, limit: number): boolean => 2 * erro
  * and follows the value as a range.
  */
 export function formatEstimate(estimate: Estimate, limit: number, max = Infinity): string {
-  const { value, atLeast, isLimited } = estimate;
-  const suffix = isLimited ? LIMITED_SUFFIX : '';
+  const { value, atLeast, isLimited, plainMean } = estimate;
+  const suffix =
+    (isLimited ? LIMITED_SUFFIX : '') + (plainMean === undefined ? '' : ` (${formatPlainMean(plainMean)})`);
   if (atLeast !== undefined) return formatRange({ value, low: atLeast, high: Infinity }) + suffix;
   return isKnown(estimate, limit) ? formatMargin(estimate, max) + suffix : 'not known yet';
 }

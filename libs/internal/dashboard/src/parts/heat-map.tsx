@@ -1,6 +1,6 @@
 /** A table of one measure by model and task. Each cell shows its value, so colour is never the only cue. */
 import { type PublishedSignal, type TrendMeasure } from '@secagg/coordinator-api';
-import { COST_NOTE, LIMITED_NOTE, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
+import { COST_NOTE, explainLimits, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
 import { type Estimate, formatCount, formatEstimate, isKnown } from './format';
 import { getBounds, isRate, MEASURE_LABELS } from './measures';
 import { Empty } from './panel';
@@ -81,7 +81,7 @@ export function HeatMap({ measure, cells, result }: Props) {
         {ownPairs.size > 0 ? ' "Yours" indicates a value from only your requests, which contradict the fleet\'s.' : ''}
         {measure === 'cost_efficiency' ? ` ${COST_NOTE}` : ''}
         {cells.some(({ estimate }) => estimate.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
-        {cells.some(({ estimate }) => estimate.isLimited) ? ` ${LIMITED_NOTE}` : ''}
+        {cells.some(({ estimate }) => estimate.isLimited) ? ` ${explainLimits([measure])}` : ''}
         {models.length > MAX_MODELS || tasks.length > MAX_TASKS
           ? ` The table shows at most ${MAX_MODELS} of ${formatCount(models.length)} models ` +
             `and ${MAX_TASKS} of ${formatCount(tasks.length)} tasks.`

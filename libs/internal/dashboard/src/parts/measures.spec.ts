@@ -1,7 +1,7 @@
 import { type PublishedSignal, type Trends } from '@secagg/coordinator-api';
 import { rateError } from '@secagg/schema/internal';
 import { formatEstimate } from './format';
-import { listSeries, qualifyLatency, readEstimate } from './measures';
+import { listSeries, qualifyMean, readEstimate } from './measures';
 
 describe('rateError', () => {
   /** Returns the probability of each number of successes, starting at 0. */
@@ -71,24 +71,27 @@ it('shows only the lower bound of a mean with a hidden tail', () => {
   expect(estimate && formatEstimate(estimate, 0)).toBe('at least 2.1');
 });
 
-describe('when the mean latency is limited', () => {
+describe.each([
+  ['avg_latency', 'latency_limit_s', 1],
+  ['cost_efficiency', 'cost_limit_usd_per_token', 1e-6],
+] as const)('when %s is limited', (measure, limitName, unit) => {
   const details = {
-    unclamped: { avg_latency: 90 },
-    standard_errors: { avg_latency: 0.1 },
-    highest_knots: { avg_latency: 2048 },
-    latency_limit_s: 16,
+    unclamped: { [measure]: 90 * unit },
+    standard_errors: { [measure]: 0.12 * unit },
+    highest_knots: { [measure]: 512 * unit },
+    [limitName]: 16 * unit,
     latency_intervals: { mean: { low: 2.8, high: 3.2 } },
   };
-  const signal = { reward_signals: { 'm:t': { avg_latency: 3 } } };
+  const signal = { reward_signals: { 'm:t': { [measure]: 3 * unit } } };
   const published = { signal, details: { 'm:t': details } } as unknown as PublishedSignal;
-  const trends = { measure: 'avg_latency', keys: { 'm:t': [[3, 0.1]] }, limited: ['m:t'] } as unknown as Trends;
+  const trends = { measure, keys: { 'm:t': [[3 * unit, 0.12 * unit]] }, limited: ['m:t'] } as unknown as Trends;
 
   it.each([
-    ['a result', () => readEstimate(published, 'm:t', 'avg_latency')],
-    ['a prior', () => qualifyLatency({ value: 3, error: 0.1 }, published, 'm:t')],
-    ['a trend', () => listSeries(trends)[0].series[0]],
-  ])('marks the estimate of %s', (_, read) => {
+    ['a result', () => readEstimate(published, 'm:t', measure), '3.0 ± 0.2* (plain mean 90)'],
+    ['a prior', () => qualifyMean({ value: 3, error: 0.1 }, published, 'm:t', measure), '3.0 ± 0.2*'],
+    ['a trend', () => listSeries(trends)[0].series[0], '3.0 ± 0.2*'],
+  ])('marks the estimate of %s', (_, read, expected) => {
     const estimate = read();
-    expect(estimate && formatEstimate(estimate, 1)).toBe('3.0 ± 0.2*');
+    expect(estimate && formatEstimate(estimate, 1)).toBe(expected);
   });
 });

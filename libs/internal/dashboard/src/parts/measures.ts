@@ -60,17 +60,23 @@ const getLimitFlag = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimi
 export function readEstimate(published: PublishedSignal, key: string, measure: Quantity): Estimate | undefined {
   const shown = readDisplayedValue(published, key, measure);
   if (!shown) return undefined;
-  const estimate = { ...toEstimate(measure, [shown.value, shown.error ?? 0]), ...getLimitFlag(shown) };
+  const plain = shown.unlimited !== undefined && { plainMean: toEstimate(measure, [shown.unlimited, 0]).value };
+  const estimate = { ...toEstimate(measure, [shown.value, shown.error ?? 0]), ...getLimitFlag(shown), ...plain };
   return shown.high === Infinity ? { ...estimate, atLeast: shown.low } : estimate;
 }
 
 /**
- * Reduces a mean latency that was derived from single rounds, such as a prior, to its lower bound, unless the pair's
- * latency has an upper bound in the latest round. Also sets `isLimited` if that round's mean is limited.
+ * Qualifies a mean that was derived from single rounds, such as a prior, by the pair's value in the latest round. It
+ * sets `isLimited` if that value is limited, and reduces a latency to its lower bound unless that value has an upper one.
  */
-export function qualifyLatency(latency: Estimate, latest: PublishedSignal | undefined, key: string): Estimate {
-  const shown = latest && readDisplayedValue(latest, key, 'avg_latency');
-  const flagged = { ...latency, ...getLimitFlag(shown) };
-  if (shown && shown.high < Infinity) return flagged;
-  return { ...flagged, atLeast: Math.max(0, latency.value - 2 * latency.error) };
+export function qualifyMean(
+  mean: Estimate,
+  latest: PublishedSignal | undefined,
+  key: string,
+  measure: TrendMeasure,
+): Estimate {
+  const shown = latest && readDisplayedValue(latest, key, measure);
+  const flagged = { ...mean, ...getLimitFlag(shown) };
+  if (measure !== 'avg_latency' || (shown && shown.high < Infinity)) return flagged;
+  return { ...flagged, atLeast: Math.max(0, mean.value - 2 * mean.error) };
 }

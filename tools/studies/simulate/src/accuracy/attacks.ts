@@ -13,6 +13,8 @@ interface Attacks {
   readonly allowanceRequests: number;
   /** The coordinates of one pair. */
   readonly vectors: Record<'failures' | 'slowness' | 'erasure', number[]>;
+  /** False costs at every height. The best one depends on the other routers' costs. */
+  readonly costs: readonly (readonly number[])[];
 }
 
 const evaluate = ({ terms }: Range, vector: readonly number[]): number =>
@@ -27,6 +29,27 @@ function raise(ranges: readonly Range[], vector: readonly number[], coordinates:
   });
   const step = Math.floor(Math.min(...steps));
   return vector.map((units, f) => units + step * direction[f]);
+}
+
+/** The parts of a knot's maximum that an attacker tries, because the limit on cost omits a knot that is too full. */
+const KNOT_PARTS = [0.125, 0.25, 0.5, 0.75, 1];
+
+/**
+ * Drains every knot of cost, puts a part of the requests at one knot, and the rest at the nearest knots, preferring lower ones.
+ * @param requests the most requests that a router can claim, without their costs
+ * @param first the coordinate of the first knot
+ */
+function listCostAttacks(ranges: readonly Range[], requests: readonly number[], first: number): number[][] {
+  const coordinates = KNOTS.cost.map((_, i) => first + i);
+  const drained = requests.map((units, f) => (coordinates.includes(f) ? ranges[f].low : units));
+  return coordinates.flatMap((top) =>
+    KNOT_PARTS.map((part) => {
+      const full = raise(ranges, drained, [top]);
+      const partial = full.with(top, Math.floor(part * full[top]));
+      const rest = [...coordinates.filter((f) => f < top).reverse(), ...coordinates.filter((f) => f > top)];
+      return rest.reduce((vector, f) => raise(ranges, vector, [f]), partial);
+    }),
+  );
 }
 
 /** @throws Error if a vector is outside the ranges that a router must prove */
@@ -49,7 +72,9 @@ export function buildAttacks(layout: RoundLayout, shareVariance: number): Attack
     if (field.name === 'presence') return presence;
     return field.name === 'samples' || field.name === 'successes' ? getMaximum(field) : 0;
   });
-  const drained = raise(ranges, successes, [find('samples'), find('successes')]).map((units, f) =>
+  const requests = raise(ranges, successes, [find('samples'), find('successes')]);
+  const costs = listCostAttacks(ranges, requests, find('cost_knot'));
+  const drained = requests.map((units, f) =>
     fields[f].name === 'latency_knot' && f < lastKnot - 1 ? -allowance : units,
   );
   const vectors = {
@@ -59,7 +84,7 @@ export function buildAttacks(layout: RoundLayout, shareVariance: number): Attack
     slowness: raise(ranges, drained, [lastKnot - 1, lastKnot]),
     erasure: fields.map(({ name }) => (name === 'samples' || name === 'presence' ? -allowance : 0)),
   };
-  for (const [name, vector] of Object.entries(vectors))
+  for (const [name, vector] of [...Object.entries(vectors), ...costs.map((cost) => ['cost', cost] as const)])
     for (const range of ranges) {
       const value = evaluate(range, vector);
       if (value < range.low || value > range.high)
@@ -67,5 +92,5 @@ export function buildAttacks(layout: RoundLayout, shareVariance: number): Attack
           `the attack "${name}" has no valid proof: expected ${range.low} to ${range.high}, got ${value}`,
         );
     }
-  return { allowanceRequests: allowance / fields[0].scale, vectors };
+  return { allowanceRequests: allowance / fields[0].scale, vectors, costs };
 }

@@ -7,6 +7,7 @@ import { type DisplayedQuantity, type DisplayedValue, readMeasure } from '@secag
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { table } from '../publish';
 import { buildAttacks } from './attacks';
+import { chooseCostAttacks, convertToCents } from './false-costs';
 import { getQuantile, getRms } from './new-fleet';
 import {
   formatSourceErrors,
@@ -161,6 +162,8 @@ function summariseHonest(samples: readonly HonestPairSample[]): Figures {
     latency_means_limited: getShare(samples, 'avg_latency', ({ unlimited }) => unlimited !== undefined),
     median_latency_error: findQuantile(listErrors(samples, 'latency_p50')),
     cost_error: findQuantile(listErrors(samples, 'cost_efficiency')),
+    cost_error_p90: findQuantile(listErrors(samples, 'cost_efficiency'), 0.9),
+    cost_means_limited: getShare(samples, 'cost_efficiency', ({ unlimited }) => unlimited !== undefined),
     speed_published: getShare(samples, 'speed_p50'),
     published_speed_error: findQuantile(listPublishedErrors('speed_p50')),
     quality_published: getShare(samples, 'quality_score'),
@@ -189,10 +192,24 @@ function compareSources(samples: readonly HonestPairSample[], profiles: TrafficS
   };
 }
 
-function summariseAttacks({ failures, slowness, erasure }: Record<string, readonly PairSample[]>): Figures {
+/** Lists each published cost as a multiple of the true one. */
+const listCostFactors = (samples: readonly PairSample[]): number[] =>
+  samples.flatMap(({ truth, displays }) =>
+    displays.map((display) => (display('cost_efficiency')?.value ?? NaN) / truth.cost_efficiency),
+  );
+
+function summariseAttacks(attacked: Record<string, readonly PairSample[]>): Figures {
+  const { failures, slowness, erasure, raisedCost, loweredCost, cents } = attacked;
   return {
     attacked_success_error_points: findQuantile(listErrors(failures, 'success_rate')),
     attacked_quality_error_points: findQuantile(listErrors(failures, 'quality_score')),
+    attacked_quality_error_points_p90: findQuantile(listErrors(failures, 'quality_score'), 0.9),
+    raised_cost_factor: findQuantile(listCostFactors(raisedCost)),
+    raised_cost_factor_p90: findQuantile(listCostFactors(raisedCost), 0.9),
+    lowered_cost_factor: findQuantile(listCostFactors(loweredCost)),
+    lowered_cost_factor_p10: findQuantile(listCostFactors(loweredCost), 0.1),
+    cents_cost_factor: findQuantile(listCostFactors(cents)),
+    cents_cost_factor_p90: findQuantile(listCostFactors(cents), 0.9),
     attacked_latency_error: findQuantile(listErrors(slowness, 'avg_latency')),
     attacked_latency_error_p90: findQuantile(listErrors(slowness, 'avg_latency'), 0.9),
     attacked_published_latency_error: findQuantile(listErrors(selectPublished(slowness, 'avg_latency'), 'avg_latency')),
@@ -210,10 +227,11 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
   const random = uniform(hashSeed(`${seed}/fleets`));
   // A separate stream lets every value of scoresPerPair have the same fleets.
   const scoreRandom = uniform(hashSeed(`${seed}/scores`));
+  const centsRandom = uniform(hashSeed(`${seed}/cents`));
   const noise = unsafeSeededRandom(seed);
   const planned = planRound(MODELS, owners, routers, noise);
   const { layout, shareVariance } = planned;
-  const { vectors, allowanceRequests } = buildAttacks(layout, shareVariance);
+  const { vectors, costs, allowanceRequests } = buildAttacks(layout, shareVariance);
   const select = createSelector(planned, random);
   const honest: HonestPairSample[] = [];
   const attacked: Record<string, PairSample[]> = {};
@@ -243,8 +261,12 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
         expected: { success_rate: SUCCESS_RATE, avg_latency: getMeanLatency(profile) },
         displays: Array.from({ length: NOISE_DRAWS }, () => publishPair(round, all.sums)),
       });
-      for (const [name, vector] of Object.entries(vectors))
+      for (const [name, vector] of Object.entries({ ...vectors, ...chooseCostAttacks(round, others.sums, costs) }))
         (attacked[name] ??= []).push({ truth: others.truth, displays: [publishPair(round, others.sums, vector)] });
+      const mistaken = [requests[0].counted];
+      const cents = sumPair(round, drawRequests(key, convertToCents(profile), mistaken, 0, centsRandom).rows, mistaken);
+      const withCents = others.sums.map((units, f) => units + cents[f]);
+      (attacked.cents ??= []).push({ truth: others.truth, displays: [publishPair(round, withCents)] });
     }
   }
   return {
