@@ -56,6 +56,18 @@ describe('canonical CBOR', () => {
     expect(hex(encodeCanonical({ aa: 1, z: 2, b: 3 }))).toBe('a3616203617a0262616101');
   });
 
+  // A decoder that stripped or normalised any of these would give one value two encodings.
+  it.each([
+    ['a byte order mark', '\ufeff'],
+    ['a combining accent', 'e\u0301'],
+    ['a replacement character', '\ufffd'],
+    ['a null character', '\0'],
+    ['white space', ' \r\n'],
+  ])('preserves %s in texts and map keys', (_name, part) => {
+    for (const text of [part, `${part}a`, `a${part}`, `${part}${'a'.repeat(100)}`])
+      expect(decodeCanonical(encodeCanonical({ [text]: text }))).toEqual({ [text]: text });
+  });
+
   it('round-trips every supported value to identical bytes', () => {
     fc.assert(
       fc.property(value, (item) => {

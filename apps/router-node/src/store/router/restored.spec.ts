@@ -72,3 +72,32 @@ it('sums the charges of several restores that precede the first documents', () =
   expect(describeLimits(store).left).toBe(BUDGET - 400);
   store.close();
 });
+
+describe.each([
+  ['after', true],
+  ['before', false],
+])("when a predecessor's charges are assumed %s the first documents", (_when, isKnown) => {
+  const WINDOW_DAYS = 30;
+
+  it.each([
+    ['past', -10],
+    ['future', 10],
+  ])('counts a charge with a %s date for exactly its window', (_name, day) => {
+    const first = open();
+    if (isKnown) learn(first);
+    first.compensateForRestore(
+      { charges: [{ units: 300, datedMs: restoredAtMs + day * DAY_MS }] },
+      BUDGET,
+      restoredAtMs,
+    );
+    first.close();
+    const store = open();
+    if (!isKnown) learn(store);
+    const { ledger } = store.journal.state;
+    store.close();
+    const getRemaining = (days: number) =>
+      ledgerBalance(ledger, { units: BUDGET, window: { days: WINDOW_DAYS } }, restoredAtMs + (day + days) * DAY_MS)
+        .remainingUnits;
+    expect([WINDOW_DAYS, WINDOW_DAYS + 1].map(getRemaining)).toEqual([BUDGET - 300, BUDGET]);
+  });
+});
