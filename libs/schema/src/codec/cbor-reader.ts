@@ -1,10 +1,17 @@
 /** A strict reader for the subset of CBOR that messages use (see canonical-cbor.ts). */
 import { type ItemLimits } from './item-limits';
+import { type Outline } from './outline';
 import { SecaggError } from '../problems';
 import { checkBytes } from '../bytes';
 
 /** Deep enough for any message, and far below the stack limit. */
 const MAX_DEPTH = 32;
+
+/**
+ * The maximum number of items that an outline does not allow. It leaves space for the fields of later releases, so
+ * that those are reported as unknown.
+ */
+export const MAX_MISPLACED_ITEMS = 2 ** 18;
 
 /**
  * The size of a direct-mapped string cache, which must be a power of two. Field and party names repeat often, and a
@@ -29,24 +36,32 @@ export class CborReader {
   private at = 0;
   private seen = 0;
   private objects = 0;
+  private misplaced = 0;
 
   /**
    * @param copies Whether to return byte strings as copies rather than views of `bytes`.
    * @param limits Limits on the number of items. Exceeding them throws `too_large`.
+   * @param outline The expected structure, if it is known. Too many items outside it also throw `too_large`.
    */
   constructor(
     bytes: Uint8Array,
     private readonly copies: boolean,
     private readonly limits: ItemLimits,
+    private readonly outline?: Outline,
   ) {
     checkBytes('bytes', bytes);
     // Convert to a plain Uint8Array, because `slice` on a Buffer does not copy.
     this.bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
+  /** The number of items that have been decoded. */
+  get itemCount(): number {
+    return this.seen;
+  }
+
   /** Decodes the single item that spans the input. Throws `malformed` or `not_canonical`. */
   decode(): unknown {
-    const value = this.read(0);
+    const value = this.read(0, this.outline);
     if (this.at !== this.bytes.length) throw malformed('trailing bytes after the item');
     return value;
   }
@@ -71,13 +86,13 @@ export class CborReader {
     else if (kind >= 4) for (let i = 0; i < (kind === 5 ? 2 : 1) * argument; i++) this.skip();
   }
 
-  private read(depth: number): unknown {
+  private read(depth: number, outline: Outline | undefined): unknown {
     const head = this.byte();
     const kind = head >> 5;
     this.seen += 1;
     if (kind === 2 || kind === 4 || kind === 5) this.objects += 1;
-    if (this.seen > this.limits.items || this.objects > this.limits.objects)
-      throw new SecaggError('too_large', 'too many items for this message type');
+    if (this.seen > this.limits.items || this.objects > this.limits.objects) throw tooManyItems();
+    if (this.outline && !isAllowed(kind, outline) && ++this.misplaced > MAX_MISPLACED_ITEMS) throw tooManyItems();
     switch (kind) {
       case 0:
         return this.argument(head);
@@ -88,9 +103,9 @@ export class CborReader {
       case 3:
         return this.text(this.argument(head));
       case 4:
-        return this.array(this.argument(head), depth + 1);
+        return this.array(this.argument(head), depth + 1, outline?.element);
       case 5:
-        return this.map(this.argument(head), depth + 1);
+        return this.map(this.argument(head), depth + 1, outline);
       case 7:
         if (head === 0xf4) return false;
         if (head === 0xf5) return true;
@@ -105,19 +120,16 @@ export class CborReader {
     return value;
   }
 
-  private array(length: number, depth: number): unknown[] {
+  private array(length: number, depth: number, element: Outline | undefined): unknown[] {
     this.checkCollection(length, depth);
+    if (this.seen + length > this.limits.items) throw tooManyItems();
     const start = this.at;
-    if (
-      length === lastList?.items.length &&
-      this.seen + length <= this.limits.items &&
-      this.skipIfNext(lastList.bytes)
-    ) {
+    if (length === lastList?.items.length && this.skipIfNext(lastList.bytes)) {
       this.seen += length;
       return [...lastList.items];
     }
     const items: unknown[] = [];
-    for (let i = 0; i < length; i++) items.push(this.read(depth));
+    for (let i = 0; i < length; i++) items.push(this.read(depth, element));
     const isWorthRemembering = length >= MIN_REMEMBERED_STRINGS && this.at - start <= MAX_REMEMBERED_BYTES;
     if (isWorthRemembering && items.every((item) => typeof item === 'string'))
       lastList = { bytes: this.bytes.slice(start, this.at), items: [...items] };
@@ -132,7 +144,7 @@ export class CborReader {
     return true;
   }
 
-  private map(length: number, depth: number): Record<string, unknown> {
+  private map(length: number, depth: number, outline: Outline | undefined): Record<string, unknown> {
     this.checkCollection(2 * length, depth);
     const map: Record<string, unknown> = {};
     let previous = -1;
@@ -144,7 +156,7 @@ export class CborReader {
       if (previous >= 0) this.checkOrder(previous, start);
       previous = start;
       if (key === '__proto__') throw malformed('the map key __proto__ is not allowed');
-      map[key] = this.read(depth);
+      map[key] = this.read(depth, outline?.getField?.(key));
     }
     return map;
   }
@@ -238,4 +250,13 @@ export class CborReader {
   }
 }
 
+/** Returns whether an outline allows an item of this major type. */
+function isAllowed(kind: number, outline: Outline | undefined): boolean {
+  if (!outline) return false;
+  if (kind === 2) return outline.allowsBytes;
+  if (kind === 4) return outline.element !== undefined;
+  return kind !== 5 || outline.getField !== undefined;
+}
+
 const malformed = (what: string): SecaggError => new SecaggError('malformed', `invalid CBOR: ${what}`);
+const tooManyItems = (): SecaggError => new SecaggError('too_large', 'too many items for this message type');

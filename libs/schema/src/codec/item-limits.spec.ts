@@ -23,6 +23,8 @@ it('counts the items that a schema allows', () => {
   expect(count(z.array(pair).min(1).max(10))).toEqual([31, 21]);
   expect(count(z.array(z.int()).max(10))).toEqual([11, 1]);
   expect(count(z.union([pair, z.literal('a')]))).toEqual([3, 2]);
+  expect(count(z.unknown().pipe(pair))).toEqual([3, 2]);
+  expect(count(z.preprocess(Number, z.int()))).toEqual([Infinity, Infinity]);
   expect(count(z.array(pair))).toEqual([Infinity, Infinity]);
   expect(count(z.record(z.string(), z.int()))).toEqual([Infinity, Infinity]);
 });

@@ -1,6 +1,10 @@
 import type * as z from 'zod';
-import { type Bytes, decodeCanonical, encodeCanonical, viewCanonical } from '../codec/canonical-cbor';
-import { type ItemLimits, computeItemLimits } from '../codec/item-limits';
+import { type Bytes, encodeCanonical } from '../codec/canonical-cbor';
+import { CborReader, MAX_MISPLACED_ITEMS } from '../codec/cbor-reader';
+import { truncateInvalidLists } from '../codec/invalid-lists';
+import { computeItemLimits, MAX_MESSAGE_ITEMS } from '../codec/item-limits';
+import { computeOutline, type Outline } from '../codec/outline';
+import { toSchemaNode } from '../codec/schema-node';
 import { LazilyCompiled } from '../compiled-schema';
 import { describeFirstIssue } from '../input';
 import { SecaggError } from '../problems';
@@ -34,6 +38,9 @@ const MIN_OBJECT_BYTES = 8;
 /** Each this many bytes of a message count as one more use, because a long catalogue is slow to validate. */
 const BYTES_PER_USE = 1024;
 
+/** A message with at most this many items is validated in one pass, because it cannot have too many issues. */
+const MAX_UNTRUNCATED_ITEMS = 2048;
+
 export interface MessageOptions {
   /**
    * Memoises decoding by array identity and returns a frozen value. Use it for large documents that every step of a
@@ -42,6 +49,10 @@ export interface MessageOptions {
   readonly remember?: boolean;
 }
 
+/**
+ * Defines a message type. Its decoder rejects more items than the schema allows, and more than 2^24 items in any case,
+ * of which 2^23 may be maps, arrays or byte strings.
+ */
 export function defineMessage<T>(
   type: string,
   schema: z.ZodType<T>,
@@ -59,27 +70,36 @@ export function defineMessage<T>(
     const { path, message } = describeFirstIssue(result.error);
     throw new SecaggError('invalid', `${type}${path ? `.${path}` : ''}: ${message}`, { path });
   };
-  const limits = computeItemLimits(schema);
-  const reading =
-    (read: (bytes: Bytes, limits: ItemLimits) => unknown) =>
-    (bytes: Bytes): T => {
-      checkBytes('bytes', bytes);
-      if (bytes.length > maxBytes)
-        throw new SecaggError(
-          'too_large',
-          `${type}: the message is too large (${bytes.length} bytes, limit: ${maxBytes})`,
-        );
-      const objects = Math.min(limits.objects, 1000 + bytes.length / MIN_OBJECT_BYTES);
-      return check(read(countUse(bytes), { ...limits, objects }));
+  const allowed = computeItemLimits(schema);
+  let outline: Outline | undefined;
+  const read = (bytes: Bytes, copies: boolean): T => {
+    checkBytes('bytes', bytes);
+    if (bytes.length > maxBytes)
+      throw new SecaggError(
+        'too_large',
+        `${type}: the message is too large (${bytes.length} bytes, limit: ${maxBytes})`,
+      );
+    countUse(bytes);
+    const limits = {
+      items: Math.min(allowed.items, MAX_MESSAGE_ITEMS.items),
+      objects: Math.min(allowed.objects, MAX_MESSAGE_ITEMS.objects, 1000 + bytes.length / MIN_OBJECT_BYTES),
     };
-  const decode = reading(decodeCanonical);
+    // Every item takes a byte, so only a large message can have too many misplaced items.
+    const isLarge = bytes.length > MAX_MISPLACED_ITEMS;
+    if (isLarge) outline ??= computeOutline([toSchemaNode(schema)]);
+    const reader = new CborReader(bytes, copies, limits, isLarge ? outline : undefined);
+    const value = reader.decode();
+    if (reader.itemCount > MAX_UNTRUNCATED_ITEMS) truncateInvalidLists(toSchemaNode(schema), value);
+    return check(value);
+  };
+  const decode = (bytes: Bytes): T => read(bytes, true);
   return {
     type,
     maxBytes,
     schema,
     encode: (value) => countUse(encodeCanonical(check(value))),
     decode: options.remember ? remembered(decode) : decode,
-    view: reading(viewCanonical),
+    view: (bytes) => read(bytes, false),
   };
 }
 
