@@ -205,7 +205,7 @@ const impureModules = [
   ]);
 
 /** The apps' tests replace protocol modules with these doubles, and run a committee member in these rounds. */
-const protocolTestSupport = ['libs/protocol/test/support/(doubles|disabled-checks|minimum-round|scenario)$'];
+const protocolTestSupport = ['libs/protocol/test/support/(doubles|disabled-checks|minimum-round|rosters|scenario)$'];
 
 export default tseslint.config(
   {

@@ -111,4 +111,19 @@ describe.each(['the embedded database', ...(server ? ['PostgreSQL'] : [])])('wit
     await startNode('c');
     await expectErased('c', replaced, false);
   });
+
+  it('a returning member erases them although a later signer was revoked', async () => {
+    const replaced = epoch;
+    await fleet.stopNode('b');
+    await changeCandidates('a,d,e,f');
+    await startNode('a');
+    await waitForCommittee('a,d,e,f');
+    // Too few candidates remain for another epoch, so the coordinator repeats the certificate that `f` signed.
+    await Promise.all(['a', 'f'].map((id) => fleet.stopNode(id)));
+    await fleet.operate('routers revoke f');
+    expect(listStoredEpochs('b')).toContain(replaced);
+    await startNode('b');
+    await expectErased('b', replaced, false);
+    expect(fleet.node('b').log()).toMatch(/f was revoked.*epoch certificate rejected/);
+  });
 });

@@ -24,6 +24,7 @@ export {
 } from './core/fleet/recommended-terms';
 export { parseReadProof, type ReaderKeys, signRead } from './core/fleet/signed-read';
 export { MAX_FIRST_NUMBER, minCommitteeSize } from './core/epoch/verified-epoch';
+export { listGraceStarts, provesReplacement, recordReplacements } from './core/member/replacement';
 export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';

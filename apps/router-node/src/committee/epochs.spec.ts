@@ -20,9 +20,9 @@ it("retains a replaced epoch's secrets until the grace period expires", () => {
     store: {
       journal: {
         state: local.state,
-        append: (events: MemberEvent[], besides: () => void) => {
+        append: (events: MemberEvent[], besides?: () => void) => {
           local.commit({ events, reply: undefined });
-          besides();
+          besides?.();
         },
       },
       secrets: { remove: (epoch: number) => removed.push(epoch) },

@@ -17,8 +17,8 @@ let member: TestNode;
 /** The sealed secrets of each seat, as they were in the member's database. */
 let sealed: Map<number, Buffer>;
 
-async function startMember(): Promise<void> {
-  const settings = { SECAGG_EPOCH_GRACE_MS: String(GRACE_MS), SECAGG_POLL_WAIT_MS: '300' };
+async function startMember(graceMs = GRACE_MS): Promise<void> {
+  const settings = { SECAGG_EPOCH_GRACE_MS: String(graceMs), SECAGG_POLL_WAIT_MS: '300' };
   member = await TestNode.start(fleet.environment('router-0', coordinator.port, settings));
 }
 
@@ -96,6 +96,23 @@ it('erases an epoch that expired while the member was stopped', async () => {
   await startMember();
   await waitForLog('epoch secrets erased');
   expect(listEpochsOnDisk()).toEqual([]);
+});
+
+it('erases a replaced epoch although no run lasts for the grace period', async () => {
+  const graceMs = LIFETIME_MS / 2;
+  const restartAfter = async (ms: number): Promise<void> => {
+    await member.stop();
+    advanceClock(ms);
+    await startMember(graceMs);
+  };
+  await restartAfter(0);
+  await activateEpoch();
+  await activateEpoch();
+  await restartAfter(graceMs / 4);
+  expect(listEpochsOnDisk()).toEqual([1, 2]);
+  await restartAfter(graceMs);
+  await waitForLog('epoch secrets erased');
+  expect(listEpochsOnDisk()).toEqual([2]);
 });
 
 it('erases the oldest uncertified seat when a new seat evicts it', async () => {

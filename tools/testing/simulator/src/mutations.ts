@@ -161,8 +161,8 @@ export const mutations: readonly Mutation[] = [
     name: 'epoch secrets are erased without a grace period',
     formerName: 'secrets of an epoch go as soon as there is a newer one',
     file: 'apps/router-node/src/committee/epochs.ts',
-    find: 'over, member.config.epochGraceMs, nowMs',
-    replace: 'this.replacedAtMs, 0, nowMs',
+    find: 'listGraceStarts(state), member.config.epochGraceMs, nowMs',
+    replace: 'new Map([...listGraceStarts(state).keys()].map((epoch) => [epoch, 0])), 0, nowMs',
     changes: 4,
   },
   {

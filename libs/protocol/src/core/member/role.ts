@@ -25,7 +25,7 @@ interface MemberSnapshot {
   reachFrom?: number;
   /** Absent in snapshots from earlier releases. */
   epochCertificate?: EpochCertificate;
-  seats: [number, { seat: Signed; signedBody?: Uint8Array; madeAtMs?: number }][];
+  seats: [number, Omit<MemberSeat, 'secrets'>][];
   /** Absent in snapshots from earlier releases. */
   usedEpochs?: number[];
   rounds: [string, { epoch: number; report?: Signed; vote?: Vote; proposal?: Signed; answered?: Uint8Array }][];
@@ -133,6 +133,11 @@ export function evolveMember(state: MemberState, event: MemberEvent): void {
     case 'answered':
       recordStatement(state, event, { answered: state.rounds.get(event.key)?.answered ?? event.decision });
       return;
+    case 'epoch-replaced': {
+      const seat = state.seats.get(event.epoch);
+      if (seat) seat.replaced = { atMs: event.atMs, deadlineMs: event.deadlineMs };
+      return;
+    }
     case 'epoch-erased': {
       const seat = state.seats.get(event.epoch);
       if (seat) checkTransition(`epoch ${event.epoch}`, seatTransitions, seatPhase(seat), 'erased');

@@ -25,6 +25,11 @@ export interface MemberSeat {
   secrets?: EpochSecrets;
   /** The one epoch body that this member has signed for the epoch. */
   signedBody?: Bytes;
+  /**
+   * When the member learned that a later epoch had replaced this one, and the deadline of this epoch's last known
+   * round, or 0. The grace period starts at the later time.
+   */
+  replaced?: { readonly atMs: number; readonly deadlineMs: number };
 }
 
 export interface MemberRound {
@@ -80,6 +85,7 @@ export type MemberEvent =
       readonly proposal?: Signed;
     }
   | { readonly type: 'answered'; readonly key: string; readonly epoch: number; readonly decision: Bytes }
+  | { readonly type: 'epoch-replaced'; readonly epoch: number; readonly atMs: number; readonly deadlineMs: number }
   | { readonly type: 'epoch-erased'; readonly epoch: number };
 
 export interface MemberContext {
