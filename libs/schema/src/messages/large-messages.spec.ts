@@ -71,14 +71,18 @@ describe('when a schema has no limit', () => {
   });
 });
 
-describe('when a large message has items that its schema does not allow', () => {
-  const message = defineMessage(
-    'test',
-    z.strictObject({ names: z.array(z.string()), maps: z.array(z.strictObject({})), padding: bytesUpTo(MAX_BYTES) }),
-    MAX_BYTES,
-  );
-  const padding = new Uint8Array(16 * MAX_MISPLACED);
-  const decode = (fields: object) => () => message.view(encodeCanonical({ names: [], maps: [], padding, ...fields }));
+describe('when a large message has many items in one field', () => {
+  const schema = z.strictObject({
+    names: z.array(z.string()),
+    maps: z.array(z.strictObject({})),
+    keys: z.array(bytesUpTo(32)),
+    lists: z.array(z.array(z.int())),
+    sums: z.custom<number[]>(Array.isArray).meta({ maxItems: MAX_ITEMS }),
+    padding: z.custom<Uint8Array>(),
+  });
+  const empty = { names: [], maps: [], keys: [], lists: [], sums: [], padding: new Uint8Array(16 * MAX_MISPLACED) };
+  const decode = (fields: object) => () =>
+    defineMessage('test', schema, MAX_BYTES).view(encodeCanonical({ ...empty, ...fields }));
 
   it.each<[string, string, unknown]>([
     ['integers in an unknown field', 'later', 0],
@@ -88,6 +92,16 @@ describe('when a large message has items that its schema does not allow', () => 
     ['unknown fields in its maps', 'maps', { a: 0 }],
   ])('stops decoding %s', (_, field, item) => {
     expect(decode({ [field]: repeat(MAX_MISPLACED + 1, item) })).toThrow(TOO_MANY);
+  });
+
+  it.each<[string, unknown]>([
+    ['names', 'a'],
+    ['maps', {}],
+    ['keys', new Uint8Array(1)],
+    ['lists', []],
+    ['sums', 0],
+  ])('accepts the right kind of item in %s', (field, item) => {
+    expect(decode({ [field]: repeat(MAX_MISPLACED + 1, item) })).not.toThrow();
   });
 
   it("names a later release's field", () => {
@@ -115,7 +129,8 @@ describe('when a message has many invalid elements', () => {
     expect(() => message.decode(encodeCanonical({ groups: [invalid] }))).toThrow('test.groups.0.list.0: is empty');
   });
 
-  it('reports an element that is not a map', () => {
-    expect(() => message.decode(encodeCanonical({ groups: [null, invalid, invalid] }))).toThrow('test.groups.0: ');
+  it.each([null, 1, {}, { kind: 'names', list: {} }])('reports the malformed element %j', (first) => {
+    const bytes = encodeCanonical({ groups: [{ kind: 'names' }, first, invalid, invalid] });
+    expect(() => message.decode(bytes)).toThrow('test.groups.1');
   });
 });
