@@ -89,6 +89,7 @@ describe('when a large message has many items in one field', () => {
     ['byte strings instead of texts', 'names', new Uint8Array()],
     ['lists instead of texts', 'names', []],
     ['maps instead of texts', 'names', {}],
+    ['maps instead of byte strings', 'keys', {}],
     ['unknown fields in its maps', 'maps', { a: 0 }],
   ])('stops decoding %s', (_, field, item) => {
     expect(decode({ [field]: repeat(MAX_MISPLACED + 1, item) })).toThrow(TOO_MANY);
