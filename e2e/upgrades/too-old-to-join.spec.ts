@@ -30,7 +30,8 @@ async function joinWithRelease(options: string): Promise<unknown> {
 }
 
 it.each([
-  ['', '0.13.0'],
+  ['', '0.18.0'],
+  ['--max-scores-per-pair off', '0.13.0'],
   ['--quotas off', '0.8.0'],
 ])('names the release that a new fleet needs with the options "%s"', async (options, release) => {
   await expect(joinWithRelease(options)).rejects.toMatchObject({

@@ -1,39 +1,11 @@
 /** Tests the option `--quotas` in a fleet's policy, without a running coordinator. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { findPairQuota } from '@secagg/schema/internal';
-import { claimUnreachableUrl } from '@secagg/test-support/ports';
-import { FleetDirectory } from '../src/authority/directory/fleet-directory';
 import { chooseLocalLimits } from '../src/local-fleet/options';
-import { json, secagg } from './support/secagg';
+import { useOfflineFleets } from './support/offline-fleet';
 
-const root = mkdtempSync(join(tmpdir(), 'secagg-quotas-'));
-afterAll(() => rmSync(root, { recursive: true }));
-
+const { prepare, create } = useOfflineFleets();
 const POLICY = 'fleet policy --cluster eu';
 const listModels = (count: number): string => Array.from({ length: count }, (_, i) => `m${i}`).join();
-let fleets = 0;
-
-async function prepare() {
-  const path = join(root, `fleet-${fleets++}`);
-  const toArguments = (command: string): string[] => [...command.split(' '), '--json', '--dir', path];
-  const readPairs = () => new FleetDirectory(path).policy().clusters[0].layout?.pairs;
-  return {
-    init: `fleet init acme --cluster eu --nodes a,b,c,d,e,f --coordinator ${await claimUnreachableUrl()}`,
-    readPairs,
-    readQuota: () => readPairs()?.quota,
-    /** Returns the command's warnings. */
-    run: async (command: string) => (((await json(...toArguments(command))).warnings ?? []) as string[]).join('\n'),
-    readOutput: (command: string) => json(...toArguments(command)),
-    readError: async (command: string) => (await secagg(...toArguments(command))).err,
-  };
-}
-
-async function create(options: string) {
-  const fleet = await prepare();
-  return { ...fleet, warnings: await fleet.run(`${fleet.init} ${options}`) };
-}
 
 describe('a new fleet', () => {
   it.each([
@@ -128,7 +100,7 @@ describe('a fleet without quotas', () => {
   it('gets the cap on presence of a new fleet with quotas', async () => {
     const fleet = await create(`${OPTIONS} --quotas off`);
     const before = fleet.readPairs();
-    await fleet.run(`${POLICY} --quotas on`);
+    await fleet.run(`${POLICY} --quotas on --max-scores-per-pair 250`);
     expect(fleet.readPairs()).toEqual((await create(OPTIONS)).readPairs());
     expect(fleet.readPairs()?.minimum).not.toEqual(before?.minimum);
   });

@@ -26,7 +26,7 @@ import {
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
 import { createParentMetrics } from '@secagg/metrics';
-import { findQuotaConflict } from '@secagg/protocol/internal';
+import { findTermsConflict } from '@secagg/protocol/internal';
 import { type SecaggError } from '@secagg/schema';
 import { Cohort } from './cohort';
 import { type Config, configSchema } from './config';
@@ -84,16 +84,16 @@ async function open({ config, logger: log, tasks, start, ownsProcess }: ServiceC
     const totals = store.closeTotals(Date.now());
     if (totals.length === 0) return;
     log.info({ totals: totals.length }, 'closed new totals');
-    if (totals.length > 1) warnAboutQuotas(totals);
+    if (totals.length > 1) warnAboutTerms(totals);
   }
 
-  function warnAboutQuotas(totals: readonly number[]): void {
+  function warnAboutTerms(totals: readonly number[]): void {
     // Drop each total's sums before reading the next, because they can be large.
     const parts = totals.map((totalMs) => {
       const { fields, rounds } = store.getSums(totalMs, '');
       return { fields, rounds };
     });
-    const conflict = findQuotaConflict(parts);
+    const conflict = findTermsConflict(parts);
     if (conflict) log.warn(`closed separate totals, because ${conflict}`);
   }
 

@@ -1,7 +1,7 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { auditAfterPresence, auditPresence } from './auditor/audit-round';
-export { findQuotaConflict, listNoiseByKey } from './cohorts/cohort-sums';
+export { findTermsConflict, listNoiseByKey } from './cohorts/cohort-sums';
 export { findPendingSetup, listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { createDecayAllocation, type DecayAllocation } from './core/coordinator/ledger';
 export { hasSkipped, isSkippedEpoch, listUsedNumbers, resumeAfterRollback } from './core/coordinator/numbering';

@@ -63,7 +63,7 @@ const ROUNDS: Record<string, Round> = {
     }),
   ),
   'quotas, a minimum, every measure and watched pairs': createSigned(
-    createSignedLayout({ measures: SIGNED_MEASURES, pairs: { ...pairs, minimum, quotas: true } }),
+    createSignedLayout({ measures: SIGNED_MEASURES, pairs: { ...pairs, minimum, quotas: true, maxScores: 1 } }),
     buildWatchKeys(['a', 'b']),
   ),
 };
@@ -283,6 +283,7 @@ it('covers every optional field of a layout', () => {
     pairs: true,
     minimum: true,
     quota: true,
+    max_scores: true,
   };
   const used = JSON.stringify(Object.values(ROUNDS).map(({ config, policy }) => [config.layout, policy.layout]));
   expect(Object.keys(optional).filter((name) => !used.includes(`"${name}":`))).toEqual([]);

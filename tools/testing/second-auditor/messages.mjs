@@ -55,6 +55,7 @@ function signedPairs(value, path) {
     proofs: f.bool,
     minimum: f.optional(pairMinimum),
     quota: f.optional(f.uint(800, 1_280_000)),
+    max_scores: f.optional(f.uint(1, MILLION - 1)),
   })(value, path);
   checkPairLimits(value, path);
   const checkValid = createCheck('invalid', path);
@@ -85,6 +86,11 @@ function signedTerms(value, path) {
     allowsSpeed || !value.measures.includes('speed'),
     'invalid',
     `${path}.measures: speed requires version 2 and requests`,
+  );
+  check(
+    !value.pairs?.max_scores || (value.input === 'requests' && value.measures.includes('quality')),
+    'invalid',
+    `${path}.pairs.max_scores: requires quality and requests`,
   );
 }
 
@@ -225,6 +231,7 @@ const signedField = (value, path) =>
     ...fieldUnits,
     comparison_scale: f.optional(f.uint(2, 2 ** 44)),
     ...(['latency_knot', 'speed_knot'].includes(value?.name) && { successes_only: f.optional(f.oneOf(true)) }),
+    ...(value?.name === 'quality_samples' && { max_scores: f.optional(f.uint(1, MILLION - 1)) }),
   })(value, path);
 
 // The fields need no further rules here, because they must equal those that the policy determines.
@@ -243,6 +250,10 @@ function signedLayout(value, path) {
   signedLayoutFields(value, path);
   const checkValid = createCheck('invalid', path);
   checkValid(!value.version || value.max_requests_per_pair !== undefined, 'version requires max_requests_per_pair');
+  checkValid(
+    value.max_requests_per_pair !== undefined || value.fields.every((spec) => !spec.max_scores),
+    'max_scores requires max_requests_per_pair',
+  );
   checkValid(!value.pair_minimum || value.version === 2, 'pair_minimum requires version 2');
   checkValid(
     value.version === 2 || value.fields.every(({ name }) => name !== 'speed_knot'),

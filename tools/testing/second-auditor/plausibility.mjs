@@ -1,6 +1,6 @@
 // Detects groups whose sums could not have come from honest routers (docs/design/annex.md, "Implausible groups").
 import { isComparisonKey, KNOTS, rescaleForComparison } from './signed-layout.mjs';
-import { getKeyLimit, hasPairs } from './signed-pairs.mjs';
+import { getFieldLimit, hasPairs } from './signed-pairs.mjs';
 import { deriveBounds } from './verified-inputs/parameters.mjs';
 
 const COUNT_OF = { successes: 'samples', latency: 'samples' };
@@ -30,8 +30,8 @@ function findViolation(config, size, values) {
     return computeNorm(values) > longest * (1 + 1e-9) ? { reason: 'out_of_range' } : undefined;
   }
   const rounding = privacy.unit === 'router' ? 2 * size : 0;
-  const maxSum = (key, units) => {
-    const requests = size * getKeyLimit(layout, key) * units;
+  const maxSum = (key, name, units) => {
+    const requests = size * getFieldLimit(layout, key, name) * units;
     return privacy.unit === 'router' ? Math.min(requests, size * privacy.clip_norm) : requests;
   };
   const margin = noise + rounding;
@@ -44,8 +44,8 @@ function findViolation(config, size, values) {
     const sums = Object.fromEntries(coordinates.map((field) => [field.name, field]));
     const rows = isComparison ? sums.quality_samples : sums.samples;
     const outside = coordinates.find(
-      ({ sum, centre_units: centre, bound_units: bound }) =>
-        sum < -maxSum(key, centre) - margin || sum > maxSum(key, bound - centre) + margin,
+      ({ name, sum, centre_units: centre, bound_units: bound }) =>
+        sum < -maxSum(key, name, centre) - margin || sum > maxSum(key, name, bound - centre) + margin,
     );
     if (outside) return { reason: 'out_of_range', key, field: outside.name };
     const wrong =

@@ -72,6 +72,11 @@ export function deriveFields(signed, isSampled) {
   }
   const raised = signed.pairs?.quota ? deriveQuotaScales(specs) : {};
   for (const spec of specs) if (raised[spec.name]) spec.scale = spec.bound_units = raised[spec.name];
+  if (signed.pairs?.max_scores) {
+    const [sum, count] = ['quality', 'quality_samples'].map((name) => specs.find((spec) => spec.name === name));
+    const scale = Number(ceilSqrt(BigInt(sum.bound_units ** 2 - (sum.bound_units - sum.centre_units) ** 2)));
+    Object.assign(count, { scale, bound_units: scale, max_scores: signed.pairs.max_scores });
+  }
   const squares = specs.reduce((sum, spec) => sum + (spec.bound_units - spec.centre_units) ** 2, 0);
   const fields = specs.flatMap((spec) => Array(KNOTS[spec.name]?.length ?? 1).fill(spec));
   const step = Math.floor(Math.sqrt(squares / 29));
@@ -80,7 +85,15 @@ export function deriveFields(signed, isSampled) {
 }
 
 const formatFields = (fields) =>
-  JSON.stringify(fields, ['name', 'scale', 'bound_units', 'centre_units', 'comparison_scale', 'successes_only']);
+  JSON.stringify(fields, [
+    'name',
+    'scale',
+    'bound_units',
+    'centre_units',
+    'comparison_scale',
+    'successes_only',
+    'max_scores',
+  ]);
 
 export function checkSignedLayout({ layout: signed }, config) {
   const checkPolicy = createCheck('policy', 'announcement');

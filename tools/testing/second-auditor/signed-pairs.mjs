@@ -13,11 +13,23 @@ export function getKeyLimit(layout, key) {
   return hasReservedTask(key) ? RESERVED_KEY_LIMIT : layout.max_requests_per_pair;
 }
 
-// Checks a policy's minimum and quota against the other members of its `pairs`.
-export function checkPairLimits({ models, tasks, max_requests: limit, proofs, minimum, quota }, path) {
+// Returns the number of rows that one router may add to a field of a key.
+export function getFieldLimit(layout, key, name) {
+  const isScore = (name === 'quality' || name === 'quality_samples') && !hasReservedTask(key);
+  const scores = isScore ? layout.fields.find((spec) => spec.max_scores)?.max_scores : undefined;
+  return scores ?? getKeyLimit(layout, key);
+}
+
+// Checks a policy's minimum, quota and limit on scores against the other members of its `pairs`.
+export function checkPairLimits(
+  { models, tasks, max_requests: limit, proofs, minimum, quota, max_scores: scores },
+  path,
+) {
   const checkValid = createCheck('invalid', path);
   checkValid(!minimum || proofs, 'a minimum requires proofs');
   checkValid((minimum?.requests ?? 0) <= limit, 'minimum.requests must not exceed max_requests');
+  checkValid(scores === undefined || quota !== undefined, 'max_scores requires a quota');
+  checkValid((scores ?? 0) < limit, 'max_scores must be below max_requests');
   if (quota === undefined) return;
   checkValid(quota >= limit, 'quota must not be below max_requests');
   checkValid(models.length * tasks.length * quota <= 1_280_000, 'quota times the pairs must not exceed 1280000');

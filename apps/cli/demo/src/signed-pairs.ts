@@ -7,7 +7,7 @@ import { addRecommendedMinimum, createPairLayout } from '@secagg/fixtures/recomm
 import { estimateProvenBytes } from '@secagg/protocol/internal';
 import { type Counts, count } from '@secagg/sandbox/report';
 import { type RewardObservation, signalKey, unlessRefused } from '@secagg/schema';
-import { chooseOwnLimits, REQUESTS_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
+import { chooseOwnLimits, REQUESTS_PER_PAIR, SCORES_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 
@@ -21,6 +21,11 @@ export function addSignedPairs(plan: DemoPlan, rows: readonly RewardObservation[
     models: rows.map(({ model }) => model),
     tasks: rows.map(({ task }) => task),
     maxRequests: choosePairLimit(largestPair, options),
+    // The demo compares the result with all rows, so every score must count too.
+    maxScores: Math.max(
+      SCORES_PER_PAIR,
+      countLargestPair(rows, options.routers, ({ quality }) => quality !== undefined),
+    ),
   });
   const layout = addMinimumIfReachable(pairLayout, plan, rows.length, options);
   if (!layout.pairs || !supportsProofs(layout, plan, options)) return plan;
@@ -36,13 +41,17 @@ function choosePairLimit(neededLimit: number, { drop, dropCommittee }: DemoOptio
 }
 
 /** Returns the most rows that one router receives for one pair. The routers receive the rows in rotation. */
-function countLargestPair(rows: readonly RewardObservation[], routers: number): number {
+function countLargestPair(
+  rows: readonly RewardObservation[],
+  routers: number,
+  isCounted: (row: RewardObservation) => boolean = () => true,
+): number {
   const counts: Counts = {};
-  for (const [index, { model, task }] of rows.entries()) {
+  for (const [index, row] of rows.entries()) {
     const router = index % routers;
-    count(counts, `${router} ${signalKey(model, task)}`);
+    if (isCounted(row)) count(counts, `${router} ${signalKey(row.model, row.task)}`);
   }
-  return Math.max(...Object.values(counts));
+  return Math.max(0, ...Object.values(counts));
 }
 
 /**

@@ -6,8 +6,8 @@ import { collect, nameList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
 import { applyPolicyOptions } from '../authority/policy-change/change-policy';
-import { quotasOption } from '../authority/policy/owners/options';
-import { checkQuotaReadiness } from '../authority/policy-change/quota-readiness';
+import { maxScoresPerPairOption, quotasOption } from '../authority/policy/owners/options';
+import { checkReleaseReadiness } from '../authority/policy-change/release-readiness';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetPolicyCommand = () =>
@@ -20,6 +20,7 @@ export const fleetPolicyCommand = () =>
       ),
     )
       .option(...quotasOption)
+      .option(...maxScoresPerPairOption)
       .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
       .option(
         '--tasks <names>',
@@ -32,7 +33,7 @@ export const fleetPolicyCommand = () =>
   ).action(async (given) => {
     // The coordinator's advice identifies a cluster by its hash.
     const options = { ...given, cluster: given.cluster && clusterName(given.cluster, given.dir) };
-    const warnings = await checkQuotaReadiness(options);
+    const warnings = await checkReleaseReadiness(options);
     const sign = () => addWarnings(applyPolicyOptions(options), warnings);
     return options.dryRun ? sign() : options.dir.withLock(sign);
   });

@@ -151,4 +151,8 @@ const planOptions = () =>
         '(default: on with --owners several, if its pairs allow quotas)',
       oneOf('on', 'off'),
     )
-    .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);
+    .option(
+      '--scores <n>',
+      'scored requests per model–task pair in a round (default: all requests); --owners several limits them per router',
+      positiveCount,
+    );

@@ -22,6 +22,7 @@ import {
   boundChangedRequest,
   buildSignedFields,
   createSignedLayout,
+  findScoreLimit,
   fitsQuotas,
   MAX_CHANGED_FACTOR,
   MAX_REQUESTS_PER_PAIR,
@@ -62,6 +63,8 @@ interface PlanOptions {
   readonly minRoutersPerPair?: number;
   readonly quotas?: 'on' | 'off';
   readonly scores?: number;
+  /** The limit on each router's scores, which follows from `owners`. */
+  readonly maxScores?: number | undefined;
 }
 
 /** Fills in the omitted options as `fleet init --owners` does. */
@@ -82,6 +85,7 @@ function applyOwners(options: PlanOptions): PlanOptions {
     assumedColluders: terms.otherColluders,
     minParticipants: terms.minParticipants,
     minRoutersPerPair: options.minRoutersPerPair ?? terms.routersPerPair,
+    maxScores: terms.pairs.maxScores,
     quotas: options.quotas ?? (terms.pairs.quotas && fitsQuotas(options.keys, terms.pairs.maxRequests) ? 'on' : 'off'),
   };
 }
@@ -93,12 +97,13 @@ function createLayout({
   latencyBound,
   minRoutersPerPair: routers = 1,
   quotas,
+  maxScores,
 }: PlanOptions): SignedLayout {
   // Only a fleet with --owners has a minimum, so the plan then has the measures of such a fleet.
   const measures =
     given ?? (routers > 1 ? recommendTerms({ owners: 'several', nodes: routers, input }).measures : undefined);
   const minimum = routers > 1 ? { routers, requests: 1 } : undefined;
-  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum, quotas: quotas === 'on' };
+  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum, quotas: quotas === 'on', maxScores };
   return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, pairs });
 }
 
@@ -173,6 +178,7 @@ export function planPrivacy(given: PlanOptions) {
   if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
   const quotaWarnings = checkQuotas(options);
   const fields = chooseFields(options);
+  const countedScores = Math.min(scores, routers * (findScoreLimit(fields) ?? Infinity));
   const sensitivity = requestNorm({ fields });
   const dimension = keys * fields.length;
   const honestQuorum = minParticipants - assumedColluders;
@@ -227,7 +233,8 @@ export function planPrivacy(given: PlanOptions) {
     ...(options.input === 'requests' && {
       histograms: 'the errors of latency and cost depend on their distribution, so each result states them',
     }),
-    ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests, scores),
+    ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests, countedScores),
+    ...(countedScores < scores && { counted_scores_per_key: countedScores }),
     ...planTraffic(options, units, { routers, participants: minParticipants, colluders: assumedColluders }),
   };
 }

@@ -22,6 +22,8 @@ export function parseUserAgent(userAgent: UserAgent): ClientVersions {
 
 /** The first release that can decode a policy with quotas. Their rounds have no version of their own. */
 export const QUOTAS_RELEASE = '0.13.0';
+/** The same for a policy with a limit on scores. */
+export const SCORE_LIMIT_RELEASE = '0.18.0';
 
 /** Returns true if `version` is known, and is `release` or a later one. */
 export const isAtLeast = (version: string | undefined, release: string): boolean =>
@@ -31,6 +33,8 @@ export const isAtLeast = (version: string | undefined, release: string): boolean
 export function findMissingRelease(userAgent: UserAgent, { clusters }: FleetPolicy): string | undefined {
   const { version, roundVersion = 0 } = parseUserAgent(userAgent);
   if (version === undefined) return undefined;
+  if (!isAtLeast(version, SCORE_LIMIT_RELEASE) && clusters.some(({ layout }) => layout?.pairs?.max_scores))
+    return SCORE_LIMIT_RELEASE;
   if (!isAtLeast(version, QUOTAS_RELEASE) && clusters.some(({ layout }) => layout?.pairs?.quota)) return QUOTAS_RELEASE;
   return roundVersion < LAYOUT_V2_ROUND_VERSION && clusters.some(({ layout }) => layout?.version) ? '0.8.0' : undefined;
 }

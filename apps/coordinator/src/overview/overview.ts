@@ -23,7 +23,7 @@ import { checkEvidence } from './recent-evidence';
 import { checkRoundAttendance } from '../fleet/round-attendance';
 import { eligibleRouters, listRosterRouters } from '../fleet/routers';
 import { quarantineRounds, suspicionReport } from '../fleet/scores';
-import { isAtLeast, QUOTAS_RELEASE } from '../fleet/user-agent';
+import { isAtLeast, QUOTAS_RELEASE, SCORE_LIMIT_RELEASE } from '../fleet/user-agent';
 
 /** Two rounds cover both the latest round and the last finished round. */
 const RECENT_ROUNDS = 2;
@@ -60,6 +60,8 @@ export async function buildOverview(
     const { lastMs, isConnected } = sources.contacts.get(party, nowMs);
     return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null };
   });
+  const listOlderRouters = (release: string): string[] =>
+    listRosterRouters(view).filter((id) => !isAtLeast(sources.routerActivity.get(id).version, release));
   return {
     id: context.identity.id,
     fleet: view.fleet,
@@ -72,16 +74,15 @@ export async function buildOverview(
     routers,
     ...(withParties && { contacts }),
     readers: view.policy.readers ?? 'anyone',
-    not_upgraded: listRosterRouters(view).filter((id) => !isAtLeast(sources.routerActivity.get(id).version, '0.6.0')),
+    not_upgraded: listOlderRouters('0.6.0'),
     not_upgraded_for_pairs: listRosterRouters(view).filter(
       (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < PAIRS_ROUND_VERSION,
     ),
     not_upgraded_for_layout_v2: listRosterRouters(view).filter(
       (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < LAYOUT_V2_ROUND_VERSION,
     ),
-    not_upgraded_for_quotas: listRosterRouters(view).filter(
-      (id) => !isAtLeast(sources.routerActivity.get(id).version, QUOTAS_RELEASE),
-    ),
+    not_upgraded_for_quotas: listOlderRouters(QUOTAS_RELEASE),
+    not_upgraded_for_score_limit: listOlderRouters(SCORE_LIMIT_RELEASE),
     committee,
     epoch: epoch && {
       ...epoch,

@@ -102,6 +102,19 @@ export const scoresDiscarded = defineCondition<{ discarded: number; limit: numbe
   ],
 });
 
+export const scoresLimited = defineCondition<{ omitted: number; limit: number }>({
+  reason: 'scores_limited',
+  summary: "The policy's [limit on scores per pair](fleet.md#the-limit-on-scores) excluded some of yours.",
+  severity: 'note',
+  detail: ({ omitted, limit }) =>
+    `the latest round counted a random ${limit} scores of each pair, so that no member decides the fleet's quality, ` +
+    `and ${omitted.toLocaleString('en-US')} of this node's counted requests were sent without their score`,
+  remedies: () => [
+    { actor: 'gateway_owner', text: 'score fewer requests, if you score them only for the fleet' },
+    { actor: 'authority', text: 'raise --max-scores-per-pair, if every member scores most of its requests' },
+  ],
+});
+
 export const requesterLimitInSampledRounds = defineCondition({
   reason: 'requester_limit_in_sampled_rounds',
   summary:

@@ -13,6 +13,7 @@ export const FEATURES = [
   'aliases',
   'scores',
   'spans',
+  'a limit on scores',
 ] as const;
 export type Feature = (typeof FEATURES)[number];
 
@@ -86,7 +87,9 @@ async function drawHistory(features: readonly Feature[], seed: string): Promise<
   };
   const startMs = random.pick([undefined, random.below(events.length)]);
   const rounds = [...events, ...publish(startMs)];
-  return { models: ['a', 'b'], requestsPerPair: 1 + random.below(5), settings, events: rounds, requests };
+  const maxScores = has('a limit on scores') ? 1 + random.below(2) : undefined;
+  const requestsPerPair = (maxScores ?? 0) + 1 + random.below(5);
+  return { models: ['a', 'b'], requestsPerPair, maxScores, settings, events: rounds, requests };
 }
 
 /** Leaves out each request of each history in turn, and yields the difference in the published rounds. */

@@ -27,6 +27,12 @@ describe('the search', () => {
     expect(await findsNeighbour([], { hasOldNoise: true }, ({ factor }) => factor > 1)).toBe(true);
   });
 
+  it('exceeds the charge with a limit on scores but without its weight', async () => {
+    expect(await findsNeighbour(['a limit on scores'], { hasOldScoreWeight: true }, ({ factor }) => factor > 1)).toBe(
+      true,
+    );
+  });
+
   it('changes two pairs with a shared store', async () => {
     expect(await findsNeighbour([], { hasSharedStore: true }, ({ pairs }) => pairs > 1)).toBe(true);
   });

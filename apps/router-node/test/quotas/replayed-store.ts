@@ -35,6 +35,7 @@ export type StoreEvent =
 export interface History {
   readonly models: readonly string[];
   readonly requestsPerPair: number;
+  readonly maxScores?: number;
   readonly settings: {
     readonly maxObservations: number;
     readonly maxRequestsPerRound?: number;
@@ -58,6 +59,8 @@ export interface PublishedRound {
 export interface Variant {
   readonly hasSharedStore?: boolean;
   readonly hasOldNoise?: boolean;
+  /** Limits the scores, but retains the weights of a layout without that limit. */
+  readonly hasOldScoreWeight?: boolean;
 }
 
 const ROLLBACK = new Error('the replay is complete');
@@ -152,7 +155,14 @@ export class ReplayedStore {
 
   private createLayout(quotas: boolean) {
     const maxRequests = this.history.requestsPerPair;
-    const pairs = { models: this.models, maxRequests, minimum: { routers: 3, requests: maxRequests }, quotas };
+    const maxScores = this.variant.hasOldScoreWeight ? undefined : this.history.maxScores;
+    const pairs = {
+      models: this.models,
+      maxRequests,
+      minimum: { routers: 3, requests: maxRequests },
+      quotas,
+      maxScores,
+    };
     return createSignedLayout({ measures: ['success', 'quality', 'latency', 'cost', 'speed'], pairs });
   }
 
@@ -171,13 +181,17 @@ export class ReplayedStore {
 
   private claim(startMs: number | undefined): void {
     this.settle('unused');
-    const { requestsPerPair, settings } = this.history;
+    const { requestsPerPair, maxScores, settings } = this.history;
     const signed = this.createLayout(!this.variant.hasOldNoise);
     const keys = listSignedKeys(signed.pairs!);
     const layout = {
       keys,
       input: 'requests',
-      fields: buildSignedFields(signed),
+      fields: buildSignedFields(signed).map((field) =>
+        this.variant.hasOldScoreWeight && field.name === 'quality_samples'
+          ? { ...field, max_scores: maxScores }
+          : field,
+      ),
       pair_minimum: signed.pairs!.minimum,
       max_requests_per_pair: requestsPerPair,
       max_requests_per_router: sumPairLimits(keys, requestsPerPair),

@@ -77,6 +77,57 @@ it("adds the uncounted requests' scores, but repeats no counted score", () => {
   expect(vector[scores] / fields[scores].scale).toBe(3);
 });
 
+describe('with a limit of three scores', () => {
+  /** Each score identifies its request. The draws descend, so the last reports have the lowest ones. */
+  const getScore = (tag: number): number => 2 ** tag / 256;
+
+  function countScores(scored: readonly number[], requestsPerPair: number, scoresPerPair?: number) {
+    const reports = range(0, 8).map((tag) =>
+      observe(tag, 'b', 100 - tag, scored.includes(tag) ? { quality: getScore(tag) } : {}),
+    );
+    const settings = { ...SETTINGS, scoresPerPair };
+    const { config, vector, tags, warnings } = runRound([send(...reports)], {
+      requestsPerPair,
+      maxScores: 3,
+      settings,
+    });
+    const { fields } = config.layout;
+    const f = fields.findIndex(({ name }) => name === 'quality');
+    const [sum, count] = vector.subarray(fields.length + f);
+    const scores = count / fields[f + 1].scale;
+    const bits = (256 * (sum + scores * fields[f].centre_units)) / fields[f].scale;
+    const counted = range(0, 8).filter((tag) => bits & (2 ** tag));
+    expect(scores).toBe(counted.length);
+    return { counted, requests: tags.length, warnings };
+  }
+
+  it('counts every request, but only the scores with the lowest draws', () => {
+    expect(countScores([0, 1, 3, 4, 6], 8)).toEqual({ counted: [3, 4, 6], requests: 8, warnings: ['scores_limited'] });
+  });
+
+  it('reports nothing if the scores just reach the limit', () => {
+    expect(countScores([0, 1, 3], 8)).toEqual({ counted: [0, 1, 3], requests: 8, warnings: [] });
+  });
+
+  it.each([
+    [undefined, [7]],
+    [2, [2, 7]],
+    [250, [1, 2, 7]],
+  ])('adds uncounted scores only within scoresPerPair %s and the limit', (scoresPerPair, expected) => {
+    expect(countScores([0, 1, 2, 7], 4, scoresPerPair).counted).toEqual(expected);
+  });
+
+  it('applies the limit across chunks', () => {
+    const reports = range(0, CHUNK + 9).map((tag) =>
+      observe(tag, 'a', 1e6 - tag, { quality: Number(tag >= CHUNK + 6) }),
+    );
+    const terms = { requestsPerPair: 2 * CHUNK, maxScores: 3, settings: { maxObservations: 100 * CHUNK } };
+    const { config, vector } = runRound([send(...reports)], terms);
+    const f = config.layout.fields.findIndex(({ name }) => name === 'quality');
+    expect(vector[f]).toBe(3 * config.layout.fields[f].centre_units);
+  });
+});
+
 describe('when a policy moves a name to another pair', () => {
   const events: StoreEvent[] = [
     send(observe(0, 'b', 0), observe(1, 'b-2024-08-06', 1)),

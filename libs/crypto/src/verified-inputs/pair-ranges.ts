@@ -11,6 +11,7 @@ import {
   getDenominator,
   getKeyFields,
   getPairLimit,
+  getScoreLimit,
   isWatchKey,
   separatesComparisons,
 } from '@secagg/schema/internal';
@@ -103,7 +104,8 @@ function listKeyRanges(layout: PairLayout, key: string, tail: number): Range[] {
   const fields = getKeyFields(layout.fields, key);
   const coordinates = fields.map(({ name, bound_units: bound, centre_units: centre }, f): Interval => {
     const limit = (name === 'presence' && layout.pair_minimum?.requests) || getPairLimit(layout, key);
-    const rows = isComparison && !name.startsWith('quality') ? 0 : limit;
+    const otherRows = isComparison ? 0 : limit;
+    const rows = name.startsWith('quality') ? getScoreLimit(layout, key) : otherRows;
     return { terms: [[f, 1]], low: -rows * centre, high: rows * (bound - centre) };
   });
   const inequalities = fields

@@ -1,5 +1,6 @@
 /** Converts a router's vector and noise to the digits that it proves a statement about. */
 import { SecaggError } from '@secagg/schema';
+import { findScoreLimit } from '@secagg/schema/internal';
 import { noiseBounds } from './bounds';
 import { type Circuit, evaluate } from './circuit';
 import { assignPairValues, isWithinAllowances, type PairStatement } from './pair-statement';
@@ -97,10 +98,12 @@ export function buildWitness(
   if (digits.every((digit) => (digit & 15) === digit)) return digits;
   digits.fill(0);
   const { layout, maxScored } = statement.terms;
+  const scores = findScoreLimit(layout.fields);
   if ('ranges' in statement)
     throw new SecaggError(
       'invalid',
-      `the vector is not a sum of at most ${layout.max_requests_per_pair} valid requests per pair`,
+      `the vector is not a sum of at most ${layout.max_requests_per_pair} valid requests per pair` +
+        (scores === undefined ? '' : `, of which at most ${scores} have a score`),
     );
   throw new SecaggError(
     'invalid',

@@ -10,7 +10,7 @@ import {
   type Total,
   totalMessage,
 } from '@secagg/schema';
-import { checkBytes, coversExchange, isClosed, isWatchKey } from '@secagg/schema/internal';
+import { checkBytes, coversExchange, findScoreLimit, isClosed, isWatchKey } from '@secagg/schema/internal';
 import { verifyAttestedUnder } from '../accountability/proofs/observed-outcome';
 import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';
@@ -90,19 +90,37 @@ const openCohortRound = (authorityKey: Uint8Array, { policy, roster, outcome }: 
  */
 export const catalogueOf = ({ keys, fields }: CohortSums): Uint8Array => encodeCanonical({ keys, fields });
 
-/** Explains why the sums cannot be added if only some of them have quotas, and otherwise returns undefined. */
-export function findQuotaConflict(parts: readonly Pick<CohortSums, 'fields' | 'rounds'>[]): string | undefined {
-  const listFleets = (hasQuotas: boolean): string => {
-    const rounds = parts.filter(({ fields }) => coversExchange(fields) === hasQuotas).flatMap((part) => part.rounds);
-    return [...new Set(rounds.map(({ fleet }) => fleet))].join(', ');
-  };
-  const [withQuotas, withoutQuotas] = [true, false].map(listFleets);
+type Part = Pick<CohortSums, 'fields' | 'rounds'>;
+
+const listFleets = (parts: readonly Part[]): string =>
+  [...new Set(parts.flatMap(({ rounds }) => rounds.map(({ fleet }) => fleet)))].join(', ');
+
+function findQuotaConflict(parts: readonly Part[]): string | undefined {
+  const [withQuotas, withoutQuotas] = [true, false].map((hasQuotas) =>
+    listFleets(parts.filter(({ fields }) => coversExchange(fields) === hasQuotas)),
+  );
   if (!withQuotas || !withoutQuotas) return undefined;
   return (
     `rounds with quotas (${withQuotas}) and rounds without them (${withoutQuotas}) cannot share a total; give every ` +
     'cohort the same --quotas with secagg fleet policy'
   );
 }
+
+function findScoreLimitConflict(parts: readonly Part[]): string | undefined {
+  const limits = [...new Set(parts.map(({ fields }) => findScoreLimit(fields)))];
+  if (limits.length < 2) return undefined;
+  const groups = limits.map(
+    (limit) => `${limit ?? 'none'} in ${listFleets(parts.filter(({ fields }) => findScoreLimit(fields) === limit))}`,
+  );
+  return (
+    `rounds with different limits on scores (${groups.join('; ')}) cannot share a total; give every cohort the same ` +
+    '--max-scores-per-pair with secagg fleet policy'
+  );
+}
+
+/** Explains why the sums cannot be added if their quotas or their limits on scores differ. */
+export const findTermsConflict = (parts: readonly Part[]): string | undefined =>
+  findQuotaConflict(parts) ?? findScoreLimitConflict(parts);
 
 /**
  * Adds the sums of different rounds. Each round's noise remains in the total, so the variances add as well.
@@ -113,7 +131,7 @@ export function addUp(parts: readonly CohortSums[]): CohortSums {
   const [first] = parts;
   const catalogue = catalogueOf(first);
   if (!parts.every((part) => sameBytes(catalogueOf(part), catalogue)))
-    throw new SecaggError('wrong_config', findQuotaConflict(parts) ?? 'the rounds have different catalogues');
+    throw new SecaggError('wrong_config', findTermsConflict(parts) ?? 'the rounds have different catalogues');
   if (parts.reduce((sum, part) => sum + largestOf(part), 0) > Number.MAX_SAFE_INTEGER)
     throw new SecaggError('too_large', 'the sums are too large to be added exactly');
   const rounds = parts.flatMap((part) => part.rounds).sort(byName);

@@ -4,11 +4,18 @@ import { findMeasure, type MeasureSpec, readMeasure, SPEED } from '../signal/mea
 import { type RewardObservation } from '../signal/observation';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
 import { isWatchKey } from '../signal/watch-keys';
-import { fieldMagnitude, type FieldSpec, listRowKinds, separatesComparisons, toComparisonField } from './fields';
+import {
+  fieldMagnitude,
+  type FieldSpec,
+  findScoreLimit,
+  listRowKinds,
+  separatesComparisons,
+  toComparisonField,
+} from './fields';
 import { encodeKnots, getKnots } from './histogram';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 import { limitPresence } from './presence';
-import { getPairLimit } from './signed-pairs';
+import { getPairLimit, getScoreLimit } from './signed-pairs';
 
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
@@ -134,7 +141,7 @@ export interface Accumulated {
 /**
  * Builds a router's vector for a round from its valid observations.
  * @throws `invalid` if more than `max_requests_per_router` observations match the catalogue, or if a pair exceeds
- * `max_requests_per_pair`. The caller must select which ones to send.
+ * `max_requests_per_pair` or the limit on its scores. The caller must select which ones to send.
  */
 export function accumulate(layout: RoundLayout, observations: Iterable<RewardObservation>): Accumulated {
   const { max_requests_per_router: most } = layout;
@@ -143,6 +150,8 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
   const one = new Float64Array(width);
   const missing = new Map<string, number>();
   const remaining = layout.max_requests_per_pair && layout.keys.map((key) => getPairLimit(layout, key));
+  const hasScoreLimit = findScoreLimit(layout.fields) !== undefined;
+  const remainingScores = hasScoreLimit && layout.keys.map((key) => getScoreLimit(layout, key));
   let taken = 0;
   for (const observation of observations) {
     const index = encodeObservation(layout, observation, one);
@@ -154,6 +163,11 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
     if (remaining && --remaining[index] < 0) {
       const key = layout.keys[index];
       const problem = `too many observations of ${key} for one round (limit: ${getPairLimit(layout, key)})`;
+      throw new SecaggError('invalid', problem, { path: 'observations' });
+    }
+    if (remainingScores && observation.quality !== undefined && --remainingScores[index] < 0) {
+      const key = layout.keys[index];
+      const problem = `too many scores of ${key} for one round (limit: ${getScoreLimit(layout, key)})`;
       throw new SecaggError('invalid', problem, { path: 'observations' });
     }
     if (++taken > most)

@@ -15,9 +15,12 @@ const KEY = 'a:general';
 const MINIMUM = { routers: 3, requests: 400 };
 const HEADER = { aggregation_round: 1, cluster_hash: '0'.repeat(64), timestamp: '', participant_count: 1 };
 
-function createLayout({ hasMinimum, ...options }: Options, quotas: boolean): RoundLayout {
+function createLayout({ hasMinimum, ...options }: Options, quotas: boolean, maxScores?: number): RoundLayout {
   const minimum = hasMinimum ? MINIMUM : undefined;
-  const signed = createSignedLayout({ ...options, pairs: { models: ['a'], maxRequests: 2500, minimum, quotas } });
+  const signed = createSignedLayout({
+    ...options,
+    pairs: { models: ['a'], maxRequests: 2500, minimum, quotas, maxScores },
+  });
   const limits = { max_requests_per_router: 2500, max_requests_per_pair: 2500, max_participants: 1, word_bits: 48 };
   return { keys: [KEY], fields: buildSignedFields(signed), input: signed.input, pair_minimum: minimum, ...limits };
 }
@@ -70,6 +73,47 @@ describe('for every set of measures', () => {
       const withoutComparisons = fields.map((field) => ({ ...field, comparison_scale: undefined }));
       expect(requestNorm({ fields })).toBe(requestNorm({ fields: withoutComparisons }));
     }
+  });
+});
+
+describe('with a limit on scores', () => {
+  const SCORED = ALL_OPTIONS.filter(({ input, measures }) => !input && measures?.includes('quality'));
+  const square = (units: number): number => units * units;
+
+  it('has a norm that covers an added row with an exchanged score', () => {
+    for (const options of SCORED) {
+      const { fields } = createLayout(options, true, 250);
+      const { request } = listRowKinds(fields);
+      const getDistance = (field: FieldSpec): number =>
+        ({ quality: field.bound_units, quality_samples: 0 })[field.name as string] ?? fieldMagnitude(field);
+      const distance = request.reduce((sum, field) => sum + square(getDistance(field)), 0);
+      expect(square(requestNorm({ fields }))).toBeGreaterThanOrEqual(distance);
+      expect(coversExchange(fields)).toBe(true);
+    }
+  });
+
+  it('raises no noise by more than 7% with the default measures', () => {
+    const options = { measures: ['success', 'latency', 'quality', 'cost', 'speed'], hasMinimum: true };
+    const [limited, plain] = [250, undefined].map((maxScores) => createLayout(options, true, maxScores));
+    const getNoise = (layout: RoundLayout, f: number): number => requestNorm(layout) / layout.fields[f].scale;
+    const factors = plain.fields.map((_, f) => getNoise(limited, f) / getNoise(plain, f));
+    expect(Math.max(...factors)).toBeCloseTo(1.063, 3);
+  });
+
+  it.each<[string, Options, boolean, number]>([
+    ['no quotas', {}, false, 250],
+    ['signals', { input: 'signals' }, true, 250],
+    ['no quality', { measures: ['success'] }, true, 250],
+    ['as many scores as requests', {}, true, 2500],
+  ])('omits the limit with %s', (_, options, quotas, maxScores) => {
+    expect(createLayout(options, quotas, maxScores)).toEqual(createLayout(options, quotas));
+  });
+
+  it('rejects a sum with too many scores', () => {
+    const rows = new Array(251).fill({ model: 'a', task: 'general', success: true, latency_s: 1, quality: 1 });
+    const layout = createLayout({}, true, 250);
+    expect(accumulate(layout, rows.slice(1)).taken).toBe(250);
+    expect(() => accumulate(layout, rows)).toThrow('too many scores of a:general for one round (limit: 250)');
   });
 });
 

@@ -6,7 +6,7 @@
  * Counts cancel in an exchange, so their weights can rise until an added request is equally far. The more precise
  * counts repay most of the additional noise.
  */
-import { fieldMagnitude, type FieldSpec, listRowKinds } from './fields';
+import { fieldMagnitude, type FieldSpec, findScoreLimit, listRowKinds } from './fields';
 import { getKnots } from './histogram';
 
 /** Above sqrt(3), losing a signal's latency with its count would be further than crossing the latency's range. */
@@ -54,9 +54,23 @@ export function raiseCounts(fields: readonly FieldSpec[]): FieldSpec[] {
 }
 
 /**
+ * Under a limit on scores, an added request can also exchange a score (docs/design/privacy-analysis.md, "The limit on
+ * scores"). The count of scores therefore rises until an added score is as far as an exchanged one.
+ * @param fields the result of {@link raiseCounts}, with the measure `quality`
+ */
+export function addScoreLimit(fields: readonly FieldSpec[], maxScores: number): FieldSpec[] {
+  const sum = fields.find(({ name }) => name === 'quality') as FieldSpec;
+  const scale = Math.ceil(Math.sqrt(square(sum.bound_units) - square(fieldMagnitude(sum))));
+  return fields.map((field) =>
+    field.name === 'quality_samples' ? { ...rescale(field, scale), max_scores: maxScores } : field,
+  );
+}
+
+/**
  * Recognises the fields of {@link raiseCounts} in a round, which does not state whether its policy has a quota. The
  * scale must match exactly, because an unsigned layout can give `samples` any higher weight.
  */
 export function coversExchange(fields: readonly FieldSpec[]): boolean {
-  return fields[0].scale === getRequestScale(listRowKinds(fields).request);
+  // A limit on scores requires a quota.
+  return findScoreLimit(fields) !== undefined || fields[0].scale === getRequestScale(listRowKinds(fields).request);
 }

@@ -25,7 +25,10 @@ const getMean = (values: readonly number[]): number => values.reduce((sum, value
 /** The positions of a price between two knots. */
 const PRICES = Array.from({ length: 16 }, (_, i) => 0.125 * 2 ** (i / 16));
 
-function present(costs: readonly number[], { name = 'speed' as keyof typeof LAYOUTS, noise = 30 } = {}) {
+function present(
+  costs: readonly number[],
+  { name = 'speed', noise = 30 }: { name?: keyof typeof LAYOUTS; noise?: number } = {},
+) {
   const layout = { keys: [KEY], fields: buildSignedFields(LAYOUTS[name]), max_requests_per_router: 1e5 } as RoundLayout;
   const rows = costs.map((cost_usd) => ({
     model: 'm',

@@ -43,6 +43,31 @@ describe('with quotas', () => {
   });
 });
 
+const SCORED_TERMS = REQUEST_TERMS.filter(({ measures }) => measures?.includes('quality'));
+
+describe.each([1, 2])('with a limit of %i scores', (maxScores) => {
+  it.each(SCORED_TERMS)('covers all observations under %j', (unlimited) => {
+    const terms = { ...unlimited, maxScores };
+    expect(search(terms, createRowScorer(terms, 'added'), 2 * STEPS)).toBeLessThanOrEqual(1);
+    expect(search(terms, createRowScorer(terms, 'exchanged'), 2 * STEPS)).toBeLessThanOrEqual(1);
+  });
+});
+
+describe('a request that adds a row and exchanges a score', () => {
+  const terms = { ...SCORED_TERMS[0], maxScores: 1 };
+
+  it('uses the whole norm', () => {
+    const factor = search(terms, createRowScorer(terms, 'added'), CONTROL_STEPS);
+    expect(factor).toBeGreaterThan(0.999);
+    expect(factor).toBeLessThanOrEqual(1);
+  });
+
+  it('exceeds the norm without the weight of the limit', () => {
+    const scorer = createRowScorer({ ...terms, hasOldWeights: true }, 'added');
+    expect(search(terms, scorer, CONTROL_STEPS)).toBeCloseTo(13.5 / 11.94, 2);
+  });
+});
+
 // These controls show that the search reaches the worst cases, whose factors the privacy analysis derives.
 describe.each([
   ['an exchange of requests', REQUEST_TERMS[0], (terms: Terms) => createRowScorer(terms, 'exchanged'), 1.504],

@@ -1,6 +1,6 @@
-/** Neighbours that consist of observations, through the node's selection and its scores beyond the limit. */
+/** Neighbours that consist of observations, through the node's selection and its two rules for scores. */
 import { accumulate, type RewardObservation } from '../../src';
-import { addExtraScores, type DrawnRow, selectRows } from '../../src/internal';
+import { addExtraScores, type DrawnRow, removeExcessScores, type ScoredRow, selectRows } from '../../src/internal';
 import { type Choices, createRound, getFactor, KEY, PAIR, type Terms } from './search';
 
 type Row = DrawnRow & { readonly observation: RewardObservation };
@@ -30,6 +30,9 @@ function chooseRow(choices: Choices, id: number): Row[] {
   return choices.pick([[row], [row], []]);
 }
 
+const listScored = (rows: readonly Row[]): ScoredRow[] =>
+  rows.flatMap(({ observation: { quality }, ...row }) => (quality === undefined ? [] : { ...row, quality }));
+
 /**
  * Scores two stores that each have at most one row that the other lacks. That covers an added request, a changed
  * request, and a request that displaces another from the store.
@@ -44,15 +47,15 @@ export function createRowScorer(terms: Terms, change: 'added' | 'exchanged'): (c
     const [a, b] = [COMMON_ROWS, COMMON_ROWS + 1].map((id) => {
       const rows = [...common, ...chooseRow(choices, id)];
       const { selected } = selectRows(round.layout, rows, { maxRequests: Infinity });
+      // Like the node, add all scores first. `accumulate` would reject those beyond the limit.
+      const fields = round.layout.fields.map((field) => ({ ...field, max_scores: undefined }));
       const { vector } = accumulate(
-        round.layout,
+        { ...round.layout, fields },
         selected.map(({ observation }) => observation),
       );
       const uncounted = rows.filter((row) => !selected.includes(row));
-      const scored = uncounted.flatMap(({ observation: { quality }, ...row }) =>
-        quality === undefined ? [] : { ...row, quality },
-      );
-      addExtraScores(round.layout, vector, scored, scoresPerPair);
+      removeExcessScores(round.layout, vector, KEY, listScored(selected));
+      addExtraScores(round.layout, vector, listScored(uncounted), scoresPerPair);
       return vector;
     });
     return (a[0] === b[0]) === (change === 'exchanged') ? getFactor(round, a, b) : 0;

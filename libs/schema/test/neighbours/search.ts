@@ -10,6 +10,9 @@ const RESTART_STEPS = 250;
 export interface Terms extends Omit<NonNullable<Parameters<typeof createSignedLayout>[0]>, 'pairs'> {
   readonly hasMinimum: boolean;
   readonly quotas: boolean;
+  readonly maxScores?: number;
+  /** Limits the scores, but retains the weights of a layout without that limit. */
+  readonly hasOldWeights?: boolean;
 }
 
 export interface Round {
@@ -19,10 +22,17 @@ export interface Round {
 }
 
 /** @param cap the limit on presence, if the terms have a minimum */
-export function createRound({ hasMinimum, quotas, ...options }: Terms, limit: number, cap: number): Round {
+export function createRound(
+  { hasMinimum, quotas, maxScores, hasOldWeights, ...options }: Terms,
+  limit: number,
+  cap: number,
+): Round {
   const minimum = hasMinimum ? { routers: 3, requests: cap } : undefined;
   const pairs = { models: [PAIR.model], maxRequests: limit, minimum, quotas };
-  const fields = buildSignedFields(createSignedLayout({ ...options, pairs }));
+  const signed = createSignedLayout({ ...options, pairs: hasOldWeights ? pairs : { ...pairs, maxScores } });
+  const fields = buildSignedFields(signed).map((field) =>
+    hasOldWeights && field.name === 'quality_samples' ? { ...field, max_scores: maxScores } : field,
+  );
   const limits = { max_requests_per_router: limit, max_requests_per_pair: limit, max_participants: 1, word_bits: 48 };
   return { layout: { keys: [KEY], fields, pair_minimum: minimum, ...limits }, limit, norm: requestNorm({ fields }) };
 }

@@ -53,6 +53,15 @@ const withPairs = (change: object): object => ({
   },
 });
 
+const withScores = (change: object, layout: object = {}): object => ({
+  layout: {
+    input: 'requests',
+    measures: ['success', 'quality'],
+    pairs: { models: ['a'], tasks: ['general'], max_requests: 800, proofs: true, quota: 800, ...change },
+    ...layout,
+  },
+});
+
 it.each<[string, object, boolean]>([
   ['without budget_protects', {}, true],
   ['with budget_protects = window', { budget_protects: 'window', privacy_units: ['router', 'request'] }, true],
@@ -76,6 +85,13 @@ it.each<[string, object, boolean]>([
   ['with the highest quota for two pairs', withPairs({ max_requests: 1, quota: 640_000 }), true],
   ['with too high a quota for two pairs', withPairs({ max_requests: 1, quota: 640_001 }), false],
   ['with a boolean quota', withPairs({ max_requests: 1, quota: true }), false],
+  ['with the lowest limit on scores', withScores({ max_scores: 1 }), true],
+  ['with a limit of no scores', withScores({ max_scores: 0 }), false],
+  ['with the highest limit on scores', withScores({ max_scores: 799 }), true],
+  ['with a limit on scores that cannot bind', withScores({ max_scores: 800 }), false],
+  ['with a limit on scores but no quota', withPairs({ max_requests: 800, max_scores: 1 }), false],
+  ['with a limit on scores but no quality', withScores({ max_scores: 1 }, { measures: ['success'] }), false],
+  ['with a limit on the scores of signals', withScores({ max_scores: 1 }, { input: 'signals' }), false],
   ['with verified inputs', { verified_inputs: limits(1, 0) }, true],
   ['with the largest input limits', { verified_inputs: limits(2 ** 30, 2 ** 30) }, true],
   ['with verified inputs and no requests', { verified_inputs: limits(0, 0) }, false],

@@ -22,6 +22,7 @@ import {
   buildWatchKeys,
   createSignedLayout,
   getPairLimit,
+  getScoreLimit,
   sumPairLimits,
 } from '@secagg/schema/internal';
 import { deriveFields } from '../signed-layout.mjs';
@@ -34,6 +35,7 @@ interface Options extends RoundOptions {
   readonly limit?: number;
   readonly proofs?: boolean;
   readonly quotas?: boolean;
+  readonly maxScores?: number;
 }
 
 const MODELS = ['a', 'b'];
@@ -52,11 +54,18 @@ function fillKeys(layout: RoundLayout): Float64Array {
     })),
   );
   const getLimit = (i: number): number => getPairLimit(layout, layout.keys[Math.floor(i / layout.fields.length)]);
-  return accumulate(layout, rows).vector.map((units, i) => (units * getLimit(i)) / 10);
+  const getRows = (i: number): number =>
+    layout.fields[i % layout.fields.length].name.startsWith('quality')
+      ? getScoreLimit(layout, layout.keys[Math.floor(i / layout.fields.length)])
+      : getLimit(i);
+  return accumulate(layout, rows).vector.map((units, i) => (units * getRows(i)) / 10);
 }
 
-function run({ layout, limit = 50, proofs, quotas, ...options }: Options = {}): Round {
-  const signed = createSignedLayout({ ...layout, pairs: { models: MODELS, maxRequests: limit, proofs, quotas } });
+function run({ layout, limit = 50, proofs, quotas, maxScores, ...options }: Options = {}): Round {
+  const signed = createSignedLayout({
+    ...layout,
+    pairs: { models: MODELS, maxRequests: limit, proofs, quotas, maxScores },
+  });
   return runRound({
     ...options,
     policy: { protocol_versions: [1, 2, 3, 4], ...options.policy },
@@ -145,7 +154,7 @@ describe('a policy with quotas', () => {
     expect(auditChanged(round, {})).toEqual(both('bad_proof'));
   });
 
-  it('has the same fields in both implementations, for all measures', () => {
+  it.each([undefined, 20])('has the same fields in both implementations with a limit of %s scores', (maxScores) => {
     const sets = ['latency', 'quality', 'cost', 'speed'].reduce(
       (all, measure) => all.flatMap((set) => [set, [...set, measure]]),
       [['success']],
@@ -154,11 +163,39 @@ describe('a policy with quotas', () => {
       for (const input of measures.includes('speed') ? (['requests'] as const) : (['requests', 'signals'] as const))
         for (const minimum of [undefined, { routers: 3, requests: 50 }])
           for (const units of [100, 333, 400, 12_800]) {
-            const pairs = { models: MODELS, maxRequests: 50, minimum, quotas: true };
+            const pairs = { models: MODELS, maxRequests: 50, minimum, quotas: true, maxScores };
             const options = { input, measures, latencyBoundSeconds: 7.777, pairs };
             const signed = { ...createSignedLayout(options), units_per_request: units };
             expect(deriveFields(signed, false)).toEqual(buildSignedFields(signed));
           }
+  });
+});
+
+describe('a policy with a limit on scores', () => {
+  const terms = { quotas: true, maxScores: 20, rho: 'unsafe-none' } as const;
+
+  it.each([true, false])('accepts routers at every limit (proofs: %s)', (proofs) => {
+    const { signal, implausible = [] } = expectAccepted(run({ ...terms, proofs }));
+    expect([signal.participant_count, implausible]).toEqual([4, []]);
+  });
+
+  it('rejects a proof with one more score', () => {
+    const round = run({ ...terms, forge: exceed('a:general', 'quality_samples', 'invalid-proof') });
+    expect(auditChanged(round, {})).toEqual(both('bad_proof'));
+  });
+
+  it('finds one more score implausible without proofs', () => {
+    const round = run({ ...terms, proofs: false, forge: exceed('a:general', 'quality_samples') });
+    expect(expectAccepted(round).implausible).toMatchObject([{ reason: 'out_of_range', field: 'quality_samples' }]);
+  });
+
+  it.each([undefined, 21])('rejects a round whose limit is %s', (limit) => {
+    const round = run({ ...terms, proofs: false });
+    const { layout } = round.round.config;
+    const fields = layout.fields.map(({ max_scores: signed, ...field }) =>
+      signed && limit ? { ...field, max_scores: limit } : field,
+    );
+    expect(auditChanged(round, { layout: { ...layout, fields } })).toEqual(both('policy'));
   });
 });
 

@@ -3,7 +3,7 @@
 import { check } from '../errors.mjs';
 import { abs, ceilDivide, ceilSqrt, gcd, sum } from '../integers.mjs';
 import { isComparisonKey, KNOTS, rescaleForComparison } from '../signed-layout.mjs';
-import { getKeyLimit, hasReservedTask } from '../signed-pairs.mjs';
+import { getFieldLimit, hasReservedTask } from '../signed-pairs.mjs';
 import { deriveDeviation, max, sumSquares } from './parameters.mjs';
 
 const PRECISION = 256n;
@@ -36,7 +36,7 @@ function listForms(layout, key) {
   const isComparison = isComparisonKey(key, layout.fields);
   const fields = isComparison ? layout.fields.map(rescaleForComparison) : layout.fields;
   const coordinates = fields.map(({ name, bound_units: bound, centre_units: centre }, f) => {
-    const rows = name === 'presence' ? layout.pair_minimum.requests : getKeyLimit(layout, key);
+    const rows = name === 'presence' ? layout.pair_minimum.requests : getFieldLimit(layout, key, name);
     const limit = isComparison && !name.startsWith('quality') ? 0n : BigInt(rows);
     return { terms: [[f, 1n]], lo: -limit * BigInt(centre), hi: limit * BigInt(bound - centre) };
   });

@@ -52,6 +52,7 @@ export const generateLayoutVectors = () => ({
     describeLayout(createSignedLayout({ pairs: { ...QUOTAS, minimum: { routers: 3, requests: 400 } } })),
     describeLayout(createSignedLayout({ input: 'signals', pairs: QUOTAS })),
     describeLayout(createSignedLayout({ measures: ['success', 'speed'], suites: ['rlwe-2048'], pairs: QUOTAS })),
+    describeLayout(createSignedLayout({ pairs: { ...QUOTAS, maxScores: 250 } })),
   ],
   histograms: [
     describeHistogram([3, -20, 41, 700, 2100, 900, 60, 39, 80, -5, 0, 12, 150, 45, -31, 7, 99, 2], 20),

@@ -43,13 +43,18 @@ interface StatementOptions {
   readonly minimum?: PairMinimum;
   readonly measures?: readonly string[];
   readonly quotas?: boolean;
+  readonly maxScores?: number;
 }
 
 function buildStatement(
   input: SignedLayout['input'],
-  { minimum, measures, quotas }: StatementOptions = {},
+  { minimum, measures, ...limitOptions }: StatementOptions = {},
 ): StatementCase {
-  const signed = createSignedLayout({ input, measures, pairs: { models: ['m'], maxRequests: LIMIT, minimum, quotas } });
+  const signed = createSignedLayout({
+    input,
+    measures,
+    pairs: { models: ['m'], maxRequests: LIMIT, minimum, ...limitOptions },
+  });
   const keys = [...buildWatchKeys(['m', 'n']), 'm:general'];
   const total = sumPairLimits(keys, LIMIT);
   const limits = { max_requests_per_router: total, max_requests_per_pair: LIMIT, max_participants: 8 };
@@ -99,5 +104,6 @@ export const generateSignedPairVectors = (): SignedPairVectors => ({
     buildStatement('requests', { minimum: { routers: 3, requests: 1 } }),
     buildStatement('requests', { measures: ['success', 'speed'] }),
     buildStatement('signals', { minimum: { routers: 3, requests: 1 }, quotas: true }),
+    buildStatement('requests', { measures: ['success', 'quality'], quotas: true, maxScores: 1 }),
   ],
 });

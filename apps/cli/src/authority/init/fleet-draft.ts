@@ -19,7 +19,8 @@ import {
 } from '../policy/vector-options';
 import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
 import { chooseNodeDefaults } from './node-defaults';
-import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas } from './owner-defaults';
+import { warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
+import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas, chooseScoreLimit } from './owner-defaults';
 import { type ClusterConfiguration } from '../../service-settings';
 
 /** A cluster aggregates either the reward signals of model–task pairs, or vectors. */
@@ -39,7 +40,7 @@ export interface FleetDraft {
   readonly cost: RoundCost;
   /** The coordinator's estimated load. Undefined unless the policy signs its model–task pairs. */
   readonly capacity: Capacity | undefined;
-  /** Explains why the fleet lacks the recommended quotas, or the recommended minimum of routers per pair. */
+  /** Explains why the fleet lacks the recommended quotas or minimum of routers per pair, or the requested limit on scores. */
   readonly omittedDefaults: readonly string[];
 }
 
@@ -56,7 +57,11 @@ export function draftFleet(name: string, given: FleetDefinition, isMaintained: b
 
   const authority = createAuthority(name, systemRandom);
   const { quotas, warnings: quotaWarnings } = chooseQuotas(given, 'models' in content ? content.models : []);
-  const policyOptions = { ...buildPolicyOptions(options, content, isMaintained), quotas };
+  const policyOptions = {
+    ...buildPolicyOptions(options, content, isMaintained),
+    quotas,
+    defaultMaxScores: chooseScoreLimit(given),
+  };
   const { policy, minimumWarnings } = prepareFirstPolicy(authority, policyOptions, given);
   const [cluster] = policy.terms.clusters;
   if ('models' in content) checkPlanFits(cluster, content);
@@ -65,7 +70,8 @@ export function draftFleet(name: string, given: FleetDefinition, isMaintained: b
   const localRounds = options.local && planLocalRounds(options, cluster.min_participants_per_group);
   const cost = chooseRoundCost(options);
   const capacity = 'models' in content ? estimateFirstCapacity(policy.terms, content, options.nodes) : undefined;
-  const omittedDefaults = [...quotaWarnings, ...minimumWarnings];
+  const scoreWarnings = warnAboutOmittedScoreLimit(undefined, cluster, given.maxScoresPerPair);
+  const omittedDefaults = [...quotaWarnings, ...minimumWarnings, ...scoreWarnings];
   return { options, authority, policy, content, localRounds, cost, capacity, omittedDefaults };
 }
 

@@ -4,7 +4,7 @@ import { DEFAULT_TASKS } from '@secagg/schema';
 import { type Command } from '../../output';
 import { parseNodeNames } from './node-defaults';
 import { fleetDir } from '../directory/fleet-lookup';
-import { ownersOption, quotasOption } from '../policy/owners/options';
+import { maxScoresPerPairOption, ownersOption, quotasOption } from '../policy/owners/options';
 import { collect, nameList, groupedCount, serviceUrl } from '../../parse';
 import { addSignedTermOptions } from '../policy/signed-terms/options';
 import { fleetJudgeOption } from '../policy/fleet-watch';
@@ -20,6 +20,7 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
         .argument('<name>', 'a-z 0-9 . _ -')
         .option(...ownersOption)
         .option(...quotasOption)
+        .option(...maxScoresPerPairOption)
         .option(...readersOption)
         .option(
           '--nodes <names>',

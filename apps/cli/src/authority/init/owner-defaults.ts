@@ -65,6 +65,8 @@ export function chooseQuotas(
   return { quotas: undefined, warnings: [warning] };
 }
 
+export const chooseScoreLimit = (options: FleetDefinition): number | undefined => recommend(options)?.pairs.maxScores;
+
 /**
  * Returns the minimum of routers per pair that a new fleet gets by default. If several owners cannot have one, it
  * returns a warning instead.

@@ -13,6 +13,7 @@ import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from 
 import { describeOldNodes, type RequiredRelease } from './old-nodes';
 import { MINIMUM_HINT, OWNERS_HINT } from '../policy/owners/options';
 import { hasQuotas, recommendQuotas } from '../policy/owners/quotas';
+import { recommendScoreLimit } from '../policy/owners/score-limit';
 import { warnAboutSharedInvitations } from './shared-invitations';
 import { chooseUpgradeOptions, fetchRunningPlan, type RunningPlan } from './owner-upgrade';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
@@ -110,6 +111,8 @@ function chooseRecommendation(options: PolicyChangeOptions, { clusterId, hash }:
   const minimumPerPair = options.minRoutersPerPair ?? cluster?.layout?.pairs?.minimum;
   if (owners === 'several' && minimumPerPair === undefined) return MINIMUM_HINT;
   if (owners === 'several' && !hasQuotas(cluster)) return recommendQuotas(clusterId);
-  if (!owners && !directory.record().owners) return OWNERS_HINT;
-  return undefined;
+  const recorded = owners ?? directory.record().owners;
+  if (!recorded) return OWNERS_HINT;
+  const retainsScores = (options.input ?? 'requests') === 'requests' && (options.measures?.includes('quality') ?? true);
+  return recorded === 'several' && retainsScores ? recommendScoreLimit(clusterId, cluster) : undefined;
 }

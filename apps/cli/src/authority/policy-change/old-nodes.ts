@@ -8,6 +8,7 @@ const OLD_NODES_FIELD = {
   '0.7.0': 'not_upgraded_for_pairs',
   '0.8.0': 'not_upgraded_for_layout_v2',
   '0.13.0': 'not_upgraded_for_quotas',
+  '0.18.0': 'not_upgraded_for_score_limit',
 } as const;
 
 export type RequiredRelease = keyof typeof OLD_NODES_FIELD;

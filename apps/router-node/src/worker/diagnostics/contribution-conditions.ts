@@ -72,6 +72,8 @@ interface SparseScores extends ScoreLimits {
   readonly pairs: readonly { readonly key: string; readonly scores: number }[];
   /** The scores per pair that a round needs from all routers together. */
   readonly needed: number;
+  /** The signed limit on one router's scores per pair. */
+  readonly maxScores?: number | undefined;
 }
 
 const READ_WEEK: Remedy = {
@@ -79,9 +81,11 @@ const READ_WEEK: Remedy = {
   text: `read the dashboard's view "Last week", which combines rounds and needs fewer scores in each`,
 };
 
-function adviseOnScores({ needed, requests, quota = requests, scoresPerPair = 0 }: SparseScores): Remedy[] {
+function adviseOnScores(scores: SparseScores): Remedy[] {
+  const { needed, requests, quota = requests, scoresPerPair = 0, maxScores = requests } = scores;
   // A node contributes at most one score for each counted request.
-  if (needed > requests) return [READ_WEEK, { actor: 'operator', text: 'ask more members to score these models' }];
+  if (needed > Math.min(requests, maxScores))
+    return [READ_WEEK, { actor: 'operator', text: 'ask more members to score these models' }];
   const formatShare = (sample: number): string => `${Math.ceil((1000 * needed) / sample) / 10}%`;
   const sample = scoresPerPair >= needed ? quota : requests;
   const scoreMore: Remedy = {

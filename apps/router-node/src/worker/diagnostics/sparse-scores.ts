@@ -6,6 +6,7 @@ import {
   addRounds,
   countScoresToPublish,
   decodeTotals,
+  findScoreLimit,
   hasSums,
   type PoolableRound,
   presentResult,
@@ -28,6 +29,7 @@ export function checkSparseScores(
   // A contribution from signals has no sample of requests.
   if (needed === undefined || signals.getRound(roundKey(cluster, round))) return [];
 
+  const maxScores = findScoreLimit(layout.fields);
   const scoreField = layout.fields.findIndex(({ name }) => name === 'quality_samples');
   const sparse = (contributed.get(roundKey(cluster, round)) ?? []).flatMap(({ index, units }) => {
     const [requests, scores] = [0, scoreField].map((field) => Math.round(units[field] / layout.fields[field].scale));
@@ -37,7 +39,7 @@ export function checkSparseScores(
 
   const withheld = listWithheldQuality(cluster, latest);
   const pairs = sparse.filter(({ key }) => withheld.has(key));
-  return pairs.length > 0 ? [scoresTooFew({ round, pairs, needed, ...limits })] : [];
+  return pairs.length > 0 ? [scoresTooFew({ round, pairs, needed, maxScores, ...limits })] : [];
 }
 
 /** Lists the pairs that the served result has without a quality. It omits closed and watched pairs. */

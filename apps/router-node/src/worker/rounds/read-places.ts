@@ -6,13 +6,15 @@ import { type Condition } from '@secagg/conditions';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
 import {
   addExtraScores,
+  findScoreLimit,
   getPairLimit,
   isWatchKey,
   limitPresence,
+  removeExcessScores,
   type ScoredRow,
   selectLowest,
 } from '@secagg/schema/internal';
-import { nodeLimitReached, quotaDepleted } from '../../conditions/limit-conditions';
+import { nodeLimitReached, quotaDepleted, scoresLimited } from '../../conditions/limit-conditions';
 import { MIN_TRIAL_DRAW } from '../../store/observations/sample/draws';
 import { CHUNK, type ObservationTable } from '../../store/observations/rows/observations';
 import { type PlacedRow, type QuotaSampler } from '../../store/observations/sample/quota-sampler';
@@ -47,6 +49,8 @@ export class PlaceReader {
   private selected = 0;
   /** The rows that only the node's own limits have excluded. */
   private overNodeLimit = 0;
+  /** The scores of counted rows that the signed limit has excluded. */
+  private excessScores = 0;
   private readonly depletedPairs = new Set<string>();
 
   constructor(
@@ -95,12 +99,7 @@ export class PlaceReader {
     const counted = selectLowest(candidates, this.sampler.getLimits(key).requests);
     this.selected += counted.length;
     this.overNodeLimit += Math.min(candidates.length, getPairLimit(layout, key)) - counted.length;
-    const pair = splitSignalKey(key);
-    for (const rows of splitRows(counted)) {
-      const names = new Map(rows.map(({ id }) => [id, pair]));
-      this.sum.add(this.observations.read([...names.keys()], names));
-      yield;
-    }
+    yield* this.addCounted(key, counted);
 
     const { scoresPerPair } = this.rules;
     if (!scoresPerPair || isWatchKey(key) || counted.length === candidates.length) return;
@@ -113,11 +112,29 @@ export class PlaceReader {
     addExtraScores(layout, this.sum.vector, scored, scoresPerPair);
   }
 
+  private *addCounted(key: string, counted: readonly PlacedRow[]): Steps<void> {
+    const pair = splitSignalKey(key);
+    const scored: ScoredRow[] = [];
+    for (const chunk of splitRows(counted)) {
+      // The table returns the rows in ascending order of ids.
+      const rows = chunk.toSorted((a, b) => a.id - b.id);
+      const names = new Map(rows.map(({ id }) => [id, pair]));
+      const observations = [...this.observations.read([...names.keys()], names)];
+      this.sum.add(observations);
+      for (const [i, { quality }] of observations.entries())
+        if (quality !== undefined) scored.push({ id: rows[i].id, key, draw: rows[i].draw, quality });
+      yield;
+    }
+    this.excessScores += removeExcessScores(this.config.layout, this.sum.vector, key, scored);
+  }
+
   private listWarnings(): Condition[] {
-    const { overNodeLimit: omitted, depletedPairs } = this;
+    const { overNodeLimit: omitted, depletedPairs, excessScores } = this;
+    const limit = findScoreLimit(this.config.layout.fields);
     return [
       ...(omitted > 0 ? [nodeLimitReached({ omitted, perPair: this.sampler.quota.requests })] : []),
       ...(depletedPairs.size > 0 ? [quotaDepleted({ pairs: depletedPairs.size })] : []),
+      ...(limit && excessScores > 0 ? [scoresLimited({ omitted: excessScores, limit })] : []),
     ];
   }
 }

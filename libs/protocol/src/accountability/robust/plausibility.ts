@@ -3,6 +3,7 @@ import { computeUnitNorm, DENOMINATOR, type FieldSpec, NOISE_TAIL_STD_DEVS, type
 import {
   HISTOGRAM_MEASURES,
   findHistogram,
+  findScoreLimit,
   getDenominator,
   getKeyFields,
   getPairLimit,
@@ -78,10 +79,10 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   // With unit `router`, the whole signal is encoded and clipped, and both steps round. With unit `request`, each
   // request is encoded separately and stays exactly within its range.
   const rounding = privacy.unit === 'router' ? 2 * size : 0;
-  const createChecks = (fields: readonly FieldSpec[], rowCount: FieldName, maxRows: number) => {
+  const createChecks = (fields: readonly FieldSpec[], rowCount: FieldName, maxRows: number, maxScores = maxRows) => {
     const rows = fields.findIndex(({ name }) => name === rowCount);
     return {
-      range: rangeCheck(config, fields, maxRows, size, noise + rounding),
+      range: rangeCheck(config, fields, { maxRows, maxScores }, size, noise + rounding),
       consistent: consistencyCheck(fields, rowCount, noise, rounding),
       histograms: histogramCheck(fields, noise),
       rows,
@@ -93,6 +94,7 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
     layout.fields,
     'samples',
     layout.max_requests_per_pair ?? layout.max_requests_per_router,
+    findScoreLimit(layout.fields),
   );
   const watchedCount = separatesComparisons(layout.fields) ? 'quality_samples' : 'samples';
   let requests = 0;
@@ -133,16 +135,20 @@ function histogramCheck(fields: readonly FieldSpec[], noise: number): Check {
 function rangeCheck(
   { privacy }: RoundConfig,
   fields: readonly FieldSpec[],
-  maxRows: number,
+  { maxRows, maxScores }: Readonly<Record<'maxRows' | 'maxScores', number>>,
   size: number,
   margin: number,
 ): Check {
-  const limit = (units: number): number =>
-    size * Math.min(maxRows * units, privacy.unit === 'router' ? privacy.clip_norm : Infinity);
+  const limit = ({ name }: FieldSpec, units: number): number =>
+    size *
+    Math.min(
+      (name.startsWith('quality') ? maxScores : maxRows) * units,
+      privacy.unit === 'router' ? privacy.clip_norm : Infinity,
+    );
   const ranges = fields.map((field) => ({
     name: field.name,
-    low: -limit(field.centre_units) - margin,
-    high: limit(field.bound_units - field.centre_units) + margin,
+    low: -limit(field, field.centre_units) - margin,
+    high: limit(field, field.bound_units - field.centre_units) + margin,
   }));
   return (values, start) =>
     ranges.find(({ low, high }, f) => values[start + f] < low || values[start + f] > high)?.name;

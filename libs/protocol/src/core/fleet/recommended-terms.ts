@@ -9,6 +9,7 @@ import {
   LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
   REQUESTS_PER_PAIR,
+  SCORES_PER_PAIR,
   SIGNED_MEASURES,
   SIGNED_ROUND_VERSION,
   type SignedLayout,
@@ -71,7 +72,12 @@ export interface RecommendedTerms extends RecommendedQuorum {
   /** Includes speed if the routers report requests. */
   readonly measures: readonly string[];
   /** The options of `createSignedLayout` for signed pairs, apart from their names. */
-  readonly pairs: { readonly maxRequests: number; readonly proofs: boolean; readonly quotas: boolean };
+  readonly pairs: {
+    readonly maxRequests: number;
+    readonly proofs: boolean;
+    readonly quotas: boolean;
+    readonly maxScores?: number;
+  };
   /**
    * The minimum of routers per pair, or undefined if the fleet has none. `planPairMinimum` derives its cap, and reports
    * whether the noise and the limit per pair allow it.
@@ -129,12 +135,13 @@ export function recommendRoutersPerPair(choices: FleetChoices): number | undefin
 export function recommendTerms(choices: FleetChoices & { readonly owners: Owners }): RecommendedTerms {
   const { owners, requestsPerPair = REQUESTS_PER_PAIR[owners], proofs = true, quotas = owners === 'several' } = choices;
   const hasSpeed = choices.input !== 'signals';
+  const limitsScores = owners === 'several' && choices.input !== 'signals';
   const versions = [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, ...(hasSpeed ? [LAYOUT_V2_ROUND_VERSION] : [])];
   return {
     committee: recommendCommittee(choices),
     ...recommendQuorum(choices),
     measures: hasSpeed ? SIGNED_MEASURES : DEFAULT_MEASURES,
-    pairs: { maxRequests: requestsPerPair, proofs, quotas },
+    pairs: { maxRequests: requestsPerPair, proofs, quotas, ...(limitsScores && { maxScores: SCORES_PER_PAIR }) },
     routersPerPair: recommendRoutersPerPair(choices),
     epsilon: choices.epsilon ?? DEFAULT_ROUND_PLAN.epsilon,
     budget: { ...BUDGET },

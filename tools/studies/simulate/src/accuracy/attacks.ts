@@ -2,7 +2,7 @@
 import { listRanges } from '@secagg/crypto/internal';
 import { sum } from '@secagg/sandbox/statistics';
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
-import { getPairLimit, KNOTS } from '@secagg/schema/internal';
+import { getPairLimit, getScoreLimit, KNOTS } from '@secagg/schema/internal';
 
 const ALLOWED_DEVIATIONS = 10;
 
@@ -59,14 +59,16 @@ export function buildAttacks(layout: RoundLayout, shareVariance: number): Attack
   const allowance = ALLOWED_DEVIATIONS * Math.floor(Math.sqrt(shareVariance));
   const [ranges] = listRanges(layout, allowance);
   const find = (name: FieldSpec['name']): number => fields.findIndex((field) => field.name === name);
-  const getMaximum = (field: FieldSpec): number => limit * (field.bound_units - field.centre_units);
+  const getLimit = ({ name }: FieldSpec): number =>
+    name.startsWith('quality') ? getScoreLimit(layout, keys[0]) : limit;
+  const getMaximum = (field: FieldSpec): number => getLimit(field) * (field.bound_units - field.centre_units);
   const presence = (layout.pair_minimum?.requests ?? 0) * fields[0].scale;
   const lastKnot = find('latency_knot') + KNOTS.latency.length - 1;
 
   const failures = fields.map((field) => {
     if (field.name === 'presence') return presence;
     if (field.name.endsWith('samples')) return getMaximum(field);
-    return field.name.endsWith('_knot') ? 0 : -limit * field.centre_units - allowance;
+    return field.name.endsWith('_knot') ? 0 : -getLimit(field) * field.centre_units - allowance;
   });
   const successes = fields.map((field) => {
     if (field.name === 'presence') return presence;

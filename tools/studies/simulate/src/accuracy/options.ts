@@ -19,6 +19,16 @@ export function parseAccuracyOptions(args: readonly string[]) {
     .option('--traffic <factor>', "with --uneven, multiply each router's volume (default: 1)", numberFrom(0, 1000))
     .option('--scored <share>', 'with --uneven, share of requests with a score (default: 0.02)', numberFrom(0, 1))
     .option(
+      '--scored-up-to <share>',
+      'with --uneven, give each router its own share, between --scored and this one',
+      numberFrom(0, 1),
+    )
+    .option(
+      '--max-scores-per-pair <n>',
+      'with --uneven, the signed limit on scores (default: 250, and 2500 removes it)',
+      wholeNumber(1, 1_000_000),
+    )
+    .option(
       '--scores-per-pair <n>',
       "with --uneven, the nodes' scoresPerPair (default: 250)",
       wholeNumber(0, 1_000_000),
@@ -52,8 +62,13 @@ export function parseAccuracyOptions(args: readonly string[]) {
   const isSmall = isGiven('input') && !isGiven('requests') && (options.routers ?? Infinity) < MIN_PARTICIPANTS;
   const sweep = isSmall || ['sweep', 'copies', 'expectedRequests', 'markdown', 'svg'].some(isGiven);
   const { routers = sweep ? 40 : 6, repetitions = sweep ? 10 : options.uneven ? 100 : 200 } = options;
-  if (!options.uneven && ['recorded', 'owners', 'traffic', 'scored', 'scoresPerPair'].some(isGiven))
-    command.error('error: --recorded, --owners, --traffic, --scored and --scores-per-pair require --uneven');
+  if (
+    !options.uneven &&
+    ['recorded', 'owners', 'traffic', 'scored', 'scoredUpTo', 'scoresPerPair', 'maxScoresPerPair'].some(isGiven)
+  )
+    command.error('error: --recorded, --owners, --traffic and the options for scores require --uneven');
+  if (options.scoredUpTo !== undefined && options.scored === 0)
+    command.error('error: --scored-up-to requires a --scored above 0');
   if (options.uneven && (sweep || ['input', 'requests'].some(isGiven)))
     command.error('error: --uneven does not accept --input, --requests, --sweep or the options that imply --sweep');
   if (options.uneven && routers <= MIN_PARTICIPANTS)

@@ -34,11 +34,13 @@ export interface RecommendedRound {
 /** Returns undefined for a withheld value. */
 export type Display = (quantity: DisplayedQuantity) => DisplayedValue | undefined;
 
+/** @param maxScores replaces the recommended limit on scores */
 export function planRound(
   models: readonly string[],
   owners: Owners,
   routers: number,
   noise: RandomBytes,
+  maxScores?: number,
 ): RecommendedRound {
   const {
     measures,
@@ -49,7 +51,7 @@ export function planRound(
     colluders,
     epsilon,
   } = recommendTerms({ owners, nodes: routers });
-  const base = createSignedLayout({ measures, pairs: { models, ...limits } });
+  const base = createSignedLayout({ measures, pairs: { models, ...limits, ...(maxScores && { maxScores }) } });
   const rho = epsilonToRho(epsilon, 1 / DELTA_INVERSE);
   const choices = { nodes: routers, threshold: committee.threshold, minParticipants, colluders, rho };
   const signed = (routersPerPair ? addRecommendedMinimum(base, choices)?.layout : undefined) ?? base;

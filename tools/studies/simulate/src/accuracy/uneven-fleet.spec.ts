@@ -67,8 +67,8 @@ it('covers the true quality if the sampling error is as large as the noise', () 
 
 describe('when every router reaches every limit', () => {
   it.each([
-    [6, 108],
-    [40, 33],
+    [6, 115],
+    [40, 35],
   ])('matches the formulas for %i routers', (routers, allowance) => {
     const result = measureRecorded(1e9, '--routers', String(routers));
     // With quotas, a count has 1.6 times the scale of the centred successes, so their noise is that much higher.

@@ -3,7 +3,7 @@ import { type Rows } from '@secagg/fixtures/noisy-round';
 import { type Owners } from '@secagg/protocol/internal';
 import { getMean, sum } from '@secagg/sandbox/statistics';
 import { costPerToken, type RewardObservation } from '@secagg/schema';
-import { type DisplayedQuantity, type DisplayedValue, readMeasure } from '@secagg/schema/internal';
+import { type DisplayedQuantity, type DisplayedValue, findScoreLimit, readMeasure } from '@secagg/schema/internal';
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { table } from '../publish';
 import { buildAttacks } from './attacks';
@@ -17,12 +17,12 @@ import {
   type SourceErrors,
 } from './own-errors';
 import { type Display, planRound, publishPair, sumPair } from './recommended-round';
-import { addRouterScores, type ScoreOptions } from './uneven-scores';
+import { addRouterScores, drawScoredShare, type ScoreOptions } from './uneven-scores';
 import { createSelector, drawRequests, GOOD_SHARE, SUCCESS_RATE, type TrafficSource } from './uneven-traffic';
 
 const MODELS = Array.from({ length: 12 }, (_, m) => `model-${m}`);
 /** A pair is dominated if one router has more than this share of its counted requests or scores. */
-const DOMINANT_SHARE = 0.9;
+const DOMINANT_SHARE = { requests: 0.9, scores: 0.75 };
 const NOISE_DRAWS = 20;
 /** A limited mean claims to count each latency as at most this many medians. */
 const MAX_MEDIANS = 8;
@@ -35,6 +35,7 @@ interface StudyOptions extends ScoreOptions {
   /** The number of fleets. */
   readonly repetitions: number;
   readonly seed: string;
+  readonly maxScoresPerPair?: number | undefined;
 }
 
 /** A statistic is NaN if no request has such a value. */
@@ -62,7 +63,7 @@ function findRank(tallies: readonly (readonly [number, number])[], rank: number)
 }
 
 /** @param rows in ascending order of latency */
-function computeStatistics(rows: Rows, extraScores: readonly number[]): Statistics {
+function computeStatistics(rows: Rows, quality: number): Statistics {
   const average = (read: (row: RewardObservation) => number | undefined): number => {
     let total = 0;
     let requests = 0;
@@ -83,12 +84,10 @@ function computeStatistics(rows: Rows, extraScores: readonly number[]): Statisti
     })
     .sort(([a], [b]) => a - b);
   const median = findRank(latencies, 0.5);
-  const scores = sum(rows.map(([{ quality }, count]) => (quality === undefined ? 0 : count)));
-  const points = sum(rows.map(([{ quality = 0 }, count]) => quality * count));
   return {
     total_samples: sum(rows.map(([, count]) => count)),
     success_rate: average(({ success }) => Number(success)),
-    quality_score: (points + sum(extraScores)) / (scores + extraScores.length),
+    quality_score: quality,
     cost_efficiency: average(costPerToken),
     avg_latency: average(({ success, latency_s }) => (success ? latency_s : undefined)),
     limited_latency: average(({ success, latency_s }) =>
@@ -219,7 +218,7 @@ function summariseAttacks(attacked: Record<string, readonly PairSample[]>): Figu
   };
 }
 
-const hasDominant = (counts: readonly number[]): boolean => Math.max(...counts) > DOMINANT_SHARE * sum(counts);
+const hasDominant = (counts: readonly number[], share: number): boolean => Math.max(...counts) > share * sum(counts);
 
 /** Errors are against the counted values. An attacker replaces one router, and the others' requests are the truth. */
 export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options: StudyOptions): StudyResult {
@@ -227,9 +226,10 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
   const random = uniform(hashSeed(`${seed}/fleets`));
   // A separate stream lets every value of scoresPerPair have the same fleets.
   const scoreRandom = uniform(hashSeed(`${seed}/scores`));
+  const shareRandom = uniform(hashSeed(`${seed}/shares`));
   const centsRandom = uniform(hashSeed(`${seed}/cents`));
   const noise = unsafeSeededRandom(seed);
-  const planned = planRound(MODELS, owners, routers, noise);
+  const planned = planRound(MODELS, owners, routers, noise, options.maxScoresPerPair);
   const { layout, shareVariance } = planned;
   const { vectors, costs, allowanceRequests } = buildAttacks(layout, shareVariance);
   const select = createSelector(planned, random);
@@ -239,32 +239,34 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
     const counts = Array.from({ length: routers }, () =>
       select(traffic * volumes[Math.floor(random() * volumes.length)]),
     );
+    const shares = counts.map(() => drawScoredShare(options, shareRandom));
     const shuffled = shuffle([...profiles], random);
     for (const [k, key] of layout.keys.entries()) {
       const round = { ...planned, layout: { ...layout, keys: [key] } };
       const profile = shuffled[k % shuffled.length];
-      const requests = counts.map((byPair) => byPair[k]);
+      const requests = counts.map((byPair, r) => ({ ...byPair[k], share: shares[r] }));
       const [all, others] = [requests, requests.slice(1)].map((members) => {
         const counted = members.map((member) => member.counted);
-        const { rows, scores } = drawRequests(key, profile, counted, scored, random);
+        const rows = drawRequests(key, profile, sum(counted), random);
         const sums = sumPair(round, rows, counted);
-        const extra = members.map((member, r) =>
-          addRouterScores(round.layout, sums, { ...member, scores: scores[r] }, options, scoreRandom),
+        const scored = members.map((member) =>
+          addRouterScores(round.layout, sums, member, { share: member.share, scoresPerPair }, scoreRandom),
         );
-        const allScores = scores.map((count, r) => count + extra[r].length);
-        return { truth: computeStatistics(rows, extra.flat()), sums, counted, allScores };
+        const allScores = scored.map(({ scores }) => scores);
+        const quality = sum(scored.map(({ points }) => points)) / sum(allScores);
+        return { truth: computeStatistics(rows, quality), sums, counted, allScores };
       });
       honest.push({
         truth: all.truth,
-        isDominated: hasDominant(all.counted),
-        isQualityDominated: hasDominant(all.allScores),
+        isDominated: hasDominant(all.counted, DOMINANT_SHARE.requests),
+        isQualityDominated: hasDominant(all.allScores, DOMINANT_SHARE.scores),
         expected: { success_rate: SUCCESS_RATE, avg_latency: getMeanLatency(profile) },
         displays: Array.from({ length: NOISE_DRAWS }, () => publishPair(round, all.sums)),
       });
       for (const [name, vector] of Object.entries({ ...vectors, ...chooseCostAttacks(round, others.sums, costs) }))
         (attacked[name] ??= []).push({ truth: others.truth, displays: [publishPair(round, others.sums, vector)] });
-      const mistaken = [requests[0].counted];
-      const cents = sumPair(round, drawRequests(key, convertToCents(profile), mistaken, 0, centsRandom).rows, mistaken);
+      const [{ counted: mistaken }] = requests;
+      const cents = sumPair(round, drawRequests(key, convertToCents(profile), mistaken, centsRandom), [mistaken]);
       const withCents = others.sums.map((units, f) => units + cents[f]);
       (attacked.cents ??= []).push({ truth: others.truth, displays: [publishPair(round, withCents)] });
     }
@@ -275,6 +277,8 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
     traffic,
     scored,
     scores_per_pair: scoresPerPair,
+    scored_up_to: options.scoredUpTo ?? scored,
+    max_scores_per_pair: findScoreLimit(layout.fields) ?? null,
     requests_per_pair: layout.max_requests_per_pair,
     quota: planned.quota?.quota ?? null,
     min_routers_per_pair: layout.pair_minimum?.routers ?? 1,

@@ -1,37 +1,52 @@
-/** Applies the node's rule for scores beyond the limit to the routers of the study. */
+/** Draws the scores of the study's routers, and selects them by the node's rules. */
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { type RoundLayout } from '@secagg/schema';
-import { addExtraScores } from '@secagg/schema/internal';
+import { addExtraScores, findScoreLimit, removeExcessScores, type ScoredRow } from '@secagg/schema/internal';
 import { type Uniform } from '@secagg/test-support/random';
 import { GOOD_SHARE, type PairRequests } from './uneven-traffic';
 
 export interface ScoreOptions {
   /** The share of requests that have a score. */
   readonly scored: number;
+  /** If it is present, each router has its own share, which is log-uniform between `scored` and this value. */
+  readonly scoredUpTo?: number | undefined;
   readonly scoresPerPair: number;
 }
 
+/** Returns the share of a router's requests that have a score. */
+export const drawScoredShare = ({ scored, scoredUpTo = scored }: ScoreOptions, random: Uniform): number =>
+  scoredUpTo === scored ? scored : scored * (scoredUpTo / scored) ** random();
+
 /**
- * Draws the scores of one router's uncounted requests, and adds those that its node would use to the fleet's sums.
+ * Draws one router's scores of a pair, and adds those that its node would count to the fleet's sums.
  * @param layout a layout that has only this pair
- * @returns the added scores
+ * @returns the number of counted scores, and their sum
  */
 export function addRouterScores(
   layout: RoundLayout,
   sums: Float64Array,
-  { counted, uncounted, scores }: PairRequests & { readonly scores: number },
-  { scored, scoresPerPair }: ScoreOptions,
+  { counted, uncounted }: PairRequests,
+  { share, scoresPerPair }: { readonly share: number; readonly scoresPerPair: number },
   random: Uniform,
-): number[] {
-  // The rule reads only these two counts from a router's vector.
-  const counts: Record<string, number> = { samples: counted, quality_samples: scores };
-  const before = Float64Array.from(layout.fields, ({ name, scale }) => (counts[name] ?? 0) * scale);
-  const after = before.slice();
-  // The rule never uses more scores than its target, so there is no need to draw more.
-  const length = Math.min(drawCount(scored * uncounted, random), uncounted, scoresPerPair);
-  const [key] = layout.keys;
-  const rows = Array.from({ length }, (_, id) => ({ id, key, draw: id, quality: Number(random() < GOOD_SHARE) }));
-  const added = addExtraScores(layout, after, rows, scoresPerPair);
-  for (const [f, units] of after.entries()) sums[f] += units - before[f];
-  return added.map(({ quality }) => quality);
+): { readonly scores: number; readonly points: number } {
+  const { keys, fields } = layout;
+  const drawRows = (requests: number, max: number): ScoredRow[] =>
+    Array.from({ length: Math.min(drawCount(share * requests, random), requests, max) }, (_, id) => ({
+      id,
+      key: keys[0],
+      draw: id,
+      quality: Number(random() < GOOD_SHARE),
+    }));
+  // The rules never use more scores than these maxima, so there is no need to draw more.
+  const rows = drawRows(counted, 1 + (findScoreLimit(fields) ?? Infinity));
+  const [sum, count] = ['quality', 'quality_samples'].map((name) => fields.findIndex((field) => field.name === name));
+  const vector = new Float64Array(fields.length);
+  vector[0] = counted * fields[0].scale;
+  for (const { quality } of rows) vector[sum] += quality * fields[sum].scale - fields[sum].centre_units;
+  vector[count] = rows.length * fields[count].scale;
+  removeExcessScores(layout, vector, keys[0], rows);
+  addExtraScores(layout, vector, drawRows(uncounted, scoresPerPair), scoresPerPair);
+  for (const f of [sum, count]) sums[f] += vector[f];
+  const scores = vector[count] / fields[count].scale;
+  return { scores, points: (vector[sum] + scores * fields[sum].centre_units) / fields[sum].scale };
 }

@@ -84,37 +84,17 @@ export function createSelector(
   };
 }
 
-/**
- * Resamples a profile with new outcomes and scores. The rows retain its order.
- * @param counts the number of each router's requests
- * @returns the rows of all routers, and the number of each router's scores
- */
-export function drawRequests(
-  key: string,
-  profile: readonly RewardObservation[],
-  counts: readonly number[],
-  scoredShare: number,
-  random: Uniform,
-): { rows: Rows; scores: number[] } {
+/** Resamples a profile with new outcomes, and without scores. The rows retain its order. */
+export function drawRequests(key: string, profile: readonly RewardObservation[], count: number, random: Uniform): Rows {
   const { model, task } = splitSignalKey(key);
-  const outcomes = [false, true].flatMap((success) => [0, 1, undefined].map((quality) => ({ success, quality })));
-  const tallies = new Uint32Array(profile.length * outcomes.length);
-  const scores = counts.map((count) => {
-    let scored = 0;
-    for (let i = 0; i < count; i++) {
-      const score = random() < scoredShare ? Number(random() < GOOD_SHARE) : 2;
-      const outcome = 3 * Number(random() < SUCCESS_RATE) + score;
-      tallies[Math.floor(random() * profile.length) * outcomes.length + outcome]++;
-      if (score < 2) scored++;
-    }
-    return scored;
-  });
+  const tallies = new Uint32Array(2 * profile.length);
+  for (let i = 0; i < count; i++)
+    tallies[2 * Math.floor(random() * profile.length) + Number(random() < SUCCESS_RATE)]++;
   const rows: Rows[number][] = [];
   tallies.forEach((tally, i) => {
     if (tally === 0) return;
-    const { latency_s, cost_usd, tokens, output_tokens } = profile[Math.floor(i / outcomes.length)];
-    const { success, quality } = outcomes[i % outcomes.length];
-    rows.push([{ model, task, success, quality, latency_s, cost_usd, tokens, output_tokens }, tally]);
+    const { latency_s, cost_usd, tokens, output_tokens } = profile[Math.floor(i / 2)];
+    rows.push([{ model, task, success: i % 2 === 1, latency_s, cost_usd, tokens, output_tokens }, tally]);
   });
-  return { rows, scores };
+  return rows;
 }

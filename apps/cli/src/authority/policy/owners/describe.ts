@@ -5,8 +5,17 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { describePairMinimum, type SignedPairs } from '@secagg/schema/internal';
 import { describeLayout, formatPeriod } from '../signed-terms/describe';
 
-export const describePairs = ({ models, tasks, max_requests: limit, proofs, minimum, quota }: SignedPairs): string =>
+export const describePairs = ({
+  models,
+  tasks,
+  max_requests: limit,
+  proofs,
+  minimum,
+  quota,
+  max_scores: scores,
+}: SignedPairs): string =>
   `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router may count up to ${limit} requests per pair in a round, ` +
+  (scores ? `including up to ${scores} scores, ` : '') +
   (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit') +
   (minimum ? `; ${describePairMinimum(minimum)}` : '') +
   (quota ? `; each node retains a quota of up to ${quota} requests per pair` : '');
@@ -23,6 +32,7 @@ function listTerms(cluster: ClusterPolicy): Record<string, string> {
     models: pairs?.models.join(', ') ?? 'unsigned',
     tasks: pairs?.tasks.join(', ') ?? 'unsigned',
     'limit on requests': pairs ? `${pairs.max_requests} per pair` : 'per router',
+    'limit on scores': pairs?.max_scores ? `${pairs.max_scores} per pair` : 'none',
     'routers per pair': pairs?.minimum
       ? `${pairs.minimum.routers} with ${pairs.minimum.requests} requests each`
       : 'no minimum',

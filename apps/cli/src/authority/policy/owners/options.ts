@@ -5,7 +5,13 @@
  * without changing a running fleet.
  */
 import { type Owners } from '@secagg/protocol/internal';
-import { MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import {
+  MAX_REQUESTS_PER_PAIR,
+  MAX_ROUTERS_PER_PAIR,
+  MAX_SCORES_PER_PAIR,
+  REQUESTS_PER_PAIR,
+  SCORES_PER_PAIR,
+} from '@secagg/schema/internal';
 import { groupedCount, oneOf, rejectValue } from '../../../parse';
 
 export const ownersOption = [
@@ -21,6 +27,19 @@ export const requestsPerPairOption = [
   (text: string): number => {
     const limit = groupedCount(text);
     return limit <= MAX_REQUESTS_PER_PAIR ? limit : rejectValue(`at most ${MAX_REQUESTS_PER_PAIR}`);
+  },
+] as const;
+
+export const maxScoresPerPairOption = [
+  '--max-scores-per-pair <n|off>',
+  'with quotas, the most scores that a router counts for one model–task pair in a round, so that no member decides ' +
+    `its quality (initially ${SCORES_PER_PAIR} in a new fleet of several that reports requests, and otherwise off)`,
+  (text: string): number | 'off' => {
+    if (text.trim().toLowerCase() === 'off') return 'off';
+    const limit = /^\s*[1-9]/.test(text) ? groupedCount(text) : Infinity;
+    return limit <= MAX_SCORES_PER_PAIR
+      ? limit
+      : rejectValue(`a whole number from 1 to ${MAX_SCORES_PER_PAIR}, or off`);
   },
 ] as const;
 

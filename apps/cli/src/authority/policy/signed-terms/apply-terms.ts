@@ -5,13 +5,13 @@
  * the authority, in three optional parts:
  * - The `layout` fixes the input, the measures and their bounds.
  * - The layout's `pairs` also fix the models and tasks, limit the requests per model–task pair, and can require proofs,
- *   a minimum of routers per pair and quotas. `--owners` adds the pairs.
+ *   a minimum of routers per pair, quotas and a limit on scores. `--owners` adds the pairs.
  * - `periods` make every sum cover the same span of time, which is at least `min_ms` long. They need a layout, so
  *   `--periods` adds one.
  *
- * An omitted option keeps its signed value, or gets its default if the cluster has no such value yet. There are two
- * exceptions: `--owners` resets the limit per pair, and any input other than `requests` drops the measure speed. No
- * option removes any of the three parts.
+ * An omitted option keeps its signed value, or gets its default if the cluster has no such value yet. There are three
+ * exceptions: `--owners` resets the limit per pair, any input other than `requests` drops the measure speed, and the
+ * limit on scores is dropped if the other terms exclude it. No option removes any of the three parts.
  *
  * `fleet init` adds the defaults of `--nodes` to the options before they reach this module (init/fleet-draft.ts).
  */
@@ -33,6 +33,7 @@ import {
 } from '@secagg/schema/internal';
 import { UsageError } from '../../../output';
 import { explainOversizedQuotas } from '../owners/quotas';
+import { checkScoreLimit } from '../owners/score-limit';
 import { formatDetectableTasks } from './configured-terms';
 import { rejectConflicts } from './conflicts';
 import { hasBounds, needsSignedLayout, type SignedTermOptions } from './options';
@@ -50,8 +51,9 @@ export function applySignedTerms(
   hash: ClusterHash | undefined,
   options: SignedTermOptions,
 ): PolicyTerms {
-  // `--min-routers-per-pair 1` and `--quotas off` need no layout, but they remove a term from one cluster.
-  if (hash === undefined && (needsSignedLayout(options) || options.minRoutersPerPair || options.quotas))
+  // These options need no layout if they remove a term, but they still apply to one cluster.
+  const setsPairTerm = options.minRoutersPerPair ?? options.quotas ?? options.maxScoresPerPair;
+  if (hash === undefined && (needsSignedLayout(options) || setsPairTerm))
     throw new UsageError('cluster options require --cluster <id>');
   const clusters = terms.clusters.map((cluster) =>
     updateCluster(cluster, cluster.cluster === hash ? options : {}, terms),
@@ -77,6 +79,7 @@ function rejectPairOptions(options: SignedTermOptions): void {
   const remedy = 'requires --owners, which secagg fleet init and secagg fleet upgrade accept';
   if (requestsPerPair !== undefined) throw new UsageError(`--requests-per-pair ${remedy}`);
   if (minRoutersPerPair > 1) throw new UsageError(`--min-routers-per-pair ${remedy}`);
+  if (typeof options.maxScoresPerPair === 'number') throw new UsageError(`--max-scores-per-pair ${remedy}`);
   if (quotas === 'on') throw new UsageError(`--quotas on ${remedy}`);
   if (verifiedInputs === 'on')
     throw new UsageError(`--verified-inputs on ${remedy}; other fleets need the limits <requests>,<scored>`);
@@ -105,6 +108,7 @@ function updateLayout(before: SignedLayout | undefined, options: SignedTermOptio
     latencyBoundSeconds: maxLatencyS,
     costBoundUsdPerToken: maxUsdPerMillionTokens === undefined ? undefined : maxUsdPerMillionTokens / 1e6,
   });
+  checkScoreLimit(changes, options.maxScoresPerPair);
   // `changes` omits the bounds that no option sets, so the signed ones remain. The version is never retained, so that a
   // cluster that no longer needs it accepts nodes of earlier releases again.
   const { version: _version, ...retained } = before ?? {};
@@ -142,7 +146,8 @@ function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions
   const oversized = quotas && explainOversizedQuotas(countListedPairs(models, tasks), maxRequests);
   if (oversized) throw new UsageError(`${oversized}. Otherwise, the cluster needs --quotas off`);
 
-  const pairs = { models, tasks, maxRequests, proofs, quotas };
+  const maxScores = options.maxScoresPerPair ?? options.defaultMaxScores ?? before?.max_scores;
+  const pairs = { models, tasks, maxRequests, proofs, quotas, ...(maxScores !== 'off' && { maxScores }) };
   const minRouters = options.minRoutersPerPair ?? before?.minimum?.routers ?? 1;
   if (minRouters === 1) return pairs;
 

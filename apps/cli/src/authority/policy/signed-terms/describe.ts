@@ -8,6 +8,7 @@ import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, HOUR_MS, ROWS_PER_NODE } from '@secagg/schema/internal';
 import { warnAboutQuotaSwitch } from '../owners/quotas';
+import { warnAboutScoreLimitSwitch } from '../owners/score-limit';
 
 const LONE_EXPOSURE =
   'The policy has no minimum of routers per pair, so a sum reveals a router that alone uses a model or task. It can ' +
@@ -79,6 +80,7 @@ export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: Clus
   return [
     ...warnings,
     ...warnAboutQuotaSwitch(before, after),
+    ...warnAboutScoreLimitSwitch(before, after),
     ...warnAboutConsent(before, after),
     ...warnAboutDetectedTasks(before, after),
     ...warnAboutDeclarations(before.layout, after.layout),
@@ -150,9 +152,10 @@ function warnAboutUpgrades(before: ClusterPolicy['layout'], after: ClusterPolicy
     warnings.push(warnAboutReleases('before 0.6.0'));
   }
   if (after.version && !before?.version) warnings.push(warnAboutReleases('before 0.8.0'));
-  if (after.pairs?.quota && !before?.pairs?.quota)
+  const addsScoreLimit = after.pairs?.max_scores !== undefined && before?.pairs?.max_scores === undefined;
+  if (addsScoreLimit || (after.pairs?.quota && !before?.pairs?.quota))
     warnings.push(
-      `${warnAboutReleases('before 0.13.0')}. Check all of them except the routers yourself, and also any client that ` +
+      `${warnAboutReleases(addsScoreLimit ? 'before 0.18.0' : 'before 0.13.0')}. Check all of them except the routers yourself, and also any client that ` +
         'decodes the policy',
     );
   return warnings;

@@ -1,5 +1,6 @@
 /**
- * Checks that a running fleet can read a policy with quotas, before `secagg fleet policy --quotas on` signs it.
+ * Checks that a running fleet can read a policy with quotas or a limit on scores, before `secagg fleet policy`
+ * signs it.
  *
  * That command also works on an offline machine, and has no `--force`. It therefore rejects only the parties that it can
  * reach, and warns about the others.
@@ -11,48 +12,50 @@ import { withCoordinator } from '../../services';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
 import { type PolicyChangeOptions } from './change-policy';
-import { listOldNodes } from './old-nodes';
-import { hasQuotas } from '../policy/owners/quotas';
+import { listOldNodes, type RequiredRelease } from './old-nodes';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
-
-const RELEASE = '0.13.0';
 
 /**
  * Returns warnings about the parties that it could not check. A dry run also reports old nodes as a warning.
- * @throws CommandError if the options add quotas, and the coordinator or a connected node is too old for them
+ * @throws CommandError if the options add a term for which the coordinator or a connected node is too old
  */
-export async function checkQuotaReadiness(options: PolicyChangeOptions): Promise<string[]> {
-  if (!addsQuotas(options)) return [];
+export async function checkReleaseReadiness(options: PolicyChangeOptions): Promise<string[]> {
+  const release = findRequiredRelease(options);
+  if (!release) return [];
   const overview = await fetchOverview(options.dir);
   if (typeof overview === 'string')
     return [
       `could not check the releases of the coordinator and the nodes (${overview}); make sure that they run ` +
-        `${RELEASE} or later before you publish this policy`,
+        `${release} or later before you publish this policy`,
     ];
 
-  const suspected = listOldNodes(overview, RELEASE);
+  const suspected = listOldNodes(overview, release);
   const absent = new Set(overview.contacts?.filter(({ in_contact }) => in_contact === false).map(({ party }) => party));
   const old = suspected.filter((id) => !absent.has(id));
   const unchecked = suspected.filter((id) => absent.has(id));
   const warnings: string[] = [];
   if (old.length > 0) {
-    const problem = `these nodes are older than ${RELEASE}, or are still connecting: ${old.join(', ')}`;
+    const problem = `these nodes are older than ${release}, or are still connecting: ${old.join(', ')}`;
     if (!options.dryRun) throw new CommandError(`${problem}; upgrade or revoke them, and repeat the command`);
     warnings.push(problem);
   }
   if (unchecked.length > 0)
     warnings.push(
       `could not check these nodes, because they are not connected: ${unchecked.join(', ')}; they miss every round ` +
-        `unless they run ${RELEASE} or later`,
+        `unless they run ${release} or later`,
     );
   return warnings;
 }
 
-/** Returns false for a cluster without signed pairs, because signing the policy rejects the option anyway. */
-function addsQuotas({ dir: directory, cluster: id, quotas }: PolicyChangeOptions): boolean {
-  if (quotas !== 'on' || id === undefined) return false;
-  const cluster = findSignedCluster(directory, directory.record().clusters[id]?.hash);
-  return cluster?.layout?.pairs !== undefined && !hasQuotas(cluster);
+/** Returns undefined if the options add no such term, or if the cluster has no signed pairs and so rejects them. */
+function findRequiredRelease(options: PolicyChangeOptions): RequiredRelease | undefined {
+  const { dir: directory, cluster: id, quotas, maxScoresPerPair } = options;
+  const addsScores = typeof maxScoresPerPair === 'number';
+  if (id === undefined || (quotas !== 'on' && !addsScores)) return undefined;
+  const pairs = findSignedCluster(directory, directory.record().clusters[id]?.hash)?.layout?.pairs;
+  if (!pairs) return undefined;
+  if (addsScores && pairs.max_scores === undefined) return '0.18.0';
+  return quotas === 'on' && pairs.quota === undefined ? '0.13.0' : undefined;
 }
 
 /** Returns the cause if the overview is unavailable. */
