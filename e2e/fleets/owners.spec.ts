@@ -187,7 +187,7 @@ describe('with several owners', () => {
   });
 
   describe('the setting scoresPerPair', () => {
-    const TERMS = /dominate quality, and its number of scores reveals its volume/;
+    const TERMS = /number of scores can therefore reveal its volume/;
     const joinAs = async (directory: string) => {
       const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('f')}`, directory);
       return [readNodeSettings(fleet.at(directory))?.scoresPerPair, TERMS.test(String(privacy))];

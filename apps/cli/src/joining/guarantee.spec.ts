@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createTermsRecord, getTerms, locateTermsRecord } from '@secagg/host';
 import { recommendTerms } from '@secagg/protocol/internal';
-import { type ClusterPolicy } from '@secagg/schema';
+import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';
 import { compareWithAcceptedTerms, type Guarantee, recordGuarantee } from './guarantee';
@@ -12,6 +12,15 @@ import { type JoinPlan } from './join-plan';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-guarantee-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+const COMMITTEE = { size: 4, threshold: 3, candidates: ['a', 'b', 'c', 'd'] };
+const createFleetPolicy = (committee: object = {}): FleetPolicy =>
+  ({
+    version: 1,
+    committee: { ...COMMITTEE, max_epoch_ms: 1, ...committee },
+    sealing_suites: [],
+    protocol_versions: [1],
+  }) as unknown as FleetPolicy;
 
 function createPolicy(routers: number): ClusterPolicy {
   const minimum = routers > 1 ? { routers, requests: 400 } : undefined;
@@ -26,7 +35,7 @@ it.each([
 ])('compares a recorded minimum of %i with %i', (recorded, routers, warnings) => {
   const record = createTermsRecord(getTerms(createPolicy(recorded).layout), 1, 0);
   writeFileSync(locateTermsRecord(directory), JSON.stringify(record));
-  expect(compareWithAcceptedTerms(directory, createPolicy(routers))).toHaveLength(warnings);
+  expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPolicy(routers))).toHaveLength(warnings);
 });
 
 describe('with the guarantee of a recommended policy', () => {
@@ -41,9 +50,11 @@ describe('with the guarantee of a recommended policy', () => {
       max_round_rho_units: rhoToBudgetUnits(epsilonToRho(0.5, 1e-6)),
       budget_rho_units: rhoToBudgetUnits(epsilonToRho(8, 1e-6)),
       budget_window_days: 30,
+      min_assumed_colluders: 2,
+      min_participants_per_group: 5,
       periods: { min_ms: 3_600_000 },
     };
-    const view = { policy: { version: 1, committee: { threshold: 2 }, protocol_versions: [1], clusters: [policy] } };
+    const view = { policy: { ...createFleetPolicy(), clusters: [policy] } };
     return { directory, view, policy } as unknown as JoinPlan & { readonly policy: ClusterPolicy };
   }
 
@@ -61,18 +72,31 @@ describe('with the guarantee of a recommended policy', () => {
   });
 
   it.each([
-    [true, false, 1],
+    [true, false, 2],
     [true, true, 0],
     [false, true, 0],
   ])('compares recorded quotas (%s) with the policy (%s)', (recorded, quotas, warnings) => {
     record(recorded);
-    expect(compareWithAcceptedTerms(directory, createPlan(quotas).policy)).toHaveLength(warnings);
+    expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPlan(quotas).policy)).toHaveLength(warnings);
+  });
+
+  it('states whom the member must trust', () => {
+    expect(String(record(true).privacy)).toMatch(/threshold is 3\..*candidates: a, b, c, d\..*2 colluding routers/);
+  });
+
+  it('warns about a lower threshold and other candidates', () => {
+    record(true);
+    const policy = createFleetPolicy({ threshold: 2, candidates: ['a', 'b', 'c', 'e'] });
+    expect(compareWithAcceptedTerms(directory, policy, createPlan(true).policy)).toEqual([
+      expect.stringContaining('threshold is 2 instead of 3'),
+      expect.stringContaining('now include e, and no longer include d'),
+    ]);
   });
 
   it('warns about dropped quotas even if the record is lost', () => {
     record(true);
     rmSync(locateTermsRecord(directory));
-    expect(compareWithAcceptedTerms(directory, createPlan(false).policy)).toEqual([
+    expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPlan(false).policy)).toEqual([
       expect.stringContaining('had quotas'),
     ]);
   });

@@ -1,6 +1,15 @@
 /** Stores the privacy guarantee that a node's owner accepted, because a terminal shows only its summary. */
-import { createTermsRecord, getTerms, locateGuarantee, locateTermsRecord, readAcceptedTerms } from '@secagg/host';
-import { type ClusterPolicy } from '@secagg/schema';
+import {
+  createTermsRecord,
+  describeChangedCandidates,
+  getReliedTerms,
+  getTerms,
+  listWeakerTerms,
+  locateGuarantee,
+  locateTermsRecord,
+  readAcceptedTerms,
+} from '@secagg/host';
+import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { describePeriods } from '../authority/policy/signed-terms/describe';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { jsonText, replaceFile } from '../files';
@@ -20,9 +29,9 @@ export interface Guarantee {
 }
 
 /** Call this before {@link recordGuarantee}, because the node compares its policy only with the latest record. */
-export function compareWithAcceptedTerms(directory: string, { layout }: ClusterPolicy): string[] {
+export function compareWithAcceptedTerms(directory: string, policy: FleetPolicy, cluster: ClusterPolicy): string[] {
   const { terms: accepted, problem } = readAcceptedTerms(directory);
-  const { routers, hasQuotas } = getTerms(layout);
+  const { routers, hasQuotas } = getTerms(cluster.layout);
   const warnings = problem ? [`${problem}; this command has replaced the file, so read the guarantee again`] : [];
   if (accepted && routers < accepted.routers)
     warnings.push(
@@ -34,7 +43,13 @@ export function compareWithAcceptedTerms(directory: string, { layout }: ClusterP
       'the fleet had quotas when you last ran secagg join, but has none now, so a request at a limit has a higher ' +
         'epsilon; stop the node if you do not accept this',
     );
-  return warnings;
+  const [stated, active] = [[accepted?.relied ?? {}], getReliedTerms(policy, cluster)];
+  for (const { change } of listWeakerTerms(stated, active))
+    warnings.push(
+      `since you last ran secagg join, the policy has become weaker: ${change}; stop the node if you do not accept this`,
+    );
+  const candidates = describeChangedCandidates(stated, active);
+  return candidates ? [...warnings, `since you last ran secagg join, ${candidates}`] : warnings;
 }
 
 /** Saves and returns the guarantee. A cluster that the policy does not list has only conditions, which are not saved. */
@@ -48,7 +63,8 @@ export function recordGuarantee({ directory, view, policy }: JoinPlan, settings:
   const privacy = describeGuarantee(view, policy, settings);
   // Write the record first. The previous terms then apply until the text is replaced too, so an interrupted command
   // repeats its warning.
-  const record = createTermsRecord(getTerms(policy.layout), view.policy.version, Date.now());
+  const terms = { ...getTerms(policy.layout), relied: getReliedTerms(view.policy, policy) };
+  const record = createTermsRecord(terms, view.policy.version, Date.now());
   replaceFile(locateTermsRecord(directory), jsonText(record));
   saveGuarantee(directory, view.policy.version, privacy, conditions);
   return { privacy, privacySummary: summariseGuarantee(view, policy, settings), ...conditions };

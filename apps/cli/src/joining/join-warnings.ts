@@ -22,7 +22,7 @@ export function listWarnings(
         ...listRequiredConsent(policy, settings),
         ...warnAboutSignals(policy, settings),
         ...warnAboutOwnLimits(policy, settings),
-        ...compareWithAcceptedTerms(directory, policy),
+        ...compareWithAcceptedTerms(directory, plan.view.policy, policy),
       ]
     : [];
   return [

@@ -74,6 +74,12 @@ const hasQuotas = ({ layout }: ClusterPolicy): boolean => layout?.pairs?.quota !
 function describeExtraScores(policy: ClusterPolicy, settings: NodeSettings): string[] {
   const target = Number(process.env.SECAGG_SCORES_PER_PAIR || settings.scoresPerPair);
   if (!hasScoredPairs(policy) || !(target > 0)) return [];
+  const limit = policy.layout?.pairs?.max_scores;
+  if (limit !== undefined)
+    return [
+      `Your node also counts scores from requests beyond the limits, until a pair has ${Math.min(target, limit)} ` +
+        '(scoresPerPair). Its number of scores can therefore reveal its volume above the limit.',
+    ];
   return [
     `Your node also counts scores from requests beyond the limits, until a pair has ${target} (scoresPerPair). A large ` +
       'router can therefore dominate quality, and its number of scores reveals its volume above the limit.' +
@@ -133,6 +139,18 @@ function summariseLimits(policy: ClusterPolicy, { delta, unit }: Terms): string 
     : `For a known request's outcome, or at a limit that busy routers usually reach, ordinary rounds have ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`;
 }
 
+/** States whom the member must trust. */
+function describeCommittee({ policy: { committee } }: FleetView, policy: ClusterPolicy): string {
+  const { threshold, size, candidates } = committee;
+  return (
+    `A committee of ${pluralise(size, 'node')} decrypts each sum, and its threshold is ${threshold}. If that many of ` +
+    "its members collude, the guarantee fails, because they can read your node's totals with only its own share of " +
+    `the noise. The committee is chosen from these candidates: ${candidates.join(', ')}. The noise allows for ` +
+    `${pluralise(policy.min_assumed_colluders, 'colluding router')} in a round. The fleet's authority can sign other ` +
+    "terms, and your node's status then has a note."
+  );
+}
+
 export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
   const terms = readTerms(view, policy, settings);
   const { delta, unit, drawn, toEpsilon } = terms;
@@ -144,6 +162,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
     `The policy allows epsilon ${toEpsilon(round)} per round and a budget of epsilon ${toEpsilon(budget.units)}, at ` +
       `delta ${delta}. A later policy cannot exceed your settings maxRoundRho, budgetRho and budgetWindowDays, ` +
       'in which a new node records these limits unless its defaults are stricter.',
+    describeCommittee(view, policy),
     ...(pairs ? [`The policy signs the ${describePairs(pairs)}.`, ...describeOwnLimits(policy, settings)] : []),
     ...(hasQuotas(policy) ? describeLimitsWithQuotas : describeLimitsWithoutQuotas)(policy, terms),
     ...describeExtraScores(policy, settings),

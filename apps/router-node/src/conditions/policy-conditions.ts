@@ -1,5 +1,6 @@
 /** The conditions of a policy that reveals more than the node's owner has accepted. */
 import { defineCondition } from '@secagg/conditions';
+import { type WeakerTerm } from '@secagg/host';
 
 export const speedAdded = defineCondition({
   reason: 'speed_added',
@@ -40,4 +41,26 @@ export const quotasRemoved = defineCondition({
     { actor: 'node_owner', text: 'stop the node if you do not accept this' },
     { actor: 'authority', text: 'restore --quotas on' },
   ],
+});
+
+export const termsWeakened = defineCondition<readonly WeakerTerm[]>({
+  reason: 'terms_weakened',
+  summary:
+    "Another [term of the guarantee](privacy.md#if-the-policy-changes), such as the committee's threshold or the " +
+    'readers, is weaker than `join` or an earlier policy stated.',
+  severity: 'note',
+  detail: (terms) => `the fleet's policy has become weaker: ${terms.map(({ change }) => change).join('; ')}`,
+  remedies: (terms) => [
+    { actor: 'node_owner', text: 'stop the node if you do not accept this' },
+    { actor: 'authority', text: `restore ${terms.map(({ option }) => option).join(', ')}` },
+  ],
+});
+
+export const candidatesChanged = defineCondition<{ readonly change: string }>({
+  reason: 'candidates_changed',
+  summary:
+    "The committee's [candidates](../guide/privacy.md#whom-you-must-trust) differ from those that `join` or an earlier policy stated.",
+  severity: 'note',
+  detail: ({ change }) => change,
+  remedies: () => [{ actor: 'node_owner', text: 'check that you trust the candidates not to collude' }],
 });

@@ -2,7 +2,7 @@ import { utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTermsRecord, locateTermsRecord } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
-import { describePairMinimum } from '@secagg/schema/internal';
+import { DEFAULT_MEASURES, describePairMinimum } from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
 import { checkWeakerPolicy, logUnreadableTerms, logWeakerPolicy } from './weaker-policy';
 
@@ -11,10 +11,22 @@ const SETTINGS = { cluster: 'c' };
 const onDay = (day: number) => ({ nowMs: day * DAY_MS, createdAtMs: 0 });
 
 /** Builds the views of policies that were accepted on consecutive days. */
-const acceptLayouts = (layouts: (object | undefined)[]): FleetView =>
+const acceptLayouts = (layouts: (object | undefined)[], committees: object[] = []): FleetView =>
   layouts.reduce<unknown>(
     (previous, layout, day) => ({
-      policy: { clusters: [{ cluster: 'c', layout }] },
+      policy: {
+        clusters: [
+          {
+            cluster: 'c',
+            layout: layout && {
+              ...layout,
+              measures: [...DEFAULT_MEASURES, ...(layout as { measures: string[] }).measures],
+            },
+          },
+        ],
+        committee: { threshold: 3, candidates: ['a'], ...committees[day] },
+        sealing_suites: [],
+      },
       takenAtMs: day * DAY_MS,
       previous,
     }),
@@ -65,6 +77,17 @@ it.each<[string, (object | undefined)[], string[]]>([
   expect(checkWeakerPolicy(acceptLayouts(layouts), SETTINGS, onDay(3)).map(({ reason }) => reason)).toEqual(reasons);
 });
 
+it.each<[object, string, 'warn' | 'info']>([
+  [{ threshold: 2 }, 'terms_weakened', 'warn'],
+  [{ candidates: ['b'] }, 'candidates_changed', 'info'],
+])('reports the committee %j as %s', (committee, reason, level) => {
+  const [view, log] = [acceptLayouts([ON, ON], [{}, committee]), { warn: jest.fn(), info: jest.fn() }];
+  logWeakerPolicy(view, SETTINGS, log);
+  expect([...log.warn.mock.calls, ...log.info.mock.calls]).toEqual(log[level].mock.calls);
+  expect(log[level].mock.calls).toEqual([[{ code: reason }, expect.any(String)]]);
+  expect(checkWeakerPolicy(view, SETTINGS, onDay(2))).toMatchObject([{ reason, severity: 'note' }]);
+});
+
 describe("with a node's first policy and only privacy.txt", () => {
   const directory = useTestFolder();
   const MINIMUM_OF_3 = describePairMinimum({ routers: 3, requests: 400 });
@@ -113,6 +136,15 @@ describe('with a record of the accepted terms', () => {
     [40, []],
   ])('shows the notes for a month after the recorded time (day %i)', (day, reasons) => {
     const notes = checkWeakerPolicy(accept(['speed']), saveRecord(RECORD), onDay(day));
+    expect(notes.map(({ reason }) => reason)).toEqual(reasons);
+  });
+
+  it.each([
+    [{ threshold: 4 }, ['terms_weakened']],
+    [undefined, []],
+  ])("compares a node's first policy with the recorded terms %j", (relied, reasons) => {
+    const record = createTermsRecord({ hasSpeed: false, routers: 1, hasQuotas: false, relied }, 1, 0);
+    const notes = checkWeakerPolicy(accept([]), saveRecord(JSON.stringify(record)), onDay(1));
     expect(notes.map(({ reason }) => reason)).toEqual(reasons);
   });
 

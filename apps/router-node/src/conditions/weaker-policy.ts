@@ -4,11 +4,18 @@
  */
 import { dirname } from 'node:path';
 import { type Condition, renderCondition } from '@secagg/conditions';
-import { getTerms, readAcceptedTerms, type Terms } from '@secagg/host';
+import {
+  describeChangedCandidates,
+  getReliedTerms,
+  getTerms,
+  listWeakerTerms,
+  readAcceptedTerms,
+  type Terms,
+} from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
-import { minimumLowered, quotasRemoved, speedAdded } from './policy-conditions';
+import { candidatesChanged, minimumLowered, quotasRemoved, speedAdded, termsWeakened } from './policy-conditions';
 import { NODE_READER } from './reader';
 
 const NOTICE_MS = 30 * DAY_MS;
@@ -20,10 +27,12 @@ interface Settings {
 
 const WITHOUT_LAYOUT = getTerms(undefined);
 
+type SignedTerms = Terms & { readonly relied: ReturnType<typeof getReliedTerms> };
+
 /** Returns undefined if the policy does not list the cluster. */
-function findTerms({ policy }: FleetView, cluster: string): Terms | undefined {
+function findTerms({ policy }: FleetView, cluster: string): SignedTerms | undefined {
   const listed = policy.clusters.find((entry) => entry.cluster === cluster);
-  return listed && getTerms(listed.layout);
+  return listed && { ...getTerms(listed.layout), relied: getReliedTerms(policy, listed) };
 }
 
 /** Reads the terms that `secagg join` saved next to the authority's key. */
@@ -40,13 +49,18 @@ export function logUnreadableTerms(settings: Settings, log: Pick<Logger, 'warn'>
   log.warn(`${problem}; ${effect}; restore the file, or repeat secagg join with your invitation and without --start`);
 }
 
-function compareTerms(stated: readonly Terms[], active: Terms | undefined): Condition[] {
+function compareTerms(stated: readonly Terms[], active: SignedTerms | undefined): Condition[] {
   if (!active) return [];
+  const relied = stated.map((terms) => terms.relied ?? {});
+  const weaker = listWeakerTerms(relied, active.relied);
+  const change = describeChangedCandidates(relied, active.relied);
   const earlier = Math.max(...stated.map(({ routers }) => routers));
   return [
     ...(active.hasSpeed && stated.some(({ hasSpeed }) => !hasSpeed) ? [speedAdded()] : []),
     ...(active.routers < earlier ? [minimumLowered({ earlier, routers: active.routers })] : []),
     ...(!active.hasQuotas && stated.some(({ hasQuotas }) => hasQuotas) ? [quotasRemoved()] : []),
+    ...(weaker.length > 0 ? [termsWeakened(weaker)] : []),
+    ...(change ? [candidatesChanged({ change })] : []),
   ];
 }
 
@@ -56,8 +70,8 @@ export function logWeakerPolicy(view: FleetView, settings: Settings, log: Pick<L
   const stated = view.previous ? (findTerms(view.previous, cluster) ?? WITHOUT_LAYOUT) : readAccepted(settings).terms;
   for (const condition of compareTerms([stated ?? WITHOUT_LAYOUT], findTerms(view, cluster))) {
     const { reason, detail, action } = renderCondition(condition, NODE_READER);
-    // Without a record, the fleet may have had speed from the start.
-    log[stated ? 'warn' : 'info']({ code: reason }, `${detail}; ${action}`);
+    // Without a record, the fleet may have had speed from the start. Other candidates are not weaker.
+    log[stated && reason !== 'candidates_changed' ? 'warn' : 'info']({ code: reason }, `${detail}; ${action}`);
   }
 }
 

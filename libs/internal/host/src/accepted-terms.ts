@@ -10,12 +10,15 @@ import * as z from 'zod';
 import { getErrorMessage } from './faults';
 import { parseJsonFile } from './settings/text-file';
 import { InvalidValueError } from './settings/text-value';
+import { type ReliedTerms, reliedTermsSchema } from './weaker-terms';
 
 export interface Terms {
   readonly hasSpeed: boolean;
   /** The minimum of routers per pair, which is 1 if there is none. */
   readonly routers: number;
   readonly hasQuotas: boolean;
+  /** The other terms, as far as they are known. */
+  readonly relied?: ReliedTerms;
 }
 
 interface AcceptedTerms extends Terms {
@@ -38,6 +41,8 @@ const recordSchema = z.object({
   min_routers_per_pair: z.int().positive(),
   /** Absent in the records of 0.12.0, which had no quotas. */
   has_quotas: z.boolean().default(false),
+  /** Absent in the records of releases before 0.18.0. */
+  relied_terms: reliedTermsSchema.optional(),
 });
 
 /**
@@ -70,6 +75,7 @@ export const createTermsRecord = (
   measures_speed: terms.hasSpeed,
   min_routers_per_pair: terms.routers,
   has_quotas: terms.hasQuotas,
+  relied_terms: terms.relied,
 });
 
 /** Reads the record, or else the guarantee. Never throws, because the terms only decide whether the owner is warned. */
@@ -100,6 +106,7 @@ function readRecord(file: string): AcceptedTerms {
     hasSpeed: record.measures_speed,
     routers: record.min_routers_per_pair,
     hasQuotas: record.has_quotas,
+    relied: record.relied_terms,
     policyVersion: record.policy_version,
     acceptedAtMs: Date.parse(record.accepted_at),
   };

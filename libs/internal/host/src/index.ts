@@ -75,6 +75,7 @@ export {
   readAcceptedTerms,
   type Terms,
 } from './accepted-terms';
+export { describeChangedCandidates, getReliedTerms, listWeakerTerms, type WeakerTerm } from './weaker-terms';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
 export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';
 export { escapeControls } from './terminal-log';

@@ -20,6 +20,7 @@ const PRIVACY_LINES: Readonly<Partial<Record<string, string>>> = {
   small_committee: 'few routers can decrypt totals',
   speed_added: 'the fleet now collects speed',
   store_full: 'a full store raises epsilon',
+  terms_weakened: 'the policy has become weaker',
 };
 
 interface Props {
