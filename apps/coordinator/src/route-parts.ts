@@ -11,6 +11,7 @@ import { type Readiness } from './monitoring/readiness';
 import { type RouterActivity } from './fleet/router-activity';
 import { type WaitingRouters } from './fleet/waiting-routers';
 import { type Scores } from './fleet/scores';
+import { type PairHistories } from './results/history';
 import { type RegressionReports } from './results/regression-reports';
 import { type SiteCertificate } from './monitoring/site-certificate';
 import { type LiveClusters } from './planning/clusters';
@@ -32,6 +33,7 @@ export interface RouteParts {
   readonly contacts: Contacts;
   readonly rounds: RoundLister;
   readonly regressions: RegressionReports;
+  readonly histories: PairHistories;
   readonly served: ServedSignals;
   readonly routerActivity: RouterActivity;
   readonly scores: Scores;

@@ -14,6 +14,7 @@ export const TASKS = {
     impact: 'this node lacks the results of rounds that it did not join',
     remedy: "check this node's data directory, and whether the coordinator's status reports a failing task",
   },
+  roundMembers: { name: 'round_members', impact: 'histories and alarms may omit a change of the members' },
   claims: { name: 'claim_settlement', impact: "a finished round's observations are neither deleted nor used again" },
   trialPriors: { name: 'trial_priors', impact: 'the trial relies on earlier rounds' },
   evidence: { name: 'evidence', impact: 'evidence of misbehaviour is not stored' },

@@ -32,6 +32,12 @@ describe("if the estimated start is later than the start of the alarm's window",
     expect(verifyReport(rounds, served)).toEqual(current);
   });
 
+  it('accepts a report that also names a change of the members', () => {
+    const members_changed = { time: new Date(11).toISOString(), began: 1, stopped: 1 };
+    const regressions = current.regressions.map((entry) => ({ ...entry, members_changed }));
+    expect(verifyReport(rounds, { ...current, regressions })).toEqual(current);
+  });
+
   it('rejects any other start', () => {
     const regressions = current.regressions.map((entry) => ({ ...entry, start: { ...entry.start, round: 10 } }));
     expect(() => verifyReport(rounds, { ...current, regressions })).toThrow('the transcripts show');

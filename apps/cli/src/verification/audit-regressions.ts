@@ -36,7 +36,12 @@ export async function auditRegressions(client: Client, findKey: KeyFinder, clust
  * Returns the report that follows from the rounds.
  * @throws SecaggError if the served report has other findings
  */
-export function verifyReport(summaries: RoundSummary[], served: RegressionReport, expiry = ''): RegressionReport {
+export function verifyReport(summaries: RoundSummary[], given: RegressionReport, expiry = ''): RegressionReport {
+  // A change of the members is only a hint, which depends on the service's retention and release.
+  const served = {
+    ...given,
+    regressions: given.regressions.map((entry) => ({ ...entry, members_changed: undefined })),
+  };
   const state = trackRegressions(summaries);
   const report = buildRegressionReport(summaries, state);
   // If a release before 0.8.0 raised an alarm, the coordinator reports the start of the alarm's window.

@@ -9,7 +9,6 @@ import {
 } from '@secagg/coordinator-api';
 import { createRoundSimulator, type Traffic } from '@secagg/fixtures/uneven-rounds';
 import { type DisplayedQuantity, readDisplayedValue } from '@secagg/schema/internal';
-import { readHistory } from './history';
 
 const USUAL: Traffic = { requests: 600, success: 0.95, quality: 0.8, latency: 2, cost: 4e-6, scored: 0.1, priced: 1 };
 const MONTH = 120;
@@ -69,8 +68,12 @@ describe('for an unchanged model', () => {
     expect(covering.length).toBeGreaterThanOrEqual(Math.max(27, 0.9 * estimates.length));
   });
 
-  it('combines only the noisy measures into days', () =>
-    expect(history.measures).toMatchObject({ total_samples: { step: 'round' }, quality_score: { step: 'day' } }));
+  it('combines the requests and the noisy measures into days', () =>
+    expect(history.measures).toMatchObject({
+      total_samples: { step: 'day' },
+      latency_p50: { step: 'round' },
+      quality_score: { step: 'day' },
+    }));
 
   it("ends with the table's value for the last day", () => {
     const { value, low, high } = readDisplayedValue(
@@ -115,7 +118,7 @@ it('leaves a gap for one missing round', async () => {
     'steady',
     month.filter(({ round }) => round !== 40),
   );
-  expect(listPoints(history, 'total_samples').filter(({ estimate }) => !estimate)).toHaveLength(1);
+  expect(listPoints(history, 'latency_p50').filter(({ estimate }) => !estimate)).toHaveLength(1);
 });
 
 it.each([
@@ -165,7 +168,7 @@ describe('after the fleet has changed to daily rounds', () => {
     timeMs: entry.timeMs + Math.max(0, entry.round - 100) * 64_800_000,
   }));
   const countGaps = async (rounds: typeof month) =>
-    listPoints(await build('steady', rounds), 'total_samples').filter(({ estimate }) => !estimate).length;
+    listPoints(await build('steady', rounds), 'latency_p50').filter(({ estimate }) => !estimate).length;
 
   it('has no gap between the daily rounds', async () => expect(await countGaps(slowed)).toBe(0));
 
@@ -181,6 +184,24 @@ it('shows the value of the last day if every week withholds it', async () => {
   const inTable = readDisplayedValue(serveSignal(stored, rounds.slice(0, 4)), 'm:chat', 'quality_score')!;
   expect(inTable.isWithheld).toBe(false);
   expect(listEstimates(await build('m', rounds), 'quality_score')).toMatchObject([{ value: inTable.value }]);
+});
+
+it('shows a measure that began two days ago by day', async () => {
+  const rounds = createRoundSimulator('history', { input: 'requests' })(56, (_router, _task, round) => ({
+    ...USUAL,
+    scored: round > 48 ? 0.1 : 0,
+    quality: 0.5,
+    requests: 300,
+  }));
+  const history = await build('m', rounds);
+  expect([history.measures.quality_score?.step, listEstimates(history, 'quality_score').length]).toEqual(['day', 2]);
+});
+
+it('prefers weeks with intervals to days with lower bounds', async () => {
+  const rounds = createRoundSimulator('history', { input: 'requests' })(MONTH, () => ({ ...USUAL, requests: 200 }));
+  const history = await build('m', rounds);
+  expect(history.measures.latency_p95?.step).toBe('week');
+  expect(listEstimates(history, 'latency_p95').filter(({ high }) => high !== null).length).toBeGreaterThan(2);
 });
 
 describe('after the fleet has changed from signals to requests', () => {
@@ -204,25 +225,21 @@ describe('after the fleet has changed from signals to requests', () => {
   });
 });
 
-it('reads single results if the coordinator has no sums', async () => {
-  const entry = { total_samples: 900, success_rate: 0.9, avg_latency: 2, cost_efficiency: 3e-6 };
-  const errors = { total_samples: 9, success_rate: 0.01, avg_latency: 0.1, cost_efficiency: 1e-7 };
-  const details = { 'm:chat': { standard_errors: errors, unclamped: entry, clamped: [] } };
-  const robust = { signal: { reward_signals: { 'm:chat': entry } }, details, robust: {} };
-  const results = [robust, { ...robust, implausible: [] }, undefined, robust];
-  const store = {
-    finishedRounds: async () =>
-      [3, 2, 1, 0].map((round) => ({
-        key: String(round),
-        round,
-        phase: results[round] ? 'published' : 'aborted',
-        finishedAtMs: round,
-      })),
-    signal: async (key: string) => JSON.stringify(results[Number(key)]),
-  } as unknown as Parameters<typeof readHistory>[0];
-  const history = await build('m', readHistory(store, { findRound: async () => undefined }, 'ab'));
-  expect(listEstimates(history, 'cost_efficiency').map(({ value }) => value)).toEqual([3e-6, 3e-6]);
-  expect(listEstimates(history, 'success_rate')[0].error).toBe(0.01);
+describe('when stored rounds are damaged', () => {
+  const [round] = month;
+  it.each<[string, unknown]>([
+    ['unreadable', undefined],
+    ['without a layout', { ...round, layout: undefined }],
+    ['without fields', { ...round, layout: { ...round.layout, fields: [] } }],
+    ['without sums', { ...round, source: { ...round.source, sums: [] } }],
+    ['without a variance', { ...round, source: { sums: round.source.sums } }],
+    ['without a time', { ...round, timeMs: undefined }],
+    ['an incomplete result', { timeMs: 1, result: { signal: { reward_signals: {} } } }],
+  ])('omits and counts a round that is %s', async (_, damaged) => {
+    const intact = month.slice(1, 9);
+    const history = await build('steady', [damaged as HistorySource, ...intact]);
+    expect(history).toEqual({ ...(await build('steady', intact)), unreadable_rounds: 1 });
+  });
 });
 
 describe('while other requests are waiting', () => {

@@ -1,34 +1,126 @@
-/** Reads the rounds from which the history of a model–task pair is built. */
-import { type HistorySource, type PublishedSignal } from '@secagg/coordinator-api';
-import { hasSums } from '@secagg/schema/internal';
-import { type RoundStore } from '../store/round-store';
-import { type RegressionReports } from './regression-reports';
+/** Builds and caches the histories of model–task pairs (docs/design/adr/0289). */
+import { buildPairHistory, type HistorySource, type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
+import { type MemberChange, type PoolableRound } from '@secagg/schema/internal';
+import { type FinishedRound, type RoundStore } from '../store/round-store';
+import { NO_SUMMARY, type SummaryStore } from '../store/summary-store';
+import { readMemberChanges } from './member-changes';
+import { type StoredSummary } from './round-summaries';
 
 /** The default schedule and retention leave 1,464 rounds. More could take longer to read than a page waits. */
 const MAX_ROUNDS = 1500;
+/** A year's history takes about a megabyte. */
+const MAX_CACHED_PAIRS = 16;
+/** This is enough for a year of about 100 pairs. Older rounds of a larger catalogue are read for each pair. */
+const MAX_CACHED_SUM_BYTES = 64 * 1024 * 1024;
 
-/** Yields a cluster's usable rounds one at a time, latest first, because each may be large. */
-export async function* readHistory(
-  store: Pick<RoundStore, 'finishedRounds' | 'signal'>,
-  summaries: Pick<RegressionReports, 'findRound'>,
-  cluster: string,
-): AsyncGenerator<HistorySource> {
-  const records = await store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, MAX_ROUNDS);
-  for (const { key, round, phase, finishedAtMs } of records) {
-    if (phase !== 'published') continue;
-    const stored = await summaries.findRound(cluster, round);
-    if (stored && hasSums(stored)) {
-      yield stored;
-      continue;
+type Store = Pick<RoundStore, 'finishedRounds' | 'signal'> & { readonly summaries: Pick<SummaryStore, 'read'> };
+
+/** What has been computed from one cluster's list of published rounds. */
+interface Cache {
+  readonly cluster: string;
+  /** Identifies the list. */
+  readonly version: string;
+  /** By round key. A published round never changes, so the next cache inherits the rounds that it still needs. */
+  readonly sums: Map<string, PoolableRound>;
+  sumBytes: number;
+  members?: MemberChange[];
+  /** The most recently used pair comes last. */
+  readonly histories: Map<string, PairHistory>;
+}
+
+const countBytes = ({ source }: PoolableRound): number => Float64Array.BYTES_PER_ELEMENT * source.sums.length;
+
+/** Caches only the cluster that was read last, so that the limits hold for any number of clusters. */
+export class PairHistories {
+  private cache: Cache | undefined;
+  private building: Promise<unknown> = Promise.resolve();
+
+  constructor(private readonly store: Store) {}
+
+  /** Builds one history at a time, so that concurrent readers do not repeat each other's work. */
+  get(cluster: string, pair: string, signal: AbortSignal): Promise<PairHistory> {
+    const result = this.building.then(() => this.build(cluster, pair, signal));
+    this.building = result.catch(() => undefined);
+    return result;
+  }
+
+  private async build(cluster: string, pair: string, signal: AbortSignal): Promise<PairHistory> {
+    // Another replica may have published a round, or deleted an expired one.
+    const finished = await this.store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, MAX_ROUNDS);
+    const records = finished.filter(({ phase }) => phase === 'published');
+    const cache = this.selectCache(cluster, records);
+    const history = cache.histories.get(pair) ?? (await buildPairHistory(pair, this.read(cache, records), signal));
+    cache.histories.delete(pair);
+    cache.histories.set(pair, history);
+    if (cache.histories.size > MAX_CACHED_PAIRS) cache.histories.delete(cache.histories.keys().next().value as string);
+    cache.members ??= await readMemberChanges(this.store, cluster, records.map(({ round }) => round).reverse(), signal);
+    return { ...history, members: { changes: cache.members, unknown: [] } };
+  }
+
+  private selectCache(cluster: string, records: readonly FinishedRound[]): Cache {
+    const version = records.map(({ round }) => round).join();
+    if (this.cache?.cluster === cluster && this.cache.version === version) return this.cache;
+    const cache: Cache = { cluster, version, sums: new Map(), sumBytes: 0, histories: new Map() };
+    for (const { key } of records) {
+      const round = this.cache?.sums.get(key);
+      if (round) addSums(cache, key, round);
     }
-    const text = await store.signal(key);
-    const result = text === undefined ? undefined : (JSON.parse(text) as PublishedSignal);
-    if (!result || result.vector || result.implausible) continue;
-    yield {
-      timeMs: finishedAtMs,
-      result,
-      isRobust: result.robust !== undefined,
-      omitsFailedLatencies: result.latency_of === 'successes',
+    return (this.cache = cache);
+  }
+
+  /** Yields the usable rounds one at a time, because each may be large. A damaged round is undefined. */
+  private async *read(cache: Cache, records: readonly FinishedRound[]): AsyncGenerator<HistorySource | undefined> {
+    let previous: PoolableRound | undefined;
+    for (const { key, finishedAtMs } of records) {
+      const round = cache.sums.get(key) ?? parseSums(await this.store.summaries.read(key), previous);
+      if (round === 'damaged') yield undefined;
+      else if (round) yield (previous = addSums(cache, key, round));
+      else yield* parseResult(await this.store.signal(key), finishedAtMs);
+    }
+  }
+}
+
+function addSums(cache: Cache, key: string, round: PoolableRound): PoolableRound {
+  if (!cache.sums.has(key) && cache.sumBytes + countBytes(round) <= MAX_CACHED_SUM_BYTES) {
+    cache.sums.set(key, round);
+    cache.sumBytes += countBytes(round);
+  }
+  return round;
+}
+
+/**
+ * Returns undefined if the summary has no sums.
+ * @param previous The round that was read before. It usually has the same layout, which the two then share.
+ */
+function parseSums(
+  text: string | undefined,
+  previous: PoolableRound | undefined,
+): PoolableRound | 'damaged' | undefined {
+  if (text === undefined || text === NO_SUMMARY) return undefined;
+  try {
+    const { poolable } = JSON.parse(text) as StoredSummary;
+    if (!poolable) return undefined;
+    const { layout, source } = poolable;
+    if (source.sums.length !== layout.keys.length * layout.fields.length) return 'damaged';
+    return {
+      ...poolable,
+      layout: previous && JSON.stringify(previous.layout) === JSON.stringify(layout) ? previous.layout : layout,
+      source: { ...source, sums: Float64Array.from(source.sums) },
     };
+  } catch {
+    return 'damaged';
+  }
+}
+
+/** Returns nothing for a round without model–task pairs, and undefined for a damaged one. */
+function parseResult(text: string | undefined, timeMs: number): (HistorySource | undefined)[] {
+  if (text === undefined) return [];
+  try {
+    const result = JSON.parse(text) as PublishedSignal;
+    if (result.vector || result.implausible) return [];
+    const omitsFailedLatencies = result.latency_of === 'successes';
+    return [{ timeMs, result, isRobust: result.robust !== undefined, omitsFailedLatencies }];
+  } catch {
+    return [undefined];
   }
 }

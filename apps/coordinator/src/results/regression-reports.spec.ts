@@ -15,7 +15,7 @@ describe('when the checkpoint cannot be written', () => {
 
   it('serves the report while the task retries the write', async () => {
     const checkpoint = { round: 1 };
-    const updated = { done: true, value: { report: { rounds: [1] }, checkpoint } };
+    const updated = { done: true, value: { report: { rounds: [1], regressions: [] }, checkpoint } };
     jest.spyOn(RegressionFollower.prototype, 'update').mockReturnValue({ next: () => updated } as never);
     const fault = new Error('the database is read-only');
     const writeCheckpoint = jest.fn().mockRejectedValue(fault);

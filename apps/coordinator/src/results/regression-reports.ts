@@ -2,7 +2,7 @@
 import { type FleetRegressions } from '@secagg/coordinator-api';
 import { failureFields, type Part } from '@secagg/host';
 import { roundKey } from '@secagg/protocol';
-import { RegressionFollower, type RoundSummary } from '@secagg/regressions';
+import { addMemberChanges, RegressionFollower, type RoundSummary } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type StoredRound } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
@@ -10,6 +10,7 @@ import { type RuntimeState } from '../state/runtime-state';
 import { isUnavailable } from '../store/store-failures';
 import { NO_SUMMARY } from '../store/summary-store';
 import { TASKS } from '../tasks';
+import { readMemberChanges } from './member-changes';
 import { recoverSummary, runSteps, type StoredSummary } from './round-summaries';
 
 type LoadedSummary = StoredSummary | 'unavailable' | 'unusable';
@@ -110,6 +111,10 @@ export class RegressionReports implements Part {
     const updated = await runSteps(follower.update(listUsable(summaries)), signal);
     const unavailable = rounds.filter((round) => summaries.get(round) === 'unavailable');
     const report = { ...updated.report, unavailable_rounds: unavailable };
+    if (report.regressions.length > 0) {
+      const changes = await readMemberChanges(this.runtime.store, cluster, rounds, signal);
+      report.regressions = addMemberChanges(report.regressions, changes);
+    }
     this.cached.set(cluster, { follower, summaries, report });
     const { checkpoint } = updated;
     if (checkpoint) {

@@ -1,6 +1,7 @@
 /** Creates the parts that advance a round after its announcement, and that store and serve its result. */
 import { isFinalPhase } from '@secagg/schema/internal';
 import { EvidenceRecorder } from '../rounds/misbehaviour';
+import { PairHistories } from '../results/history';
 import { RegressionReports } from '../results/regression-reports';
 import { ProofSource, ViewSource } from '../rounds/proofs';
 import { RoundLister, ServedSignals } from '../results/results';
@@ -13,7 +14,7 @@ import { type SharedParts } from './shared-parts';
 
 export interface RoundParts extends Pick<
   RouteParts,
-  'finisher' | 'misbehaviour' | 'proofs' | 'refreshScores' | 'regressions' | 'rounds' | 'served' | 'views'
+  'finisher' | 'histories' | 'misbehaviour' | 'proofs' | 'refreshScores' | 'regressions' | 'rounds' | 'served' | 'views'
 > {
   readonly driver: RoundDriver;
 }
@@ -39,6 +40,7 @@ export function createRoundParts({ runtime, presence, scores, logger, metrics, o
     refreshScores,
     finisher,
     views: createViewSource(runtime),
+    histories: new PairHistories(runtime.store),
     served: new ServedSignals(runtime, metrics),
     proofs: new ProofSource(runtime),
     rounds: new RoundLister(runtime),

@@ -22,6 +22,7 @@ export function createFeatureHost<Jobs>(router: RouterParts, feature: string): F
     environment: router.environment,
     totals: createTotalStore(router),
     listMissedRounds: () => [...router.roundFeed.missed],
+    listMemberChanges: () => router.roundMembers.getHistory().changes,
     listModels: () => router.values.listModels(),
     hasSignedPairs: () => router.periods.pairs !== undefined,
   };

@@ -9,6 +9,7 @@ import { assertSecaggError } from '../connection/coordinator-contact';
 import { type StoredVectorResult } from '../store/router/vector-results';
 import { updateBudgetGauges } from './budget';
 import { type OutcomeWait } from './outcome-wait';
+import { findRouters } from './round-members';
 import { type RouterParts } from './router-parts';
 import { buildVectorResult } from './vector-rounds';
 
@@ -17,6 +18,8 @@ export interface Result {
   readonly published: PublishedSignal;
   /** The evidence that this round provides for priors. */
   readonly known: KnownRound | undefined;
+  /** The ids of the round's participants, if they are known without a request. */
+  readonly routers: readonly string[] | undefined;
   /** Present for a vector round. */
   readonly vector: StoredVectorResult | undefined;
 }
@@ -43,23 +46,25 @@ export function buildResult(router: RouterParts, opened: OpenedSums, { isOurs, i
   const { start_ms: startMs, round_time_ms: endMs } = opened.round.config;
   const period = startMs === undefined ? undefined : { startMs, endMs };
   const absence = isForgotten ? 'other_copy' : left_out?.find((entry) => entry.router === router.config.id)?.reason;
-  return { opened, published, known: evidence && { ...evidence, isOurs, period, ...(absence && { absence }) }, vector };
+  const known: Result['known'] = evidence && { ...evidence, isOurs, period, ...(absence && { absence }) };
+  return { opened, published, known, routers: findRouters(opened, participants), vector };
 }
 
 /** Stores a result. Call this inside the transaction that settles the round. */
-export function storeResult({ store, now }: RouterParts, { opened, published, known, vector }: Result): void {
+export function storeResult({ store, now }: RouterParts, { opened, published, known, routers, vector }: Result): void {
   const { config } = opened.round;
   store.aggregates.put(config.cluster, config, addBounds(omitWatchKeys(published), config.layout));
-  if (known) store.history.put(known, now());
+  if (known) store.history.put(known, now(), routers);
   if (vector) store.vectorResults.put(config.cluster, vector);
 }
 
 export function announceResult(
   router: RouterParts,
-  { opened, published: { implausible }, known, vector }: Result,
+  { opened, published: { implausible }, known, routers, vector }: Result,
 ): void {
   const { cluster, round, round_time_ms: announcedMs } = opened.round.config;
   if (known) {
+    router.roundMembers.learn(opened, known.isOurs, routers);
     router.roundFeed.learn(known);
     router.exposure.recordResult(
       opened.round.config,

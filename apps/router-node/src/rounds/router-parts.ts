@@ -15,6 +15,7 @@ import { type ResultSchedule } from './result-schedule';
 import { type Exposure } from './exposure';
 import { type PeriodService } from './period-service';
 import { type RoundFeed } from './round-feed';
+import { type RoundMembers } from './round-members';
 import { type TrialService } from './trial-service';
 import { type VectorService } from './vector-service';
 
@@ -34,6 +35,7 @@ export interface RouterParts extends Node, IngestParts {
   readonly names: Names;
   readonly reports: Reports;
   readonly roundFeed: RoundFeed;
+  readonly roundMembers: RoundMembers;
   /** The waits for an attested outcome that have a long poll in progress. */
   readonly outcomePolls: Set<object>;
   readonly exposure: Exposure;

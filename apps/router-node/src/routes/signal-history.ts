@@ -1,33 +1,38 @@
 import { buildPairHistory, type HistorySource, pairHistorySchema } from '@secagg/coordinator-api';
 import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
+import { type KnownRound } from '@secagg/node-feature/core-types';
 import { describePairParameter, omitsFailedLatencies } from '@secagg/schema/internal';
 import { type RouterParts } from '../rounds/router-parts';
 import { type RoundHistory } from '../store/router/round-history';
 
-export const getSignalHistory = ({ store, config }: RouterParts): Operation =>
+export const getSignalHistory = ({ store, config, roundMembers }: RouterParts): Operation =>
   defineOperation({
     id: 'get-signal-history',
     path: '/v1/signal/history',
     summary: "Returns the fleet's measures of one model–task pair over the verified rounds that this node retains",
     query: { pair: describePairParameter() },
     replies: { 200: describeReply(json(pairHistorySchema), 'The history') },
-    handle: async ({ query: { pair }, signal }) =>
-      jsonReply(await buildPairHistory(pair, readHistory(store.history, config.cluster), signal)),
+    async handle({ query: { pair }, signal }) {
+      const history = await buildPairHistory(pair, readHistory(store.history, config.cluster), signal);
+      return jsonReply({ ...history, members: roundMembers.getHistory() });
+    },
   });
 
 /** Reads one round at a time, because this thread also receives the gateway's reports. */
-function* readHistory(history: RoundHistory, cluster: string): Generator<HistorySource> {
+function* readHistory(history: RoundHistory, cluster: string): Generator<HistorySource | undefined> {
   for (const number of history.list(cluster)) {
-    const round = history.get(cluster, number);
-    if (!round) continue;
-    const { source, layout, timeMs } = round;
-    yield source.kind === 'sums'
-      ? { ...round, source }
-      : {
-          timeMs,
-          result: { signal: { reward_signals: source.signals }, details: source.details },
-          isRobust: true,
-          omitsFailedLatencies: omitsFailedLatencies(layout.fields),
-        };
+    const round = history.getUnlessDamaged(cluster, number);
+    if (round) yield round === 'damaged' ? undefined : toSource(round);
   }
+}
+
+function toSource(round: KnownRound): HistorySource {
+  const { source, layout, timeMs } = round;
+  if (source.kind === 'sums') return { ...round, source };
+  return {
+    timeMs,
+    result: { signal: { reward_signals: source.signals }, details: source.details },
+    isRobust: true,
+    omitsFailedLatencies: omitsFailedLatencies(layout.fields),
+  };
 }

@@ -38,6 +38,7 @@ export function createRoles(node: Node, { seats }: Stores, router: RouterParts):
     (signal) => new Enrolment(node).run(signal),
     (signal) => pollPlan(router, signal),
     (signal) => router.budgetForecast.poll(signal),
+    (signal) => router.roundMembers.run(signal),
     (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),
   ];
   return { freshness, participant, member, committee, loops };

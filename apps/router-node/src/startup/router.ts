@@ -14,6 +14,7 @@ import { Exposure } from '../rounds/exposure';
 import { PeriodService } from '../rounds/period-service';
 import { ResultSchedule } from '../rounds/result-schedule';
 import { RoundFeed } from '../rounds/round-feed';
+import { RoundMembers } from '../rounds/round-members';
 import { type RouterParts } from '../rounds/router-parts';
 import { TrialService } from '../rounds/trial-service';
 import { BudgetForecast } from '../rounds/budget-forecast';
@@ -57,6 +58,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     periods,
     trial,
     roundFeed,
+    roundMembers: new RoundMembers(node, store),
     outcomePolls: new Set(),
     names: createNames(node.aliases, config, mayDetect),
     exposure: new Exposure(node),

@@ -66,6 +66,7 @@ function start({ cluster = 'a', missed = [] as number[] } = {}) {
     tasks: createTasks(),
     metrics,
     warnings: { raise: jest.fn(), addDetector: (check) => checks.push(check) },
+    listMemberChanges: () => [],
     listModels: () => new Set(),
     listMissedRounds: () => missed,
   });

@@ -12,6 +12,7 @@ import { EpochManager } from '../../src/committee/epochs';
 import { FleetTracker } from '../../src/connection/fleet-tracker';
 import { Enrolment } from '../../src/fleet/enrolment';
 import { RoundFeed } from '../../src/rounds/round-feed';
+import { RoundHistory } from '../../src/store/router/round-history';
 import { TASKS } from '../../src/tasks';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
@@ -158,6 +159,12 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
   },
   async claim_settlement() {
     const node = await withJob('settleClaim')();
+    await publishRound(node);
+    return node;
+  },
+  async round_members() {
+    breakMethod(RoundHistory.prototype, 'setRouters');
+    const node = await startNode();
     await publishRound(node);
     return node;
   },

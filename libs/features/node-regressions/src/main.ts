@@ -4,6 +4,7 @@ import { fleetRegressionsSchema } from '@secagg/coordinator-api';
 import { defineOperation, describeReply, json, jsonReply } from '@secagg/http';
 import { type Feature, type FeatureHost } from '@secagg/node-feature/main';
 import {
+  addMemberChanges,
   type FollowedReport,
   getRegressionStatus,
   listHistoryConditions,
@@ -22,7 +23,7 @@ const TASK = {
 
 type Host = Pick<
   FeatureHost<{ readonly cluster: string }, RegressionJobs>,
-  'config' | 'jobs' | 'metrics' | 'tasks' | 'warnings' | 'listMissedRounds' | 'listModels'
+  'config' | 'jobs' | 'metrics' | 'tasks' | 'warnings' | 'listMissedRounds' | 'listMemberChanges' | 'listModels'
 >;
 
 export interface RegressionFeature extends Feature {
@@ -83,10 +84,14 @@ class ReportCache {
 
   get(): FleetRegressions | undefined {
     if (!this.report) return undefined;
-    const { rounds } = this.report;
+    const { rounds, regressions } = this.report;
     const oldest = rounds.at(-RETAINED_ROUNDS) ?? 0;
     const missed = this.host.listMissedRounds().filter((round) => round > oldest && !rounds.includes(round));
-    return { ...this.report, unavailable_rounds: missed.sort((a, b) => a - b) };
+    return {
+      ...this.report,
+      regressions: regressions.length > 0 ? addMemberChanges(regressions, this.host.listMemberChanges()) : [],
+      unavailable_rounds: missed.sort((a, b) => a - b),
+    };
   }
 
   /** The rounds that arrive during an update share the next update. */

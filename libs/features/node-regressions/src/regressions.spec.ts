@@ -7,6 +7,7 @@ import { removeDirectory } from '@secagg/test-support/platform';
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { Database } from '@secagg/journal/sqlite';
+import { type MemberChange } from '@secagg/schema/internal';
 import { createMetrics } from '@secagg/metrics';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { defaultFields } from '@secagg/schema';
@@ -23,6 +24,7 @@ const layout = { keys: ['a:chat', 'b:chat', 'c:chat'], fields: defaultFields() }
 let directory: string;
 let database: Database;
 let rounds: KnownRound[];
+let memberChanges: MemberChange[];
 let missed: number[];
 let listWarnings: () => readonly Condition[];
 let feature: RegressionFeature;
@@ -48,6 +50,7 @@ function start(cluster: string = CLUSTER): void {
     metrics: createMetrics({ app: 'router-node', processMetrics: false }),
     warnings: { raise: jest.fn(), addDetector: (check) => (listWarnings = check) },
     listMissedRounds: () => missed,
+    listMemberChanges: () => memberChanges,
     listModels: () => new Set(),
   });
 }
@@ -72,6 +75,7 @@ beforeEach(() => {
   database = Database.open(join(directory, 'observations.db'), [{ number: 1, sql: TABLES }]);
   rounds = [];
   missed = [];
+  memberChanges = [];
   start();
 });
 
@@ -89,6 +93,11 @@ describe("when a model's success rate has dropped", () => {
 
   it('reports only that model', () => {
     expect(feature.getReport()?.regressions).toMatchObject([{ model: 'a' }]);
+  });
+
+  it('adds a change of the members that the node learns later', () => {
+    memberChanges = [{ time: new Date(21 * 86_400_000).toISOString(), began: 1, stopped: 1 }];
+    expect(feature.getReport()?.regressions).toMatchObject([{ model: 'a', members_changed: memberChanges[0] }]);
   });
 
   it("lists the regression before the core's problems", () => {

@@ -13,6 +13,7 @@ import { type PriorOptions } from '@secagg/priors';
 import { type TrialDraw, type TrialRequest } from '@secagg/priors/internal';
 import { type CountedRound, type RandomBytes } from '@secagg/schema';
 import { type Logger } from 'pino';
+import { type MemberChange } from '@secagg/schema/internal';
 import { type KnownRound, type RankingNote } from './core-types';
 
 /** `Summary` is what the feature's worker part returns from `summarise`. */
@@ -71,6 +72,8 @@ export interface FeatureHost<Settings, Jobs> {
   readonly waitForFleet: (signal: AbortSignal) => Promise<string>;
   /** Lists recent rounds that the coordinator reports as published, but that the features did not receive. */
   readonly listMissedRounds: () => number[];
+  /** Lists the times at which members began or stopped contributing to the retained rounds. */
+  readonly listMemberChanges: () => readonly MemberChange[];
   /** Returns the models of the announced or planned catalogue. */
   readonly listModels: () => Set<string>;
   /** Returns true if rounds match reported names against signed lists. Features still see the reported names. */

@@ -1,37 +1,42 @@
 /** The sentences that the pages, `secagg status` and the demo share. */
-import { type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { type MemberChange, type Regression, type RegressionReport } from '@secagg/schema/internal';
 
-const LABELS = {
+export const MEASURE_NOUNS = {
   comparison: 'net win rate',
   quality: 'quality score',
   success: 'success rate',
   latency: 'mean latency',
 };
 
-export const MAX_SMALL_FLEET = 10;
-/** If a week is needed to detect this loss, one round cannot show an outage of 10 points. */
-const NOISY_LOSS_POINTS = 3;
-export const SMALL_FLEET_ADVICE =
-  'In a fleet of this size, noise can hide short outages; fewer tasks help, and daily rounds help with lasting losses.';
+const countMembers = (count: number): string => `${count} ${count === 1 ? 'member' : 'members'}`;
+
+/** Returns a clause such as "1 member began and 2 stopped contributing". */
+export function describeMemberChange({ began, stopped }: MemberChange): string {
+  if (began === 0) return `${countMembers(stopped)} stopped contributing`;
+  return `${countMembers(began)} began${stopped > 0 ? ` and ${stopped} stopped` : ''} contributing`;
+}
+
+function describeMembers({ members_changed: members, participants_changed: participants }: Regression): string {
+  if (members)
+    return `; the members may be the cause, because ${describeMemberChange(members)} on ${members.time.slice(0, 10)}`;
+  return participants ? `, when the participants changed from ${participants.before} to ${participants.after}` : '';
+}
 
 /** Describes a regression in one sentence. */
 export function describeRegression(regression: Regression): string {
-  const { model, task, measure, relative_to, start, change, stale, participants_changed: participants } = regression;
+  const { model, task, measure, relative_to, start, change, stale } = regression;
   const { value, low, high } = change;
   const format = (amount: number): string =>
     measure === 'latency'
       ? amount.toFixed(Math.abs(value) < 0.1 ? 3 : 2)
       : (100 * amount).toFixed(Math.abs(value) < 0.01 ? 2 : 1);
-  const subject = `The ${LABELS[measure]} of ${model}${task === null ? '' : ` on ${task}`}`;
+  const subject = `The ${MEASURE_NOUNS[measure]} of ${model}${task === null ? '' : ` on ${task}`}`;
   const amount = `${format(Math.abs(value))} ${measure === 'latency' ? 's' : 'points'}`;
   const rival = measure === 'comparison' ? ` relative to ${relative_to ?? 'the other watched models'}` : '';
   const interval = (value < 0 ? [-high, -low] : [low, high]).map(format).join(' to ');
   const since = `with an estimated start in round ${start.round} on ${start.time.slice(0, 10)}`;
-  const cause = participants
-    ? `, when the participants changed from ${participants.before} to ${participants.after}`
-    : '';
   const note = stale ? ', but recent rounds have too little data to confirm this' : '';
-  return `${subject} ${value < 0 ? 'fell' : 'rose'} by ${amount}${rival} (95% interval: ${interval}), ${since}${cause}${note}.`;
+  return `${subject} ${value < 0 ? 'fell' : 'rose'} by ${amount}${rival} (95% interval: ${interval}), ${since}${describeMembers(regression)}${note}.`;
 }
 
 /** Describes each collapse of a model's traffic in one sentence. */
@@ -41,19 +46,3 @@ export const describeCollapses = ({ collapsed_traffic: collapses = [] }: Regress
       `The traffic of ${model} collapsed from usually over ${usual} requests a round to at most ${max}, starting in ` +
       `round ${start.round} on ${start.time.slice(0, 10)}, so an outage may not show in its success rate.`,
   );
-
-/** States what the fleet can detect, or why it cannot detect anything yet. */
-export function describeDetection({ baseline, latest, models, detectable_loss: loss }: RegressionReport): string {
-  if (!baseline.complete)
-    return `The baseline is incomplete: detection needs ${baseline.required_rounds} rounds, and has ${baseline.rounds}.`;
-  const isNoisy = (latest?.participants ?? 0) <= MAX_SMALL_FLEET && (!loss || loss.points > NOISY_LOSS_POINTS);
-  const advice = isNoisy && loss?.measure !== 'comparison' ? ` ${SMALL_FLEET_ADVICE}` : '';
-  if (!loss) return `Recent rounds have too little data to detect a new loss within a week.${advice}`;
-  const unit =
-    loss.measure === 'comparison' ? "a watched model's correct answers" : `a typical model's ${LABELS[loss.measure]}`;
-  const note =
-    loss.measure !== 'comparison' && models.some(({ watched }) => watched)
-      ? ` Comparisons cannot detect a new loss yet: they need ${baseline.required_rounds} rounds with enough data.`
-      : '';
-  return `Within a week, this fleet can detect a loss of about ${loss.points} ${loss.points === 1 ? 'point' : 'points'} in ${unit}.${note}${advice}`;
-}

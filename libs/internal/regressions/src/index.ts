@@ -1,11 +1,13 @@
 /** Detects models that became worse, from published rounds alone (docs/features/regressions-study.md). */
+export { describeCollapses, describeMemberChange, describeRegression } from './describe';
+export { describeDetection, describeModelLimits, MAX_SMALL_FLEET, SMALL_FLEET_ADVICE } from './describe-limits';
 export {
-  describeCollapses,
-  describeDetection,
-  MAX_SMALL_FLEET,
-  SMALL_FLEET_ADVICE,
-  describeRegression,
-} from './describe';
+  addMemberChanges,
+  buildMemberHistory,
+  findNearbyChange,
+  MemberTracker,
+  type RoundParticipants,
+} from './member-changes';
 export { ASSUMED_DAILY_REQUESTS, estimateDetection } from './plan';
 export { type FollowedReport, RegressionFollower, summariseWithinLimit } from './follower';
 export { getRegressionStatus, listHistoryConditions, listRegressionConditions } from './problems';

@@ -2,7 +2,8 @@
 import { type Actor, type Condition } from '@secagg/conditions';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { historyIncomplete, modelRegressed, trafficCollapsed } from './conditions';
-import { describeCollapses, describeDetection, describeRegression } from './describe';
+import { describeCollapses, describeRegression } from './describe';
+import { describeDetection } from './describe-limits';
 import { type FollowedReport, MAX_TESTED_KEYS } from './follower';
 
 const MAX_LISTED_REGRESSIONS = 10;

@@ -6,6 +6,7 @@ import { countPublished, type PublishedSignal } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type ResultRound, type SummedRound } from '@secagg/priors';
+import { type RoundParticipants } from '@secagg/regressions';
 import { type CountedRound, type RoundConfig, SecaggError } from '@secagg/schema';
 import { TOTALS } from '@secagg/schema/internal';
 import { DAY_MS, MAX_ROUNDS } from '../retention-limits';
@@ -16,6 +17,8 @@ const RETENTION_DAYS = 30;
 
 interface Stored {
   readonly participants: number;
+  /** The ids of the participants. Absent if they are unknown, as in the rounds that an earlier release stored. */
+  readonly routers?: readonly string[];
   readonly isOurs: boolean;
   readonly absence?: KnownRound['absence'];
   readonly period?: KnownRound['period'];
@@ -31,10 +34,11 @@ export class RoundHistory {
   constructor(private readonly database: Database) {}
 
   /** Stores a round, in the transaction that records its result. */
-  put(round: KnownRound, nowMs: number): void {
+  put(round: KnownRound, nowMs: number, routers?: readonly string[]): void {
     const { cluster, source, layout, participants, isOurs, absence, period, epsilon, drawnEpsilon } = round;
     const stored: Stored = {
       participants,
+      routers,
       isOurs,
       absence,
       period,
@@ -58,6 +62,24 @@ export class RoundHistory {
     const row = { cluster, round: round.round, round_time_ms: round.timeMs, of_use: Number(round.isOfUse), bytes };
     this.database.insert('round_history', { ...row, body, sums }, 'ON CONFLICT DO NOTHING');
     this.prune(cluster, nowMs);
+  }
+
+  /** Adds the ids of the participants to a stored round. */
+  setRouters(cluster: string, round: number, routers: readonly string[]): void {
+    const list = JSON.stringify(routers);
+    const sql = `UPDATE round_history SET body = json_set(body, '$.routers', json(?)), bytes = bytes + ?
+      WHERE cluster = ? AND round = ?`;
+    this.database.run(sql, list, list.length, cluster, round);
+  }
+
+  /** Returns the participants of each readable round, oldest first. */
+  listParticipants(cluster: string): RoundParticipants[] {
+    const sql = `SELECT round_time_ms, json_extract(body, '$.participants', '$.routers') FROM round_history
+      WHERE cluster = ? AND json_valid(body) ORDER BY round_time_ms, round`;
+    return this.database.all(sql, cluster).flatMap(([timeMs, fields]) => {
+      const [count, routers] = JSON.parse(fields as string) as [number | null, string[] | null];
+      return count === null ? [] : { timeMs: timeMs as number, count, routers: routers ?? undefined };
+    });
   }
 
   /** Returns the round numbers, latest first. */
@@ -87,30 +109,24 @@ export class RoundHistory {
   }
 
   get(cluster: string, round: number): KnownRound | undefined {
-    const row = this.database.get(
-      'SELECT round_time_ms, of_use, body, sums FROM round_history WHERE cluster = ? AND round = ?',
-      cluster,
-      round,
-    );
-    if (!row) return undefined;
-    const [timeMs, ofUse, body, sums] = row;
-    const { result, noiseVariance = 0, noiseByKey, ...stored } = JSON.parse(body as string) as Stored;
-    return {
-      cluster,
-      round,
-      timeMs: timeMs as number,
-      isOfUse: ofUse === 1,
-      ...stored,
-      source: result
-        ? { kind: 'result', ...result }
-        : {
-            kind: 'sums',
-            layout: stored.layout,
-            sums: toFloats(sums as Uint8Array),
-            noiseVariance,
-            ...(noiseByKey && { noiseByKey }),
-          },
-    };
+    const row = this.readRow(cluster, round);
+    return row && parseRound(cluster, round, row);
+  }
+
+  /** Like {@link get}, but throws only if the database fails. */
+  getUnlessDamaged(cluster: string, round: number): KnownRound | 'damaged' | undefined {
+    const row = this.readRow(cluster, round);
+    try {
+      const known = row && parseRound(cluster, round, row);
+      return known && !Array.isArray(known.layout.fields) ? 'damaged' : known;
+    } catch {
+      return 'damaged';
+    }
+  }
+
+  private readRow(cluster: string, round: number): readonly unknown[] | undefined {
+    const sql = 'SELECT round_time_ms, of_use, body, sums FROM round_history WHERE cluster = ? AND round = ?';
+    return this.database.get(sql, cluster, round);
   }
 
   private prune(cluster: string, nowMs: number): void {
@@ -135,6 +151,26 @@ export class RoundHistory {
         this.database.run('DELETE FROM round_history WHERE cluster = ? AND round = ?', cluster, round);
     });
   }
+}
+
+function parseRound(cluster: string, round: number, [timeMs, ofUse, body, sums]: readonly unknown[]): KnownRound {
+  const { result, noiseVariance = 0, noiseByKey, routers: _routers, ...stored } = JSON.parse(body as string) as Stored;
+  return {
+    cluster,
+    round,
+    timeMs: timeMs as number,
+    isOfUse: ofUse === 1,
+    ...stored,
+    source: result
+      ? { kind: 'result', ...result }
+      : {
+          kind: 'sums',
+          layout: stored.layout,
+          sums: toFloats(sums as Uint8Array),
+          noiseVariance,
+          ...(noiseByKey && { noiseByKey }),
+        },
+  };
 }
 
 /** Copies the bytes first, because the database's buffer may not be aligned for a Float64Array. */

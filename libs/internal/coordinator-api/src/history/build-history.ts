@@ -12,7 +12,7 @@ import {
   type Measurement,
   measuresOnlySuccesses,
   type PairValues,
-  selectPair,
+  readPair,
 } from './pair-rounds';
 import {
   HISTORY_QUANTITIES,
@@ -30,7 +30,7 @@ const PRECISE_RATE_MARGIN = 0.02;
 const PRECISE_RELATIVE_MARGIN = 0.1;
 /** This share of single rounds must be precise. A gap in every night, or one round in four, would fragment the line. */
 const PRECISE_SHARE = 0.8;
-/** Days are mostly noise if they have no value, or if the margin of a rate exceeds ten points. */
+/** Days are mostly noise if they have no value or only a lower bound, or if the margin of a rate exceeds ten points. */
 const USABLE_RATE_MARGIN = 0.1;
 
 type DecodedGroup = TimeGroup<HistorySource> & PairValues;
@@ -41,12 +41,12 @@ const toTime = (ms: number): string => new Date(ms).toISOString();
 
 /**
  * Reads or decodes one round or one point at a time, and lets the service handle other requests in between.
- * @param sources the retained rounds, latest first
+ * @param sources the retained rounds, with undefined for one that cannot be read
  * @throws SecaggError `unavailable` if `signal` aborts
  */
 export async function buildPairHistory(
   pair: string,
-  sources: Iterable<HistorySource> | AsyncIterable<HistorySource>,
+  sources: Iterable<HistorySource | undefined> | AsyncIterable<HistorySource | undefined>,
   signal: AbortSignal,
 ): Promise<PairHistory> {
   const pause = async (): Promise<void> => {
@@ -54,11 +54,15 @@ export async function buildPairHistory(
     if (signal.aborted) throw new SecaggError('unavailable', 'the request was cancelled, or the service is stopping');
   };
   const rounds: HistorySource[] = [];
+  let unreadable = 0;
   for await (const source of sources) {
-    rounds.push(selectPair(source, pair));
+    const round = source && readPair(source, pair);
+    if (round) rounds.push(round);
+    else unreadable += 1;
     await pause();
   }
-  if (rounds.length === 0) return { pair, measures: {} };
+  const header = { pair, ...(unreadable > 0 && { unreadable_rounds: unreadable }) };
+  if (rounds.length === 0) return { ...header, measures: {} };
   const [latest] = rounds.sort((a, b) => b.timeMs - a.timeMs);
   let different: HistorySource | undefined;
   for (let i = 1; i < rounds.length && !different; i++) {
@@ -82,7 +86,7 @@ export async function buildPairHistory(
     return history.points.some(({ estimate }) => estimate) ? [[quantity, history] as const] : [];
   });
   return {
-    pair,
+    ...header,
     retained: { rounds: rounds.length, from: toTime(rounds[rounds.length - 1].timeMs), to: toTime(latest.timeMs) },
     ...(different && { other_settings_until: toTime(different.timeMs) }),
     measures: Object.fromEntries(measures),
@@ -107,8 +111,8 @@ function isPrecise(quantity: HistoryQuantity, { shown, error = Infinity }: Measu
   return shown.high < Infinity && 2 * error <= limit;
 }
 
-const isUsable = (quantity: HistoryQuantity, { error = 0 }: Measurement): boolean =>
-  !isRate(quantity) || 2 * error <= USABLE_RATE_MARGIN;
+const isUsable = (quantity: HistoryQuantity, { shown, error = 0 }: Measurement): boolean =>
+  isRate(quantity) ? 2 * error <= USABLE_RATE_MARGIN : shown.high < Infinity;
 
 /**
  * Selects the shortest step at which enough points are clear, or else the longest. It ignores the times at which
@@ -116,8 +120,13 @@ const isUsable = (quantity: HistoryQuantity, { error = 0 }: Measurement): boolea
  */
 function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
   const steps = Object.keys(groups) as Step[];
+  // Single rounds would show mostly the daily peaks.
+  if (quantity === 'total_samples' && groups.day) return 'day';
+  const countValues = (step: Step): number => groups[step]?.filter(({ values }) => values[quantity]).length ?? 0;
+  // A single weekly point shows no history.
+  if (countValues('week') === 1 && countValues('day') > 1) steps.pop();
   // A week adds the noise of all its rounds, so it can withhold a value that one of its days has.
-  while (steps.length > 1 && !groups[steps[steps.length - 1]]?.some(({ values }) => values[quantity])) steps.pop();
+  while (steps.length > 1 && countValues(steps[steps.length - 1]) === 0) steps.pop();
   const longest = steps[steps.length - 1];
   const measured = groups[longest]?.filter(({ values }) => values[quantity]) ?? [];
   const isRelevant = ({ rounds, toMs }: DecodedGroup): boolean =>
@@ -147,9 +156,10 @@ function hasPreciseRounds(
 function buildMeasure(groups: Groups, quantity: HistoryQuantity, afterMs: number): MeasureHistory {
   const step = selectStep(groups, quantity);
   const points = (groups[step] ?? []).map(({ fromMs, toMs, rounds, latestMs = fromMs, values }): HistoryPoint => {
-    const shown = latestMs > afterMs ? values[quantity]?.shown : undefined;
+    const measured = latestMs > afterMs ? values[quantity] : undefined;
     const point = { from: toTime(fromMs), to: toTime(toMs), rounds };
-    if (!shown) return point;
+    if (!measured) return point;
+    const { shown, error } = measured;
     // A total would fall in every day that lacks a round.
     const divisor = quantity === 'total_samples' ? rounds : 1;
     const estimate = {
@@ -157,6 +167,7 @@ function buildMeasure(groups: Groups, quantity: HistoryQuantity, afterMs: number
       low: shown.low / divisor,
       high: shown.high === Infinity ? null : shown.high / divisor,
       ...(shown.error !== undefined && { error: shown.error / divisor }),
+      ...(error !== undefined && { total_error: error / divisor }),
       ...(shown.unlimited !== undefined && { unlimited: shown.unlimited }),
     };
     return { ...point, estimate };

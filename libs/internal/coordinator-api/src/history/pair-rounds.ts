@@ -45,7 +45,7 @@ export const measuresOnlySuccesses = (round: HistorySource): boolean =>
   isPoolable(round) ? omitsFailedLatencies(round.layout.fields) : round.omitsFailedLatencies;
 
 /** Removes all other pairs, and also this one if it remained encrypted. */
-export function selectPair(round: HistorySource, key: string): HistorySource {
+function selectPair(round: HistorySource, key: string): HistorySource {
   if (!isPoolable(round)) {
     const select = <Value>(all: Readonly<Record<string, Value>>): Record<string, Value> =>
       Object.hasOwn(all, key) ? { [key]: all[key] } : {};
@@ -66,6 +66,24 @@ export function selectPair(round: HistorySource, key: string): HistorySource {
     source: { kind: 'sums', sums, noiseVariance: source.noiseVariance },
   };
 }
+
+/** Like {@link selectPair}, but returns undefined if the stored round is damaged. */
+export function readPair(round: HistorySource, key: string): HistorySource | undefined {
+  try {
+    const selected = selectPair(round, key);
+    if (!isPoolable(selected)) decodePair([selected], key);
+    else if (!hasValidSums(selected)) return undefined;
+    return Number.isNaN(new Date(selected.timeMs ?? NaN).getTime()) ? undefined : selected;
+  } catch {
+    return undefined;
+  }
+}
+
+const hasValidSums = ({ layout, source }: PoolableRound): boolean =>
+  layout.fields.length > 0 &&
+  layout.fields.every(({ name, scale }) => typeof name === 'string' && scale > 0) &&
+  Array.from(source.sums).every((sum) => Math.abs(sum) <= Number.MAX_SAFE_INTEGER) &&
+  source.noiseVariance >= 0;
 
 /** With the unit `router`, a noisy latency would remove the whole pair, which only consumers of a signal need. */
 const privacy = { unit: 'request' };

@@ -1,4 +1,5 @@
 /** The history of one model–task pair, as served by both the coordinator and the node. */
+import { memberHistorySchema } from '@secagg/schema/internal';
 import * as z from 'zod';
 
 export const HISTORY_QUANTITIES = [
@@ -24,6 +25,10 @@ const pointSchema = z.object({
       low: z.number(),
       high: z.number().nullable().describe('Null if only the lower bound is known.'),
       error: z.number().optional().describe('One standard error, if the interval is symmetric.'),
+      total_error: z
+        .number()
+        .optional()
+        .describe("One standard error from noise and sampling, without a percentile's allowance for the knots."),
       unlimited: z.number().optional().describe('If a mean latency or cost is limited, the plain mean.'),
     })
     .optional()
@@ -44,6 +49,11 @@ export const pairHistorySchema = z.object({
   other_settings_until: time
     .optional()
     .describe("The time of the last round whose bounds, measures or sampling differ from the latest round's."),
+  unreadable_rounds: z
+    .int()
+    .optional()
+    .describe('The number of stored rounds that are damaged, and therefore omitted.'),
+  members: memberHistorySchema.optional().describe('When members began or stopped contributing, for every pair alike.'),
   measures: z
     .partialRecord(z.enum(HISTORY_QUANTITIES), measureSchema)
     .describe('The measures that have a value. total_samples is the mean of the rounds that decrypted the pair.'),

@@ -1,0 +1,140 @@
+/**
+ * Finds the times at which members began or stopped contributing, from the rounds' public participants
+ * (docs/design/adr/0287). Members send different prompts, so such a change can move the values of an unchanged model.
+ */
+import {
+  DAY_MS,
+  type MemberChange,
+  type MemberHistory,
+  MINUTE_MS,
+  type RegressionReport,
+} from '@secagg/schema/internal';
+
+/** One missed round is never a change. */
+const MIN_ABSENT_ROUNDS = 2;
+/** A span is long if it has this many rounds, or lasts a day. The allowance covers the jitter of daily rounds. */
+const LONG_ROUNDS = 4;
+const LONG_MS = DAY_MS - 5 * MINUTE_MS;
+/** A large fleet gains and loses members every day, so a change must affect one member in this many. */
+const MEMBERS_PER_CHANGE = 20;
+/** A change of the members may explain a change of a value that is this close. */
+const NEAR_MS = 2 * DAY_MS;
+
+interface TrackedRound {
+  readonly timeMs: number;
+  readonly size: number;
+  began: number;
+  stopped: number;
+}
+
+const toTime = (ms: number): string => new Date(ms).toISOString();
+const sum = (rounds: readonly TrackedRound[], field: 'began' | 'stopped'): number =>
+  rounds.reduce((total, round) => total + round[field], 0);
+
+/** Reads one round at a time, because the participants of a large fleet's year do not fit into memory. */
+export class MemberTracker {
+  private readonly rounds: TrackedRound[] = [];
+  /** The index of the last round that included each router. */
+  private readonly lastIncluded = new Map<string | number, number>();
+
+  /** Adds the round that follows the previous one. */
+  add(timeMs: number, routers: readonly (string | number)[]): void {
+    const index = this.rounds.length;
+    this.rounds.push({ timeMs, size: routers.length, began: 0, stopped: 0 });
+    for (const router of routers) {
+      const absentFrom = (this.lastIncluded.get(router) ?? -1) + 1;
+      this.lastIncluded.set(router, index);
+      if (index - absentFrom < MIN_ABSENT_ROUNDS) continue;
+      // A member that is offline every night would otherwise mark every day.
+      if (absentFrom > 0 && !this.isLong(absentFrom, index)) continue;
+      if (absentFrom > 0) this.rounds[absentFrom].stopped += 1;
+      this.rounds[index].began += 1;
+    }
+  }
+
+  /** Returns the changes, oldest first. Those within a short span are combined, so that a replacement is one change. */
+  listChanges(): MemberChange[] {
+    const rounds = this.rounds.map((round) => ({ ...round }));
+    for (const last of this.lastIncluded.values())
+      if (last + MIN_ABSENT_ROUNDS < rounds.length) rounds[last + 1].stopped += 1;
+
+    const changes: MemberChange[] = [];
+    for (let first = 1; first < rounds.length;) {
+      let end = first + 1;
+      if (rounds[first].began + rounds[first].stopped > 0)
+        while (end < rounds.length && !this.isLong(first, end)) end += 1;
+      const span = rounds.slice(first, end);
+      const [began, stopped] = [sum(span, 'began'), sum(span, 'stopped')];
+      if (MEMBERS_PER_CHANGE * Math.max(began, stopped) >= Math.max(1, rounds[first - 1].size)) {
+        const [largest] = span.sort((a, b) => b.began + b.stopped - (a.began + a.stopped));
+        changes.push({ time: toTime(largest.timeMs), began, stopped });
+      }
+      first = end;
+    }
+    return changes;
+  }
+
+  private isLong(from: number, to: number): boolean {
+    return to - from >= LONG_ROUNDS || this.rounds[to].timeMs - this.rounds[from].timeMs >= LONG_MS;
+  }
+}
+
+export interface RoundParticipants {
+  readonly timeMs: number;
+  readonly count: number;
+  /** Absent if only the count is known. */
+  readonly routers?: readonly string[] | undefined;
+}
+
+/**
+ * Finds the changes in rounds of which some have only a count. A count shows a net change, but no replacement.
+ * @param rounds oldest first
+ */
+export function buildMemberHistory(rounds: readonly RoundParticipants[]): MemberHistory {
+  // The rounds around a single unknown one show every lasting change.
+  const usable = rounds.filter(
+    ({ routers }, i) => routers || !rounds[i - 1]?.routers || (i + 1 < rounds.length && !rounds[i + 1].routers),
+  );
+  const runs: RoundParticipants[][] = [];
+  for (const [i, round] of usable.entries()) {
+    if (i === 0 || !round.routers !== !usable[i - 1].routers) runs.push([]);
+    runs[runs.length - 1].push(round);
+  }
+  const changes = runs.flatMap((run) => {
+    const tracker = new MemberTracker();
+    for (const { timeMs, count, routers } of run) tracker.add(timeMs, routers ?? [...Array(count).keys()]);
+    return tracker.listChanges();
+  });
+  const unknown = runs.flatMap((run, i) => {
+    if (run[0].routers) return [];
+    const next = runs.at(i + 1)?.[0] ?? run[run.length - 1];
+    return { from: toTime(run[0].timeMs), to: toTime(next.timeMs) };
+  });
+  return { changes, unknown };
+}
+
+const measureDistance = (timeMs: number, fromMs: number, toMs: number): number =>
+  Math.max(0, fromMs - timeMs, timeMs - toMs);
+
+/** Returns the change of the members that is closest to a span of time, if it is close enough to be a cause. */
+export function findNearbyChange(
+  changes: readonly MemberChange[],
+  fromMs: number,
+  toMs: number = fromMs,
+): MemberChange | undefined {
+  const getDistance = ({ time }: MemberChange): number => measureDistance(Date.parse(time), fromMs, toMs);
+  return changes
+    .filter((change) => getDistance(change) <= NEAR_MS)
+    .sort((a, b) => getDistance(a) - getDistance(b))
+    .at(0);
+}
+
+/** Adds a nearby change of the members to each regression in progress. It never removes or alters a regression. */
+export const addMemberChanges = (
+  regressions: RegressionReport['regressions'],
+  changes: readonly MemberChange[],
+): RegressionReport['regressions'] =>
+  regressions.map((regression) => {
+    const change = findNearbyChange(changes, Date.parse(regression.start.time));
+    return change ? { ...regression, members_changed: change } : regression;
+  });
