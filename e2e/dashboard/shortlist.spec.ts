@@ -11,17 +11,20 @@ jest.setTimeout(600_000);
 /** The last model of the alphabet is the busiest, and `bargain` is by far the cheapest. */
 const MODELS = ['atlas-mini', 'atlas-pro', 'bargain', 'cedar', 'delta', 'echo', 'fjord:8b', 'zephyr'];
 const ROUNDS = 3;
+const QUIET_ROUNDS: Record<string, number> = { 'cedar 2': 0, 'echo 3': 5 };
 const MARKUP = '<img src=x onerror=alert(1)>';
 
-/** The price of `atlas-pro` halves in the last round, and `cedar` has no requests in the second. */
+/** In the last round, the price of `atlas-pro` halves, and `echo` stays encrypted. `cedar` has no requests in the second. */
 const listTraffic = (round: number): PairTraffic[] =>
   MODELS.flatMap((model, m) =>
     (model.startsWith('atlas') ? ['chat', 'code'] : ['chat']).map((task) => ({
       model,
       task,
-      requests: model === 'cedar' && round === 2 ? 0 : 300 + 60 * m,
+      requests: QUIET_ROUNDS[`${model} ${round}`] ?? 300 + 60 * m,
       success: 0.95,
       quality: 0.8,
+      // The quietest model has the most scores.
+      scoredShare: model === 'atlas-mini' ? 1 : undefined,
       latencyS: 1 + m,
       usdPerMillion: { bargain: 0.2, 'atlas-pro': round === ROUNDS ? 4 : 8 }[model] ?? 2 + m,
     })),
@@ -135,13 +138,17 @@ const listTraffic = (round: number): PairTraffic[] =>
     it('shows all rows for an outdated link', async () => {
       await open(service, '?cluster=ab&period=month&task=gone&sort=-price&open=gone:chat&layout=grid');
       await expectText(page, 'The selected task has no rows in this period', `${ROUNDS} rounds combined`);
+      await expectText(page, 'The selected model gone has no row', 'No retained round has enough data for a history.');
       expect(await getRowButtons().count()).toBe(10);
       if (service === 'coordinator') await expectText(page, "This fleet lacks the link's cluster");
     });
 
     it('treats markup in a link as text', async () => {
-      await open(service, `?${new URLSearchParams({ models: MARKUP, task: MARKUP, open: MARKUP }).toString()}`);
-      await expectText(page, 'No model matches the filter');
+      await open(
+        service,
+        `?${new URLSearchParams({ models: MARKUP, task: MARKUP, open: `${MARKUP}:chat` }).toString()}`,
+      );
+      await expectText(page, 'No model matches the filter', `The selected model ${MARKUP} has no row`);
       expect([await getFilter().inputValue(), await page.locator('img').count()]).toEqual([MARKUP, 0]);
       expect(await findPageProblems(page, `${service}-no-match`)).toEqual([]);
     });
@@ -153,16 +160,65 @@ const listTraffic = (round: number): PairTraffic[] =>
       expect(page.url()).toMatch(/\/dashboard\/\?models=delta$/);
     });
 
-    it('shows a halved price in the history of every measure', async () => {
-      await open(service, '?open=atlas-pro:chat');
-      await expectText(page, `and covers ${ROUNDS} rounds`);
-      const histories = page.locator('figure', { has: page.getByRole('img', { name: 'History of' }) });
-      expect(await histories.count()).toBe(8);
-      const summary = (await histories.filter({ hasText: 'USD/1M' }).locator('small').textContent()) ?? '';
-      const [, first, last] = /^By round: ([\d.]+)\s.* then ([\d.]+)\s/.exec(summary) ?? [];
-      expect(Math.abs(Math.log2(Number(first) / 8))).toBeLessThan(0.4);
-      expect(Math.abs(Math.log2(Number(last) / 4))).toBeLessThan(0.4);
-      expect(await findPageProblems(page, `${service}-history`)).toEqual([]);
+    it('selects exactly one model with quotation marks', async () => {
+      await open(service, '?models=atlas');
+      await getFilter().fill('"atlas" "atlas-pro"');
+      await expectRows('atlas-pro, chat', 'atlas-pro, code');
+      expect(readQuery()).toEqual({ models: '"atlas-pro"' });
+    });
+
+    describe('in the history of a halved price', () => {
+      const getChart = (): Locator => page.getByRole('img', { name: 'History of USD/1M tokens' });
+      const getSlider = (): Locator => page.getByRole('slider', { name: 'USD/1M tokens' });
+      async function expectTip(price: number): Promise<void> {
+        await eventually(`a tip with about ${price}`, async () => {
+          const [text = ''] = await page.getByRole('tooltip').allTextContents();
+          const [, value] = /^\d+\s\w+, \d\d:\d\d: ([\d.]+) ± [\d.]+/.exec(text) ?? [];
+          return Math.abs(Math.log2(Number(value) / price)) < 0.5;
+        });
+      }
+      beforeEach(async () => {
+        await open(service, '?open=atlas-pro:chat');
+        await expectText(page, `and covers ${ROUNDS} rounds`);
+        await getChart().scrollIntoViewIfNeeded();
+      });
+
+      it('shows the point under the pointer', async () => {
+        expect(await page.getByRole('img', { name: 'History of' }).count()).toBe(7);
+        expect(await findPageProblems(page, `${service}-history`)).toEqual([]);
+        await getChart().hover({ position: { x: 60, y: 50 } });
+        await expectTip(8);
+        await page.mouse.move(0, 0);
+        await page.getByRole('tooltip').waitFor({ state: 'detached' });
+      });
+
+      it('moves between the points with the keyboard', async () => {
+        await getSlider().focus();
+        await expectTip(4);
+        await page.keyboard.press('Home');
+        await expectTip(8);
+        expect(await getSlider().getAttribute('aria-valuetext')).toBe(await page.getByRole('tooltip').textContent());
+        await page.keyboard.press('Escape');
+        await page.getByRole('tooltip').waitFor({ state: 'detached' });
+      });
+
+      it('retains the point after a tap', async () => {
+        const { x, y } = (await getChart().boundingBox())!;
+        const session = await context.newCDPSession(page);
+        await session.send('Input.dispatchTouchEvent', { type: 'touchStart', touchPoints: [{ x: x + 60, y: y + 50 }] });
+        await session.send('Input.dispatchTouchEvent', { type: 'touchEnd', touchPoints: [] });
+        await eventually('the focus', async () => (await page.evaluate('document.activeElement.type')) === 'range');
+        await expectTip(8);
+      });
+    });
+
+    it('shows the history of a linked model that the period lacks', async () => {
+      await open(service, '?period=round&open=echo:chat');
+      await expectText(page, 'The selected model echo has no row for the task chat in this period.');
+      await page.getByRole('img', { name: 'History of Success' }).waitFor();
+      expect(await findPageProblems(page, `${service}-linked`)).toEqual([]);
+      await page.getByRole('button', { name: 'Close' }).click();
+      await page.locator('.model-details').waitFor({ state: 'detached' });
     });
 
     it('scrolls to the row that a link opens', async () => {
@@ -173,7 +229,8 @@ const listTraffic = (round: number): PairTraffic[] =>
 
     it('shows a gap for a round without the pair', async () => {
       await open(service, '?open=cedar:chat');
-      await page.locator('figure', { hasText: 'Requests per round' }).getByText('By round, with gaps').waitFor();
+      await page.getByRole('slider', { name: 'Requests per round' }).press('ArrowLeft');
+      await page.getByRole('tooltip').getByText(': no value').waitFor();
     });
 
     it('explains a history that fails to load', async () => {
@@ -187,6 +244,15 @@ const listTraffic = (round: number): PairTraffic[] =>
     });
   });
 
+  it("lists a model among the node's own values only if the table lacks it", async () => {
+    await open('node', '?period=round');
+    const own = page.getByRole('rowheader', { name: 'echo' }).filter({ hasNot: page.getByRole('button') });
+    await own.waitFor();
+    await page.getByLabel('Period of the table').selectOption('Last week');
+    await page.getByRole('button', { name: 'echo' }).waitFor();
+    await own.waitFor({ state: 'detached' });
+  });
+
   it('starts the trends with the busiest models, and follows the filter', async () => {
     await open('coordinator', '?sort=name');
     await page.getByText('Trends by task').click();
@@ -194,6 +260,10 @@ const listTraffic = (round: number): PairTraffic[] =>
       (await page.locator('.trends .legend li').allTextContents()).map((text) => text.split(' ')[0]);
     await expectText(page, 'The chart shows the 6 busiest of 8 models.');
     expect(await listLines()).toEqual(['atlas-pro', 'bargain', 'delta', 'echo', 'fjord:8b', 'zephyr']);
+    await page.getByLabel('Metric').selectOption('Quality');
+    await page.getByRole('img', { name: 'Quality by model' }).waitFor();
+    expect(await listLines()).not.toContain('atlas-mini');
+    await page.getByLabel('Metric').selectOption('Success (%)');
     await page.getByLabel('Models of the trends').fill('mini cedar');
     await expectRows('atlas-mini, chat', 'cedar, chat', 'atlas-mini, code');
     expect(await listLines()).toEqual(['atlas-mini', 'cedar']);

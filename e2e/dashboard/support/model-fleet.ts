@@ -20,6 +20,8 @@ export interface PairTraffic {
   readonly quality: number;
   readonly latencyS: number;
   readonly usdPerMillion: number;
+  /** The share of the successful requests that have a score. */
+  readonly scoredShare?: number | undefined;
 }
 
 const SCORED_SHARE = 0.2;
@@ -29,6 +31,9 @@ export class ModelFleet extends Fleet {
   private readonly random = uniform(174);
   private readonly gaussian = gaussianFrom(this.random);
 
+  /** The nodes that report traffic and take part in rounds. A router's index is its position in this list. */
+  private readonly contributors = [...this.ids];
+
   async startWith(models: readonly string[], tasks: readonly string[]): Promise<void> {
     const schedule = `--every-s ${ROUND_INTERVAL_MS / 1000}`;
     await this.start({ options: `--models ${models.join()} --tasks ${tasks.join()} ${schedule}` });
@@ -36,12 +41,25 @@ export class ModelFleet extends Fleet {
 
   /** Reports the traffic to each node, and waits until the first node serves the round's result. */
   async publish(listTraffic: (router: number) => readonly PairTraffic[]): Promise<void> {
-    for (const [router, id] of this.ids.entries()) {
+    for (const [router, id] of this.contributors.entries()) {
       const rows = listTraffic(router).flatMap((pair) => Array.from({ length: pair.requests }, () => this.draw(pair)));
       while (rows.length > 0) await this.node(id).client.postObservations(rows.splice(0, BATCH_SIZE));
     }
-    const round = await this.runRound();
+    const round = await this.runRound(this.contributors);
     await eventually('the result', async () => (await this.status(this.ids[0])).signal_round === round);
+  }
+
+  /** Admits a new node, which skips the next round. */
+  async admit(id: string): Promise<void> {
+    await this.enrol([id]);
+    await this.startNode(id);
+    await this.waitForNodes();
+  }
+
+  /** Stops a router without revoking it, and gives its index to an admitted node. */
+  async replace(router: number, id: string): Promise<void> {
+    await this.stopNode(this.contributors[router]);
+    this.contributors[router] = id;
   }
 
   /** Opens a service's page with a query. The coordinator's page is opened through a login link. */
@@ -52,7 +70,8 @@ export class ModelFleet extends Fleet {
     return openPage(context, link.href);
   }
 
-  private draw({ model, task, success, quality, latencyS, usdPerMillion }: PairTraffic): RewardObservation {
+  private draw(pair: PairTraffic): RewardObservation {
+    const { model, task, success, quality, latencyS, usdPerMillion, scoredShare = SCORED_SHARE } = pair;
     const isSuccess = this.random() < success;
     return {
       model,
@@ -62,7 +81,7 @@ export class ModelFleet extends Fleet {
       tokens: 1000,
       output_tokens: 300,
       cost_usd: (usdPerMillion / 1000) * Math.exp(0.2 * this.gaussian()),
-      ...(isSuccess && this.random() < SCORED_SHARE && { quality: Number(this.random() < quality) }),
+      ...(isSuccess && this.random() < scoredShare && { quality: Number(this.random() < quality) }),
     };
   }
 }

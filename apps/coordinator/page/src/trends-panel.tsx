@@ -27,13 +27,17 @@ interface Props {
 export function TrendsPanel({ path, latest, signal }: Props) {
   const [measure, setMeasure] = useState<TrendMeasure>('success_rate');
   const [chosen, setChosen] = useState<string>();
-  const trends = usePolled<Trends>(
-    path && latest !== undefined ? `${path}/trends?measure=${measure}` : undefined,
-    UNTIL_CHANGED,
-    latest,
-  );
+  const getPath = (name: TrendMeasure): string | undefined =>
+    path && latest !== undefined ? `${path}/trends?measure=${name}` : undefined;
+  // Only the trends of success count all requests. Those of quality count scores, and those of latency count successes.
+  const successes = usePolled<Trends>(getPath('success_rate'), UNTIL_CHANGED, latest);
+  const others = usePolled<Trends>(measure === 'success_rate' ? undefined : getPath(measure), UNTIL_CHANGED, latest);
+  const trends = measure === 'success_rate' ? successes : others;
   const view = useView();
-  const traffic = useMemo(() => (trends.data ? countTraffic(trends.data, signal) : []), [trends.data, signal]);
+  const traffic = useMemo(
+    () => (trends.data ? countTraffic(trends.data.keys, successes.data?.requests, signal) : []),
+    [trends.data, successes.data, signal],
+  );
   const isSelected = createNameFilter(view.models);
   const matching = traffic.filter(({ model }) => isSelected(model));
   const tasks = listBusiestTasks(traffic);
@@ -80,7 +84,7 @@ interface PairTraffic {
 }
 
 /** Returns the busiest pair first. The trends of robust rounds have no counts, so the latest result supplies them. */
-function countTraffic({ keys, requests }: Trends, signal: Props['signal']): PairTraffic[] {
+function countTraffic(keys: Trends['keys'], requests: Trends['requests'], signal: Props['signal']): PairTraffic[] {
   const count = (key: string): number =>
     requests?.[key]?.reduce<number>((sum, part) => sum + (part ?? 0), 0) ||
     (signal?.signal.reward_signals[key]?.total_samples ?? 0);

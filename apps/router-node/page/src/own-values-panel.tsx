@@ -1,5 +1,4 @@
 /** Shows the gateway's own values for the models that the fleet has not published. */
-import { type PublishedSignal } from '@secagg/client';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { listColumns, toOwnRow } from '@secagg/dashboard/models/rows';
 import {
@@ -14,34 +13,38 @@ import { buildValueColumns } from '@secagg/dashboard/models/value-column';
 import { formatCount, formatDuration } from '@secagg/dashboard/parts/format';
 import { Empty, Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
-import { COST_NOTE, HOUR_MS, type OwnValues, splitKey } from '@secagg/schema/internal';
+import { COST_NOTE, HOUR_MS, type OwnValues } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 
 const POLL_MS = 5000;
 
 interface Props {
-  /** The fleet's latest result, if it has values. The panel then shows only the models that the result lacks. */
-  readonly result?: PublishedSignal;
+  /** The models that have values in the fleet's table. The panel shows only the others. */
+  readonly fleetModels: ReadonlySet<string> | undefined;
   /** Precomputed signals yield no own values, so an empty table would not mean that the gateway is silent. */
   readonly sendsSignals?: boolean;
 }
 
-export function OwnValuesPanel({ result, sendsSignals }: Props): JSX.Element | null {
+export function OwnValuesPanel({ fleetModels, sendsSignals }: Props): JSX.Element | null {
   const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
   const period = values.data && `last ${formatDuration(values.data.hours * HOUR_MS)}`;
-  const published = new Set(Object.keys(result?.signal.reward_signals ?? {}).map((key) => splitKey(key).model));
-  const pairs = values.data?.pairs.filter(({ model }) => !published.has(model)) ?? [];
-  if ((result || sendsSignals) && pairs.length === 0) return null;
+  const hasResult = Boolean(fleetModels?.size);
+  const pairs = values.data?.pairs.filter(({ model }) => !fleetModels?.has(model)) ?? [];
+  if ((hasResult || sendsSignals) && pairs.length === 0) return null;
   return (
     <div class="models">
       <Panel id="own-values" title="Your own values" aside={period}>
-        <Loaded from={values}>{(known) => <Values {...known} pairs={pairs} result={result} />}</Loaded>
+        <Loaded from={values}>{(known) => <Values {...known} pairs={pairs} hasResult={hasResult} />}</Loaded>
       </Panel>
     </div>
   );
 }
 
-function Values({ pairs, omitted_pairs: omitted, result }: OwnValues & Props): JSX.Element {
+function Values({
+  pairs,
+  omitted_pairs: omitted,
+  hasResult,
+}: OwnValues & { readonly hasResult: boolean }): JSX.Element {
   if (pairs.length === 0)
     return (
       <Empty title="Your gateway has not reported any requests yet">
@@ -64,8 +67,8 @@ function Values({ pairs, omitted_pairs: omitted, result }: OwnValues & Props): J
       />
       <p class="note">
         These values come only from your gateway
-        {result
-          ? ", because the fleet's last result has none under these names."
+        {hasResult
+          ? ", because the fleet's table has none under these names."
           : ", and the fleet's first result will replace them."}
         {omitted > 0 ? ` Further model–task pairs that are not listed: ${formatCount(omitted)}.` : ''}
       </p>

@@ -41,6 +41,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const latest = status?.signal_round ?? undefined;
   const signal = usePolled<PublishedSignal>(latest === undefined ? undefined : '/v1/signal', SLOW_POLL_MS, latest);
   const [period, setPeriod] = useState<UsagePeriod>('month');
+  const [fleetModels, setFleetModels] = useState<ReadonlySet<string>>();
   const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
   const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
   const comparisons = status?.comparisons as Recommendations | undefined;
@@ -79,7 +80,9 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             {comparisons ? <RecommendationPanel report={comparisons} /> : null}
             {showsRouting ? <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} /> : null}
             {leadsWithStatus ? null : headline}
-            {awaitsValues ? <OwnValuesPanel sendsSignals={status.signals !== undefined} /> : null}
+            {awaitsValues ? (
+              <OwnValuesPanel fleetModels={fleetModels} sendsSignals={status.signals !== undefined} />
+            ) : null}
             {isMember && (latest !== undefined || hasReport) ? (
               <ModelsPanel
                 report={report}
@@ -87,11 +90,12 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
                 round={latest}
                 isOutdated={status.results?.is_overdue === true}
                 ownValues={{ Comparison: OwnComparisonTable }}
+                onModels={setFleetModels}
                 lowerModels={status.below_fleet}
                 slowerPairs={status.slower_than_fleet}
               />
             ) : null}
-            {!awaitsValues && hasEncrypted && signal.data ? <OwnValuesPanel result={signal.data} /> : null}
+            {!awaitsValues && hasEncrypted && fleetModels ? <OwnValuesPanel fleetModels={fleetModels} /> : null}
             <OtherNotes notes={notes} />
             {/* For a member that does not route, the priors would only repeat the table of models. */}
             {showsRouting || !isMember ? (

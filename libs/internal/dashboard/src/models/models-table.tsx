@@ -9,7 +9,8 @@ import { Footnotes, Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
 import { changeView, useView } from '../view/current-view';
-import { type FleetRow, listFleetRows } from './fleet-rows';
+import { type FleetRow, hasValues, listFleetRows } from './fleet-rows';
+import { LinkedModel } from './linked-model';
 import { ModelDetails } from './model-details';
 import { type LowerModel, OWN_POLL_MS, type OwnValuesView, type SlowerPair } from './own-values';
 import { countRounds } from './periods';
@@ -39,10 +40,12 @@ export interface ModelsProps {
   readonly ownValues?: OwnValuesView;
   readonly lowerModels?: readonly LowerModel[] | undefined;
   readonly slowerPairs?: readonly SlowerPair[] | undefined;
+  /** Receives the names of the models that have values in the selected period, whenever they are known. */
+  readonly onModels?: (models: ReadonlySet<string>) => void;
 }
 
-export function ModelsTable({ report, signalPath, round, ...findings }: ModelsProps): JSX.Element {
-  const { period, models, task } = useView();
+export function ModelsTable({ report, signalPath, round, onModels, ...findings }: ModelsProps): JSX.Element {
+  const { period, models, task, open } = useView();
   // The first report usually names the same round, so its arrival does not repeat the expensive requests.
   const version = `${round} ${report?.latest?.round ?? round}`;
   const all = usePolled<PublishedSignal>(signalPath && `${signalPath}?rounds=${MAX_ROUNDS}`, UNTIL_CHANGED, version);
@@ -59,6 +62,10 @@ export function ModelsTable({ report, signalPath, round, ...findings }: ModelsPr
   const rows = useMemo(() => (isLoaded ? listFleetRows({ report, result, own }) : []), [isLoaded, report, result, own]);
   const { matching, summary } = useMemo(() => filterRows(rows, { models, task }), [rows, models, task]);
   useScrollToLinkedRow(rows.length > 0);
+  useEffect(() => {
+    if (isLoaded) onModels?.(new Set(rows.filter(hasValues).map(({ name }) => name)));
+  }, [isLoaded, rows, onModels]);
+  const lacksOpenRow = open !== undefined && result !== undefined && !rows.some((row) => getRowKey(row) === open);
   const table = <Rows {...{ report, signalPath, version, result, rows, matching }} {...findings} />;
   return (
     <div class="model-results">
@@ -68,6 +75,7 @@ export function ModelsTable({ report, signalPath, round, ...findings }: ModelsPr
         rows={rows}
         filterSummary={rows.length > 0 ? summary : ''}
       />
+      {lacksOpenRow ? <LinkedModel rowKey={open} {...{ report, signalPath, version }} /> : null}
       {signalPath ? <Loaded from={shown}>{() => table}</Loaded> : table}
     </div>
   );
@@ -89,7 +97,7 @@ const orderBestFirst = (by: Order['by']): Order => ({
   isAscending: by === 'name' || COLUMNS[by].isLowerBetter === true,
 });
 
-interface RowsProps extends Omit<ModelsProps, 'round'> {
+interface RowsProps extends Omit<ModelsProps, 'round' | 'onModels'> {
   /** Changes with each new round. */
   readonly version: string;
   readonly result: PublishedSignal | undefined;
@@ -183,6 +191,7 @@ function Rows({
               isGrouped={isGrouped}
               signalPath={signalPath}
               version={version}
+              report={report}
               result={result}
               ownValues={ownValues}
             />

@@ -1,7 +1,7 @@
 /** Selects the rows that the table shows. Their values and marks come from all rows, so hiding a row changes none. */
 import { formatCount } from '../parts/format';
 import { type View } from '../view/link';
-import { createNameFilter } from '../view/name-filter';
+import { createNameFilter, findAmbiguousName } from '../view/name-filter';
 import { type FleetRow } from './fleet-rows';
 import { hasMark, type Order } from './rows';
 import { BUSIEST_FIRST, getRowKey, groupByTask } from './task-groups';
@@ -25,12 +25,14 @@ export function filterRows(rows: readonly FleetRow[], { models, task }: Pick<Vie
   const isSelected = createNameFilter(models);
   const matching = inTask.filter(({ name }) => isSelected(name));
   const hidesMarks = matching.length > 0 && inTask.some((row) => !isSelected(row.name) && hasMark(row));
+  const ambiguous = findAmbiguousName(models, [...new Set(matching.map(({ name }) => name))]);
   const summary = [
     isTaskMissing && 'The selected task has no rows in this period, so the table shows all tasks.',
     matching.length === 0 && 'No model matches the filter in this period.',
     matching.length > 0 &&
       matching.length < rows.length &&
       `${formatCount(matching.length)} of ${formatCount(rows.length)} rows ${matching.length === 1 ? 'matches' : 'match'} the filter.`,
+    ambiguous !== undefined && `To select only one model, type "${ambiguous}" with the quotation marks.`,
     hidesMarks && 'Marks compare all models of a task, and the filter hides a marked one.',
   ];
   return { matching, summary: summary.filter(Boolean).join(' ') };

@@ -39,17 +39,16 @@ export function summarise(report: RegressionReport, isOutdated = false): { tone:
     : { tone: 'quiet', text: 'Too little data to detect a regression' };
 }
 
-/** Formats the current mean and its interval, with only the decimals that the interval's width justifies. */
-export function formatCurrent({ measure, current }: Pick<Series, 'measure' | 'current'>): {
-  value: string;
-  detail: string;
-} {
+/** Formats a mean and its interval, with only the decimals that the interval's width justifies. */
+export function formatInterval(
+  measure: Series['measure'],
+  interval: Pick<Series['current'], 'value' | 'low' | 'high'>,
+): { value: string; range?: string } {
   // The report does not state whether the noise hides a slow tail.
-  if (measure === 'latency')
-    return { value: formatRange({ ...current, high: Infinity }), detail: formatRounds(current.rounds) };
+  if (measure === 'latency') return { value: formatRange({ ...interval, high: Infinity }) };
   const [scale, unit] = measure === 'quality' ? [1, ''] : [100, '%'];
-  const decimals = Math.min(3, Math.max(0, Math.ceil(-Math.log10((scale * (current.high - current.low)) / 4))));
-  const [value, low, high] = [current.value, current.low, current.high].map((part) =>
+  const decimals = Math.min(3, Math.max(0, Math.ceil(-Math.log10((scale * (interval.high - interval.low)) / 4))));
+  const [value, low, high] = [interval.value, interval.low, interval.high].map((part) =>
     (scale * part).toLocaleString('en', {
       minimumFractionDigits: decimals,
       maximumFractionDigits: decimals,
@@ -57,9 +56,17 @@ export function formatCurrent({ measure, current }: Pick<Series, 'measure' | 'cu
     }),
   );
   // A single number would suggest too much precision if the interval is this wide.
-  if (current.high - current.low > 1 / 3)
-    return { value: `${low} to ${high}${unit}`, detail: formatRounds(current.rounds) };
-  return { value: `${value}${unit}`, detail: `${low} to ${high}, ${formatRounds(current.rounds)}` };
+  if (interval.high - interval.low > 1 / 3) return { value: `${low} to ${high}${unit}` };
+  return { value: `${value}${unit}`, range: `${low} to ${high}` };
+}
+
+/** Formats the current mean, with its interval and its number of rounds as the detail. */
+export function formatCurrent({ measure, current }: Pick<Series, 'measure' | 'current'>): {
+  value: string;
+  detail: string;
+} {
+  const { value, range } = formatInterval(measure, current);
+  return { value, detail: `${range ? `${range}, ` : ''}${formatRounds(current.rounds)}` };
 }
 
 /** Names the models without values, and gives the success rate of all models, which needs the least traffic. */

@@ -1,6 +1,7 @@
 /** A line chart drawn on a canvas. Screen readers cannot read a canvas, so pages also state its key facts in text. */
 import { useEffect, useRef } from 'preact/hooks';
 import UPlot from 'uplot';
+import { type ChartTip, ChartTips } from './chart-tips';
 
 export interface ChartLine {
   /** One value per position, or null for a gap. */
@@ -26,6 +27,12 @@ interface Props {
   readonly min?: number;
   /** The largest possible value, such as 1 for a rate. Error bands and the axis end there. */
   readonly max?: number;
+  /** The ends of the x axis, if they differ from the first and the last position. */
+  readonly xRange?: readonly [number, number];
+  /** The positions of events, which are drawn as triangles. */
+  readonly marks?: readonly number[];
+  /** Describes the points that the reader can select. */
+  readonly tips?: readonly ChartTip[];
   /** The possible distances between labels on the x axis. */
   readonly xSteps?: readonly number[];
   readonly xText: (position: number, step: number) => string;
@@ -33,15 +40,18 @@ interface Props {
 }
 
 const HEIGHT = 200;
+/** With more marks, their lines would hide the values. */
+const MAX_MARK_LINES = 6;
 const DEFAULT_STEPS = [1, 2, 5, 10, 20, 50, 100];
 
 export function Chart(props: Props) {
   const container = useRef<HTMLDivElement>(null);
+  const drawn = useRef<UPlot>();
   // Compare by content so that polling does not redraw an unchanged chart.
-  const content = JSON.stringify([props.positions, props.lines, props.from, props.to]);
+  const content = JSON.stringify([props.positions, props.lines, props.from, props.to, props.xRange, props.marks]);
   useEffect(() => {
     const element = container.current as HTMLDivElement;
-    const plot = new UPlot(buildOptions(props, element), buildData(props), element);
+    const plot = (drawn.current = new UPlot(buildOptions(props, element), buildData(props), element));
     const observer = new ResizeObserver(() => plot.setSize({ width: element.clientWidth, height: plot.height }));
     observer.observe(element);
     const scheme = matchMedia('(prefers-color-scheme: dark)');
@@ -52,8 +62,14 @@ export function Chart(props: Props) {
       plot.destroy();
     };
   }, [content]);
+  const { label, height = HEIGHT, tips } = props;
+  const chart = <div class="chart" style={{ height }} ref={container} role="img" aria-label={label} />;
+  if (!tips) return chart;
+  const locate = (position: number): number => (drawn.current?.valToPos(position, 'x', true) ?? 0) / devicePixelRatio;
   return (
-    <div class="chart" style={{ height: props.height ?? HEIGHT }} ref={container} role="img" aria-label={props.label} />
+    <ChartTips label={`Point of the chart: ${label}`} tips={tips} locate={locate}>
+      {chart}
+    </ChartTips>
   );
 }
 
@@ -70,10 +86,14 @@ const buildData = ({ positions, lines, max = Infinity }: Props): UPlot.AlignedDa
   }),
 ];
 
-function buildOptions(
-  { height = HEIGHT, positions, lines, from, to, min = 0, max = Infinity, xSteps = DEFAULT_STEPS, xText, yText }: Props,
-  element: HTMLElement,
-): UPlot.Options {
+function buildOptions(props: Props, element: HTMLElement): UPlot.Options {
+  const { height = HEIGHT, positions, lines, from, to, min = 0, max = Infinity, marks = [] } = props;
+  const {
+    xSteps = DEFAULT_STEPS,
+    xRange: [first, last] = [positions[0], positions[positions.length - 1]],
+    xText,
+    yText,
+  } = props;
   const style = getComputedStyle(element);
   // uPlot reads the colours whenever it draws, so that they follow the colour scheme.
   const colour =
@@ -94,11 +114,7 @@ function buildOptions(
     padding: [8, 24, 0, 0],
     scales: {
       // uPlot would extend the axis around a single time by decades.
-      x: {
-        time: false,
-        range: (_plot, first, last) =>
-          positions.length > 1 ? [first, last] : [positions[0] - xSteps[0], positions[0] + xSteps[0]],
-      },
+      x: { time: false, range: () => (last > first ? [first, last] : [first - xSteps[0], first + xSteps[0]]) },
       y: { range: (_plot, lowest, highest) => padRange(from ?? lowest, to ?? highest, min, max) },
     },
     axes: [
@@ -129,6 +145,7 @@ function buildOptions(
       fill: colour(`series-${number}`, '22'),
     })),
     hooks: {
+      draw: [(plot) => drawMarks(plot, marks, colour('soft')())],
       drawAxes: lines.map(
         ({ colour: number }, i) =>
           (plot) =>
@@ -155,6 +172,23 @@ function drawBars(plot: UPlot, line: number, colour: string): void {
     plot.ctx.fillRect(plot.valToPos(plot.data[0][i], 'x', true) - width / 2, top, width, bottom - top);
   }
   plot.ctx.restore();
+}
+
+/** Draws each mark as a triangle above the values, with a dotted line if there are only a few. */
+function drawMarks(plot: UPlot, marks: readonly number[], colour: string): void {
+  const { ctx, bbox } = plot;
+  const size = 4 * devicePixelRatio;
+  ctx.save();
+  ctx.fillStyle = ctx.strokeStyle = colour;
+  ctx.lineWidth = devicePixelRatio;
+  ctx.setLineDash([devicePixelRatio, 3 * devicePixelRatio]);
+  for (const mark of marks) {
+    const x = plot.valToPos(mark, 'x', true);
+    const top = bbox.top - 1.5 * size;
+    ctx.fill(new Path2D(`M${x - size} ${top}H${x + size}L${x} ${bbox.top}`));
+    if (marks.length <= MAX_MARK_LINES) ctx.stroke(new Path2D(`M${x} ${bbox.top}v${bbox.height}`));
+  }
+  ctx.restore();
 }
 
 /** Pads the range of the y axis, so that a flat line is centred. */

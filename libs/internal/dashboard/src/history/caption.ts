@@ -1,0 +1,204 @@
+/** States whether and when a measure changed, consistently with the alarms of the regression report. */
+import { describeMemberChange, findNearbyChange } from '@secagg/regressions';
+import {
+  DAY_MS,
+  LIMITED_SUFFIX,
+  type MemberHistory,
+  type Regression,
+  type RegressionReport,
+  roundLowerBound,
+} from '@secagg/schema/internal';
+import { formatDate } from '../parts/format';
+import { COLUMNS, type ColumnName } from '../models/rows';
+import { findLevels, type Level, type Scale } from './levels';
+import { listSamples, type MeasureSeries } from './series';
+
+export interface Alarm extends Regression {
+  /** Absent while the alarm is open. */
+  readonly outcome?: 'recovered' | 'no_data' | 'new_level';
+}
+
+export interface CaptionContext {
+  /** The alarms of the row's pair, or of its whole model. Undefined until the report has loaded. */
+  readonly alarms: readonly Alarm[] | undefined;
+  readonly members: MemberHistory | undefined;
+  /** Whether the row is one of several tasks. */
+  readonly isGrouped: boolean;
+}
+
+interface Change {
+  readonly before: Level;
+  readonly after: Level;
+}
+
+const RELATIVE: Scale = { isRelative: true, dailySpread: 0.1 };
+const SCALES: Readonly<Partial<Record<ColumnName, Scale>>> = {
+  success_rate: { isRelative: false, dailySpread: 0.005 },
+  quality_score: { isRelative: false, dailySpread: 0.01 },
+  comparison: { isRelative: false, dailySpread: 0.02 },
+};
+/** A caption states this many changes, and this many alarms that have ended. */
+const MAX_CHANGES = 3;
+const MAX_ENDED_ALARMS = 1;
+/** An alarm and a change are the same event if they are this close. A longer gap around a change hides its day. */
+const SAME_EVENT_MS = 3 * DAY_MS;
+
+const OUTCOMES = {
+  recovered: ', and later a recovery',
+  no_data: ', and then lacked data',
+  new_level: ', which is now its baseline',
+};
+
+/** Lists the open and the earlier alarms of a pair, oldest first. */
+export function listAlarms(report: RegressionReport, model: string, task: string | undefined): Alarm[] {
+  const { regressions, ended, new_levels: levels = [] } = report;
+  return [
+    ...ended.map((alarm) => ({ ...alarm, outcome: alarm.reason })),
+    ...levels.map((alarm) => ({ ...alarm, outcome: 'new_level' as const })),
+    ...regressions,
+  ]
+    .filter((alarm) => alarm.model === model && (alarm.task ?? task) === task)
+    .sort((a, b) => a.start.round - b.start.round);
+}
+
+/** The chart of the median stands for the omitted mean, which the alarms test. */
+export const selectAlarms = (column: ColumnName, alarms: readonly Alarm[] = []): Alarm[] =>
+  alarms.filter(({ measure }) => measure === (column === 'latency_p50' ? 'latency' : COLUMNS[column].measure));
+
+export const findChanges = (series: MeasureSeries): ReturnType<typeof findLevels> =>
+  findLevels(listSamples(series), SCALES[series.column] ?? RELATIVE);
+
+const formatDay = (ms: number | string): string => formatDate(ms, 'short');
+
+function formatValue({ column, factor }: MeasureSeries, value: number): string {
+  const shown = factor * value;
+  if (column === 'quality_score') return shown.toFixed(2);
+  if (column === 'success_rate' || column === 'comparison') return `${shown.toFixed(column === 'comparison' ? 0 : 1)}%`;
+  return shown.toLocaleString('en', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
+}
+
+/** Marks a level that includes limited means. */
+function formatLevel(series: MeasureSeries, { value, first, last }: Level): string {
+  const isLimited = series.points.some(
+    ({ fromMs, toMs, shown }) => shown?.unlimited !== undefined && fromMs >= first.fromMs && toMs <= last.toMs,
+  );
+  return formatValue(series, value) + (isLimited ? LIMITED_SUFFIX : '');
+}
+
+function describeChange(series: MeasureSeries, { before, after }: Change): string {
+  const [fromMs, toMs] = [before.last.toMs, after.first.fromMs];
+  const when =
+    toMs - fromMs > SAME_EVENT_MS ? `between ${formatDay(fromMs)} and ${formatDay(toMs)}` : `around ${formatDay(toMs)}`;
+  const verb = after.value < before.value ? 'Fell' : 'Rose';
+  return `${verb} from ${formatLevel(series, before)} to ${formatLevel(series, after)} ${when}.`;
+}
+
+function describeAlarm(series: MeasureSeries, alarm: Alarm, isGrouped: boolean): string {
+  const { measure, task, baseline, change, start, outcome } = alarm;
+  const subject = measure === 'latency' ? 'the mean' : 'it';
+  const scope = task === null && isGrouped ? ' for all tasks together' : '';
+  // The estimate of an alarm that has recovered describes the recovery.
+  const values =
+    outcome === 'recovered' || outcome === 'no_data'
+      ? ''
+      : ` from ${formatValue(series, baseline)} to ${formatValue(series, baseline + change.value)}`;
+  const event = `${subject} ${measure === 'latency' ? 'rose' : 'fell'}${values}${scope} around ${formatDay(start.time)}`;
+  return outcome ? `An earlier alarm reported that ${event}${OUTCOMES[outcome]}.` : `An alarm reports that ${event}.`;
+}
+
+function describeMembers(members: MemberHistory | undefined, fromMs: number, toMs: number): string | undefined {
+  const change = members && findNearbyChange(members.changes, fromMs, toMs);
+  if (change) return `The members may be the cause: ${describeMemberChange(change)} on ${formatDay(change.time)}.`;
+  const isUnknown = members?.unknown.some(({ from, to }) => Date.parse(from) <= toMs && Date.parse(to) >= fromMs);
+  return isUnknown ? 'It is unknown whether a member was replaced then.' : undefined;
+}
+
+function describeSteadyLevel(series: MeasureSeries, level: Level, detectable: number | undefined): string {
+  const value = `About ${formatLevel(series, level)}`;
+  if (detectable === undefined) return `${value}. The history is too short to find a change.`;
+  const round = (amount: number): number => Number(amount.toPrecision(2));
+  let size = `of about ${round(100 * Math.expm1(detectable))}%`;
+  if (SCALES[series.column]) {
+    if (detectable >= 1) return `${value}. There is too little data to find a change.`;
+    size = `of about ${series.column === 'quality_score' ? detectable.toFixed(2) : `${round(100 * detectable)} points`}`;
+  } else if (detectable > Math.LN2) size = `by a factor of about ${round(Math.exp(detectable))}`;
+  return `${value}, with no clear change. A change ${size} would show within a week.`;
+}
+
+/** The change can lie anywhere in the two days or weeks that adjoin it. */
+const getSpan = ({ before, after }: Change): [number, number] => [
+  (before.last.fromMs + before.last.toMs) / 2,
+  (after.first.fromMs + after.first.toMs) / 2,
+];
+
+const isWorse = ({ column }: MeasureSeries, { before, after }: Change): boolean =>
+  after.value > before.value === (COLUMNS[column].isLowerBetter === true);
+
+function isSameEvent(series: MeasureSeries, change: Change, { start }: Alarm): boolean {
+  const [fromMs, toMs] = getSpan(change);
+  const startMs = Date.parse(start.time);
+  return isWorse(series, change) && startMs > fromMs - SAME_EVENT_MS && startMs < toMs + SAME_EVENT_MS;
+}
+
+interface Finding {
+  readonly span: readonly [number, number];
+  readonly text: string;
+}
+
+/** Lists the changes and the alarms, oldest first, with one finding for an event that both have found. */
+function listFindings(series: MeasureSeries, all: readonly Change[], context: CaptionContext): Finding[] {
+  const alarms = selectAlarms(series.column, context.alarms);
+  const open = alarms.filter(({ outcome }) => !outcome);
+  // If an open alarm tests the values of this chart, it alone describes the time since its start.
+  const direct = open.find(
+    ({ measure, task }) => measure !== 'latency' && (task !== null || !context.isGrouped || measure === 'comparison'),
+  );
+  const changes = direct
+    ? all.filter((change) => getSpan(change)[1] < Date.parse(direct.start.time) && !isSameEvent(series, change, direct))
+    : all;
+  const isNew = (alarm: Alarm): boolean => !changes.some((change) => isSameEvent(series, change, alarm));
+  // A loss that has become the baseline still describes the present.
+  const ended = alarms.filter(({ outcome }) => outcome === 'recovered' || outcome === 'no_data').filter(isNew);
+  const lasting = alarms.filter(({ outcome }) => !outcome || outcome === 'new_level').filter(isNew);
+  return [
+    ...changes.slice(-MAX_CHANGES).map((change) => ({ span: getSpan(change), text: describeChange(series, change) })),
+    ...[...ended.slice(-MAX_ENDED_ALARMS), ...lasting].map((alarm): Finding => {
+      const startMs = Date.parse(alarm.start.time);
+      return { span: [startMs, startMs], text: describeAlarm(series, alarm, context.isGrouped) };
+    }),
+  ].sort((a, b) => a.span[0] - b.span[0]);
+}
+
+/** The regression report can lack an alarm for a loss that the history shows, so the caption explains the difference. */
+function explainMissingAlarm(
+  series: MeasureSeries,
+  latest: Change | undefined,
+  { alarms }: CaptionContext,
+): string | false {
+  if (!alarms || !latest || !SCALES[series.column] || !isWorse(series, latest)) return false;
+  const isOpen = selectAlarms(series.column, alarms).some(({ outcome }) => !outcome);
+  return !isOpen && 'No alarm is open, because alarms apply another test to recent rounds.';
+}
+
+/** Returns the conclusion of a chart. The number of requests has none, because it says nothing about the model. */
+export function writeCaption(series: MeasureSeries, context: CaptionContext): string {
+  if (series.column === 'total_samples') return series.step === 'day' ? "The mean of each day's rounds." : '';
+  const bounds = series.points.flatMap(({ shown }) => (shown?.high === Infinity ? shown.low : []));
+  const isMostlyBounds = bounds.length > listSamples(series).length;
+  const { levels, detectable } = isMostlyBounds ? { levels: [], detectable: undefined } : findChanges(series);
+  const changes = levels.slice(1).map((after, i) => ({ before: levels[i], after }));
+  const findings = listFindings(series, changes, context);
+  const sentences = findings.flatMap(({ span, text }) => [text, describeMembers(context.members, ...span)]);
+  if (isMostlyBounds) {
+    const latest = roundLowerBound(series.factor * bounds[bounds.length - 1]);
+    sentences.push(`At least ${latest}. Most values are only lower bounds, so this chart cannot show a change.`);
+  } else if (findings.length === 0) sentences.push(describeSteadyLevel(series, levels[0], detectable));
+  return [
+    changes.length > MAX_CHANGES && `Began at ${formatLevel(series, levels[0])}, and changed ${changes.length} times.`,
+    ...new Set(sentences),
+    explainMissingAlarm(series, changes.at(-1), context),
+    !isMostlyBounds && bounds.length > 0 && 'This ignores the lower bounds.',
+  ]
+    .filter(Boolean)
+    .join(' ');
+}

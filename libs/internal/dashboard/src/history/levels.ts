@@ -1,0 +1,130 @@
+/**
+ * Divides a measure's history into periods with clearly different levels (docs/design/adr/0288). Each day starts as a
+ * period of its own. The two most similar neighbours are merged until all neighbours differ clearly.
+ */
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+
+export interface Sample {
+  /** The times of the sample's first and last round. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly value: number;
+  /** One standard error from noise and sampling. */
+  readonly error: number;
+}
+
+export interface Scale {
+  /** Whether changes are ratios, which the rule compares as differences of logarithms. */
+  readonly isRelative: boolean;
+  /** The standard deviation of an unchanged model's true value from day to day. Unsteady values raise it. */
+  readonly dailySpread: number;
+}
+
+export interface Level {
+  readonly value: number;
+  /** The period's first and last day, or week. */
+  readonly first: Pick<Sample, 'fromMs' | 'toMs'>;
+  readonly last: Pick<Sample, 'fromMs' | 'toMs'>;
+}
+
+export interface Levels {
+  /** Oldest first. */
+  readonly levels: readonly Level[];
+  /**
+   * The change in the last week that the rule finds in about 80% of cases: a difference, or the logarithm of a ratio.
+   * Undefined if the history has only one day or one point.
+   */
+  readonly detectable: number | undefined;
+}
+
+/** Neighbours differ clearly if they are this many standard errors apart. An open row has up to six tested charts. */
+const CLEAR_ERRORS = 4;
+/** The 80th percentile of the normal distribution. */
+const POWER_ERRORS = 0.84;
+/** This share of the daily spread does not average out, so that a long history claims no trivial change. */
+const LASTING_SHARE = 0.25;
+/** Fewer differences between days cannot separate their usual size from a change. */
+const MIN_DIFFERENCES = 5;
+/** The median of the absolute value of a standard normal variable. */
+const NORMAL_MEDIAN = 0.6745;
+/** Without this allowance, a day would sometimes include two daily rounds. */
+const JITTER_MS = 5 * MINUTE_MS;
+
+interface Period extends Level {
+  /** The mean on the rule's scale. */
+  readonly mean: number;
+  /** The inverse of that mean's variance. */
+  readonly weight: number;
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+/** The rounds of one day share that day's prompts, so they are not independent evidence. */
+function listDays(samples: readonly Sample[], { isRelative, dailySpread }: Scale): Period[] {
+  const latestMs = samples[samples.length - 1].toMs;
+  const byAge = new Map<number, Sample[]>();
+  for (const sample of samples) {
+    const age = Math.floor((latestMs - sample.toMs + JITTER_MS) / DAY_MS);
+    byAge.set(age, [...(byAge.get(age) ?? []), sample]);
+  }
+  return [...byAge.values()].map((group) => {
+    const span = { fromMs: group[0].fromMs, toMs: group[group.length - 1].toMs };
+    const value = sum(group.map((sample) => sample.value)) / group.length;
+    const error = Math.hypot(...group.map((sample) => sample.error)) / group.length;
+    // A free model has no logarithm.
+    const positive = Math.max(value, 2 * error, Number.EPSILON);
+    const days = Math.max(1, Math.round((span.toMs - span.fromMs) / DAY_MS));
+    const variance = (isRelative ? error / positive : error) ** 2 + dailySpread ** 2 / days;
+    return { first: span, last: span, value, mean: isRelative ? Math.log(positive) : value, weight: 1 / variance };
+  });
+}
+
+function merge(a: Period, b: Period): Period {
+  const weight = a.weight + b.weight;
+  const average = (field: 'value' | 'mean'): number => (a.weight * a[field] + b.weight * b[field]) / weight;
+  return { first: a.first, last: b.last, value: average('value'), mean: average('mean'), weight };
+}
+
+const getError = (a: Period, b: Period): number => Math.sqrt(1 / a.weight + 1 / b.weight);
+
+/** Returns the factor by which the days vary more than assumed. A median ignores the few differences that are changes. */
+function measureUnsteadiness(days: readonly Period[]): number {
+  const scores = days.slice(1).map((day, i) => Math.abs(day.mean - days[i].mean) / getError(day, days[i]));
+  if (scores.length < MIN_DIFFERENCES) return 1;
+  return Math.max(1, scores.sort((a, b) => a - b)[(scores.length - 1) >> 1] / NORMAL_MEDIAN);
+}
+
+/** Removes a single day that lies between its neighbours, because it contains rounds from both sides of one change. */
+const omitTransitions = (periods: readonly Period[]): Period[] =>
+  periods.filter(({ first, last, mean }, i) => {
+    if (first !== last || i === 0 || i === periods.length - 1) return true;
+    return (mean - periods[i - 1].mean) * (periods[i + 1].mean - mean) < 0;
+  });
+
+/** @param samples at least one, oldest first */
+export function findLevels(samples: readonly Sample[], scale: Scale): Levels {
+  const days = listDays(samples, scale);
+  const unsteadiness = measureUnsteadiness(days);
+  const getTotalError = (a: Period, b: Period): number =>
+    unsteadiness * Math.hypot(getError(a, b), LASTING_SHARE * scale.dailySpread);
+
+  const periods = [...days];
+  while (periods.length > 1) {
+    const scores = periods
+      .slice(1)
+      .map((next, i) => Math.abs(next.mean - periods[i].mean) / getTotalError(next, periods[i]));
+    const index = scores.indexOf(Math.min(...scores));
+    if (scores[index] > CLEAR_ERRORS) break;
+    periods.splice(index, 2, merge(periods[index], periods[index + 1]));
+  }
+  const levels = omitTransitions(periods);
+  if (days.length === 1) return { levels, detectable: undefined };
+
+  const weekStartMs = days[days.length - 1].last.toMs - 7 * DAY_MS + JITTER_MS;
+  const split = Math.max(
+    days.length >> 1,
+    days.findIndex(({ last }) => last.toMs > weekStartMs),
+  );
+  const error = getTotalError(days.slice(0, split).reduce(merge), days.slice(split).reduce(merge));
+  return { levels, detectable: (CLEAR_ERRORS + POWER_ERRORS) * error };
+}
