@@ -65,12 +65,16 @@ async function measure(name: string, runs: number, run: (seed: string, random: (
   return count / runs;
 }
 
-const measureClaims = (name: string, scenario: Scenario, runs: number, rounds = MONTH): Promise<number> =>
-  measure(
-    `${name}, rows that claim a change`,
-    runs,
-    async (seed, random) => (await readClaims(seed, scenario(random), rounds)).length > 0,
-  );
+async function measureClaims(name: string, scenario: Scenario, runs: number, rounds = MONTH): Promise<number> {
+  const counts: Record<string, number> = {};
+  const share = await measure(`${name}, rows that claim a change`, runs, async (seed, random) => {
+    const claims = await readClaims(seed, scenario(random), rounds);
+    for (const { column } of claims) counts[column] = (counts[column] ?? 0) + 1;
+    return claims.length > 0;
+  });
+  process.stdout.write(`  by chart: ${JSON.stringify(counts)}\n`);
+  return share;
+}
 
 const CHANGES = {
   'halved price': { column: 'cost_efficiency', sign: -1, apply: ({ cost }: Traffic) => ({ cost: cost / 2 }) },

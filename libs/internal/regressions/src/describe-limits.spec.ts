@@ -16,6 +16,7 @@ const createReport = (models: object[], measure = 'success'): RegressionReport =
     latest: { participants: 40 },
     detectable_loss: { measure, points: 4.1 },
     models,
+    regressions: [] as object[],
   }) as RegressionReport;
 
 const report = createReport([
@@ -46,6 +47,11 @@ it("states one model's own limits", () =>
     "Within a week, an alarm reports a loss of about 20 points in this model's success rate and a rise of about 150% in its mean latency. " +
       'There is too little data for an alarm about the quality score.',
   ));
+
+it('does not blame the data for a measure whose alarm is open', () => {
+  const alarmed = { ...report, regressions: [{ model: 'quiet', measure: 'quality' }] } as RegressionReport;
+  expect(describeDetection(alarmed) + describeModelLimits(alarmed, 'quiet')).not.toContain('too little data');
+});
 
 it('states no limits for a model that the report omits', () =>
   expect(describeModelLimits(report, 'a')).toBeUndefined());

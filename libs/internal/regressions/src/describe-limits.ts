@@ -33,10 +33,19 @@ function formatLimit(measure: Measure, limit: number): string {
 }
 
 /** Lists the limits of the median model, and the measures that some of the models cannot be tested for. */
-function listLimits(models: readonly Model[], owner: string): { limits: string[]; gaps: string[] } {
+function listLimits(
+  all: readonly Model[],
+  regressions: RegressionReport['regressions'],
+  owner: string,
+): { limits: string[]; gaps: string[] } {
   const limits: string[] = [];
   const gaps: string[] = [];
   for (const measure of SIGNAL_MEASURES) {
+    // During a regression, a model has no limit because its rounds cannot form a baseline.
+    const models = all.filter(
+      ({ model }) => !regressions.some((open) => open.model === model && open.measure === measure),
+    );
+    if (models.length === 0) continue;
     const known = models.flatMap((model) => readLimit(model, measure) ?? []).sort((a, b) => a - b);
     const noun = MEASURE_NOUNS[measure];
     if (known.length === 0) {
@@ -54,13 +63,14 @@ const describeGaps = (gaps: readonly string[]): string | false =>
   gaps.length > 0 && `There is too little data for an alarm about ${joinWithAnd(gaps)}.`;
 
 /** States what the fleet can detect, or why it cannot detect anything yet. */
-export function describeDetection({ baseline, latest, models, detectable_loss: loss }: RegressionReport): string {
+export function describeDetection(report: RegressionReport): string {
+  const { baseline, latest, models, regressions, detectable_loss: loss } = report;
   if (!baseline.complete)
     return `The baseline is incomplete: detection needs ${baseline.required_rounds} rounds, and has ${baseline.rounds}.`;
   const isNoisy = (latest?.participants ?? 0) <= MAX_SMALL_FLEET && (!loss || loss.points > NOISY_LOSS_POINTS);
   const comparesModels = loss?.measure === 'comparison';
   const measured = models.filter(({ measures }) => measures.some(({ measure }) => measure !== 'comparison'));
-  const { limits, gaps } = listLimits(measured, "a typical model's");
+  const { limits, gaps } = listLimits(measured, regressions, "a typical model's");
   if (comparesModels) limits.unshift(`${formatLimit('comparison', loss.points)} in a watched model's correct answers`);
   const awaitsComparisons = loss && !comparesModels && models.some(({ watched }) => watched);
   return [
@@ -78,10 +88,13 @@ export function describeDetection({ baseline, latest, models, detectable_loss: l
 }
 
 /** States the limits of one model, which can be far above the typical ones. Returns undefined if the report has none. */
-export function describeModelLimits({ baseline, models }: RegressionReport, name: string): string | undefined {
+export function describeModelLimits(
+  { baseline, models, regressions }: RegressionReport,
+  name: string,
+): string | undefined {
   const model = models.find((entry) => entry.model === name);
   if (!model || !baseline.complete) return undefined;
-  const { limits, gaps } = listLimits([model], "this model's");
+  const { limits, gaps } = listLimits([model], regressions, "this model's");
   const compared = readLimit(model, 'comparison');
   if (compared !== undefined && compared < 100)
     limits.push(

@@ -64,13 +64,13 @@ it.each<[string, ColumnName, (number | null)[], string]>([
     'an unchanged latency',
     'latency_p50',
     repeat([2, 30]),
-    'About 2.0, with no clear change. A change of about 27% would show within a week.',
+    'About 2.0, with no clear change. A change of about 33% would show within a week.',
   ],
   [
     'an unchanged success rate',
     'success_rate',
     repeat([0.99, 30]),
-    'About 99.0%, with no clear change. A change of about 1.3 points would show within a week.',
+    'About 99.0%, with no clear change. A change of about 1.5 points would show within a week.',
   ],
   ['a single day', 'speed_p50', [150], 'About 150. The history is too short to find a change.'],
   [
@@ -137,7 +137,7 @@ describe.each([
 
   it('finds most changes of the size that it states', () => {
     const share = measureClaims(() => findChanges(draw(0)).detectable ?? 0);
-    expect(share).toBeGreaterThan(0.65);
+    expect(share).toBeGreaterThan(0.72);
     expect(share).toBeLessThan(0.95);
   });
 });

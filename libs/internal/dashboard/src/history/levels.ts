@@ -38,9 +38,9 @@ export interface Levels {
 }
 
 /** Neighbours differ clearly if they are this many standard errors apart. An open row has up to six tested charts. */
-const CLEAR_ERRORS = 4;
-/** The 80th percentile of the normal distribution. */
-const POWER_ERRORS = 0.84;
+const CLEAR_ERRORS = 4.5;
+/** The 90th percentile of the normal distribution. The rule finds fewer changes, because it estimates the errors. */
+const POWER_ERRORS = 1.28;
 /** This share of the daily spread does not average out, so that a long history claims no trivial change. */
 const LASTING_SHARE = 0.25;
 /** Fewer differences between days cannot separate their usual size from a change. */
