@@ -252,7 +252,9 @@ describe('with several owners', () => {
       'limit on requests: 900 per pair (was: 2500 per pair)',
       'quota: 4500 requests per pair (was: 12500 requests per pair)',
     ]);
-    expect((await fleet.run('fleet show')).out).toContain('900 requests per pair in a round, but no proof');
+    expect((await fleet.run('fleet show')).out).toContain(
+      '900 requests per pair in a round, including up to 250 scores, but no proof',
+    );
   });
 });
 

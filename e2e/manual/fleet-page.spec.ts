@@ -224,7 +224,7 @@ it('verifies the regressions, and backs up both services', async () => {
 
 it("predicts the standard errors of the guide's fleet", async () => {
   expect(JSON.parse(await runAll(readGuideCommands('privacy', 'Plan the noise')))).toMatchObject({
-    standard_errors: { total_samples: expect.closeTo(26.5, 1), success_rate: expect.closeTo(0.0052, 4) },
+    standard_errors: { total_samples: expect.closeTo(28.2, 1), success_rate: expect.closeTo(0.0055, 4) },
   });
 });
 

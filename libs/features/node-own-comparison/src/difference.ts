@@ -81,8 +81,9 @@ function readHistogram({ profile, fields, sums, noiseVariance }: Side, measure: 
   const counts = readKnotCounts(histogram, sums, 0);
   // The spread of the requests that the compared mean omits would hide every difference.
   const isLimited = measure === 'cost' && profile.estimates?.cost_efficiency?.unlimited !== undefined;
-  const estimate = isLimited ? estimateLimitedMean(measure, { counts, error }) : decodeHistogram(knots, counts, error);
-  return estimate && { ...estimate, knots, error };
+  const limited = isLimited ? estimateLimitedMean(measure, { counts, error }) : undefined;
+  const estimate = limited ?? decodeHistogram(knots, counts, error);
+  return estimate && { ...estimate, knots, error, limitedError: limited?.comparisonError };
 }
 
 /** The rank of a sample's median has a standard error of 0.5 / sqrt(n). */
@@ -151,8 +152,9 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
     return withError(Math.max(known, Math.sqrt((pooled * (1 - pooled)) / count)));
   }
   if (count < MIN_SKEWED_VALUES) return undefined;
-  // `known` already allows for one hidden knot next to the visible ones.
-  const noise = Math.max(known, Math.abs(estimateHiddenShift(side, other, quantity)) / 2);
+  // This error already allows for one hidden knot next to the visible ones.
+  const random = readHistogram(side, MEANS[quantity])?.limitedError ?? known;
+  const noise = Math.max(random, Math.abs(estimateHiddenShift(side, other, quantity)) / 2);
   return withError(Math.hypot(noise, Math.max(deviation, otherSpread.deviation) / Math.sqrt(count)));
 }
 

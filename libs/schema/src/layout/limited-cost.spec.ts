@@ -113,6 +113,13 @@ it.each([
   expect(served.details[KEY].cost_limit_usd_per_token).toBeUndefined();
 });
 
+it('allows for the plain mean in a comparison if nearly half is omitted', () => {
+  const { served, round, shown } = present([...drawCosts(1, 0, 5200), ...drawCosts(256, 0, 4800)]);
+  const error = computeTotalErrors(served, round.layout, new Map([[KEY, round.source]])).get(KEY)?.cost_efficiency;
+  expect(shown.value).toBeLessThan(1.1e-6);
+  expect(error! / shown.unlimited!).toBeCloseTo(0.5, 1);
+});
+
 it('limits the mean if a minority of the requests is free', () => {
   const { cost } = present([...drawCosts(0, 0, 4000), ...drawCosts(2, 0, 4000), ...drawCosts(400, 0, 2000)]);
   expect(cost).toBeCloseTo(1, 1);

@@ -17,13 +17,21 @@ export interface KnotLimit {
   readonly weights: readonly number[];
 }
 
-export interface LimitedEstimate extends HistogramEstimate, Pick<KnotLimit, 'limit' | 'knots'> {}
+export interface LimitedEstimate extends HistogramEstimate, Pick<KnotLimit, 'limit' | 'knots'> {
+  /**
+   * The standard error for a comparison with an equal workload. It omits the allowance for the coarse knots, which both
+   * sides share, and allows for the other side having no limit.
+   */
+  readonly comparisonError: number;
+}
 
 const MAX_LATENCY_MEDIANS = 8;
 /** The relative standard error of the latency limit. It also allows for the unknown distribution between two knots. */
 const LATENCY_LIMIT_ERROR = 0.1;
 /** A plain call can honestly cost 20 times as much per token as a cached one (docs/design/adr/0278). */
 const MAX_COST_MEDIANS = 24;
+/** If a limit omits more than this share of the requests, chance can put an equal workload's median among them. */
+const UNSTABLE_SHARE = 0.4;
 
 /** Counts a slower request as the limit, because slow requests are common and should still raise the mean. */
 function limitLatency({ shares, highestKnot }: HistogramEstimate): KnotLimit | undefined {
@@ -83,7 +91,10 @@ export function estimateLimitedMean(
   const { limit, knots, weights } = found;
   const retained = counts.map((count, i) => count * weights[i]);
   const selected = plain.shares.map((share, i) => share * weights[i] > 0);
-  const limited = { ...summariseKnots(knots, retained, error, selected), limit, knots };
+  const estimate = summariseKnots(knots, retained, error, selected);
+  const isUnstable = estimate.count < (1 - UNSTABLE_SHARE) * plain.count;
+  const comparisonError = Math.hypot(estimate.standardError, isUnstable ? (plain.mean - estimate.mean) / 2 : 0);
+  const limited = { ...estimate, limit, knots, comparisonError };
   const limitError =
     measure === 'cost' ? computeCostLimitError(limited, plain, weights) : computeLatencyLimitError(limited);
   return { ...limited, standardError: Math.hypot(limited.standardError, limitError) };

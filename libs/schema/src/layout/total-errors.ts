@@ -114,7 +114,7 @@ function findServedMean(
   { measure }: Statistic,
   histogram: Histogram,
   hasLimit: boolean,
-): HistogramEstimate & { readonly knots: readonly number[] } {
+): HistogramEstimate & { readonly knots: readonly number[]; readonly comparisonError?: number } {
   const limited = hasLimit && measure !== 'speed' ? estimateLimitedMean(measure, histogram) : undefined;
   return limited ?? { ...histogram, knots: KNOTS[measure] };
 }
@@ -147,10 +147,11 @@ function estimateHiddenShift(
   return value < visible ? (shift * value) / visible : shift;
 }
 
-/** Returns the sampling error of a mean. The error of a percentile also includes the noise. */
+/** Returns the sampling error of a mean. The error of a percentile or of a limited cost also includes the noise. */
 function computeRandomError(statistic: Statistic, histogram: Histogram, hasLimit: boolean): number {
   const { measure, rank } = statistic;
   if (rank !== undefined) return computeQuantileError(KNOTS[measure], histogram, histogram.error, rank);
   const served = findServedMean(statistic, histogram, hasLimit);
-  return computeHistogramDeviation(served.knots, served) / Math.sqrt(served.count);
+  const samplingError = computeHistogramDeviation(served.knots, served) / Math.sqrt(served.count);
+  return measure === 'cost' ? Math.max(samplingError, served.comparisonError ?? 0) : samplingError;
 }
