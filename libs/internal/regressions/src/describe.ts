@@ -22,6 +22,12 @@ function describeMembers({ members_changed: members, participants_changed: parti
   return participants ? `, when the participants changed from ${participants.before} to ${participants.after}` : '';
 }
 
+function describeScoreLimit({ score_limit_changed: limit }: Regression): string {
+  if (!limit) return '';
+  const change = `from ${limit.before ?? 'none'} to ${limit.after ?? 'none'} in round ${limit.round}`;
+  return `; the policy may be the cause, because the limit on scores changed ${change}`;
+}
+
 /** Describes a regression in one sentence. */
 export function describeRegression(regression: Regression): string {
   const { model, task, measure, relative_to, start, change, stale } = regression;
@@ -36,7 +42,7 @@ export function describeRegression(regression: Regression): string {
   const interval = (value < 0 ? [-high, -low] : [low, high]).map(format).join(' to ');
   const since = `with an estimated start in round ${start.round} on ${start.time.slice(0, 10)}`;
   const note = stale ? ', but recent rounds have too little data to confirm this' : '';
-  return `${subject} ${value < 0 ? 'fell' : 'rose'} by ${amount}${rival} (95% interval: ${interval}), ${since}${describeMembers(regression)}${note}.`;
+  return `${subject} ${value < 0 ? 'fell' : 'rose'} by ${amount}${rival} (95% interval: ${interval}), ${since}${describeMembers(regression)}${describeScoreLimit(regression)}${note}.`;
 }
 
 /** Describes each collapse of a model's traffic in one sentence. */

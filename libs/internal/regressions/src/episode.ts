@@ -23,6 +23,8 @@ export interface Episode extends Pick<Table, 'measure' | 'settings' | 'scale' | 
   readonly detected: RoundTime;
   /** Present if the number of participants changed in the first round. */
   readonly participants?: { readonly before: number; readonly after: number };
+  /** Present if the limit on scores changed in the rounds from which an alarm about quality was raised. */
+  readonly scoreLimit?: { readonly round: number; readonly before: number | null; readonly after: number | null };
   readonly baseline: Baseline;
   /** The size of the fall when the alarm was raised. */
   readonly detectedFall: number;
@@ -49,6 +51,14 @@ export function describeParticipants({ rounds }: Table, start: RoundTime): Pick<
   const before = rounds[position - 1].participants;
   const after = rounds[position].participants;
   return before === after ? {} : { participants: { before, after } };
+}
+
+/** Returns the latest change of the limit on scores. Such a change gives the members other weights in quality. */
+export function findScoreLimitChange({ measure, rounds }: Table): Episode['scoreLimit'] {
+  const position = rounds.findLastIndex(({ maxScores }, i) => i > 0 && maxScores !== rounds[i - 1].maxScores);
+  if (measure !== 'quality' || position < 0) return undefined;
+  const { round, maxScores: after = null } = rounds[position];
+  return { round, before: rounds[position - 1].maxScores ?? null, after };
 }
 
 /** Omits the comparisons with a rival that has its own regression, because they would hide this model's fall. */

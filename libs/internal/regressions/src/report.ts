@@ -42,6 +42,7 @@ function formatEpisode(episode: Episode, fall = (episode.estimate ?? episode).fa
     },
     stale: episode.unmeasured > 0,
     ...(participants && { participants_changed: participants }),
+    ...(episode.scoreLimit && { score_limit_changed: episode.scoreLimit }),
   };
 }
 

@@ -2,6 +2,7 @@
 import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schema';
 import {
   findHistogram,
+  findScoreLimit,
   getDenominator,
   isClosed,
   isPlaceholder,
@@ -49,6 +50,8 @@ export interface RoundTime {
 
 export interface RoundSummary extends RoundTime {
   readonly participants: number;
+  /** The signed limit on each router's scores per pair, if there is one. */
+  readonly maxScores?: number;
   readonly unused?: 'too_large';
   readonly keys: readonly string[];
   /** `comparison` is present only if comparisons have other units than `quality`. */
@@ -151,7 +154,9 @@ export function summariseRound(evidence: Evidence): RoundSummary {
     }
   }
   const latencyKnots = readLatencyKnots(evidence);
-  return { round, timeMs, participants, keys: layout.keys, columns, ...(latencyKnots && { latencyKnots }) };
+  const maxScores = findScoreLimit(layout.fields);
+  const optional = { ...(latencyKnots && { latencyKnots }), ...(maxScores && { maxScores }) };
+  return { round, timeMs, participants, keys: layout.keys, columns, ...optional };
 }
 
 /** Records a round that is not tested, so that the report can list it. */

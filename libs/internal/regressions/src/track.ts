@@ -8,7 +8,13 @@
  * 4. `start.ts` revises the estimated start of each regression, which only `report.ts` reads.
  */
 import { type FrozenBaseline } from './baseline';
-import { describeParticipants, type Episode, findFrozenBaseline, readHealthyStrata } from './episode';
+import {
+  describeParticipants,
+  type Episode,
+  findFrozenBaseline,
+  findScoreLimitChange,
+  readHealthyStrata,
+} from './episode';
 import { poolStrata } from './estimates';
 import { updateEpisode } from './recovery';
 import { type Finding, scoreFall } from './score';
@@ -105,6 +111,7 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: TestResu
   const merged = replaced.filter((other) => other.settings === settings);
   const first = findFirstRound(table, alarm.strata, from);
   const [start] = [first, ...merged.map((other) => other.start)].sort((a, b) => a.round - b.round);
+  const scoreLimit = findScoreLimitChange(table) ?? merged.find((other) => other.scoreLimit)?.scoreLimit;
   const episode: Episode = {
     model,
     task,
@@ -115,6 +122,7 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: TestResu
     start,
     detected: now,
     ...describeParticipants(table, start),
+    ...(scoreLimit && { scoreLimit }),
     baseline: { ...baseline, strata: [...baseline.strata, ...merged.flatMap((other) => other.baseline.strata)] },
     detectedFall: fall.value,
     fall,
