@@ -53,7 +53,9 @@ async function readClaims(seed: string, source: Source, rounds: number) {
     ...(task > 0 && { requests: 0 }),
   }));
   const history = await buildPairHistory('m:chat', simulated, new AbortController().signal);
-  return listSeries(history, [])
+  const charts = listSeries(history, []);
+  expect(charts.length).toBeGreaterThan(0);
+  return charts
     .filter((series) => /Fell|Rose/.test(writeCaption(series, { alarms: [], members: undefined, isGrouped: false })))
     .map((series) => ({ column: series.column, levels: findChanges(series).levels }));
 }
@@ -110,7 +112,7 @@ describe('in generated months', () => {
   );
 
   it('rarely claims a change in an unchanged year', async () =>
-    expect(await measureClaims('a year', generate(BUSY, 1460), 60, 1460)).toBeLessThanOrEqual(0.1));
+    expect(await measureClaims('a year', generate(BUSY, 1460), 60, 1460)).toBeLessThanOrEqual(0.05));
 
   it.each(['halved price', 'doubled latency'] as const)('finds and dates a %s within three days', async (change) =>
     expect(await measureFound('busy', generate(BUSY), change, 3)).toBeGreaterThanOrEqual(0.95),

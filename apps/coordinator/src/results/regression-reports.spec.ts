@@ -33,3 +33,20 @@ describe('when the checkpoint cannot be written', () => {
     expect(writeCheckpoint).toHaveBeenCalledWith('ab', checkpoint);
   });
 });
+
+it('adds a replacement of a member to an alarm', async () => {
+  const toTime = (round: number): string => new Date(round * 86_400_000).toISOString();
+  const regressions = [{ start: { round: 3, time: toTime(3) } }];
+  const update = jest.spyOn(RegressionFollower.prototype, 'update');
+  update.mockReturnValue({ next: () => ({ done: true, value: { report: { regressions } } }) } as never);
+  const summaries = { listRounds: async () => [1, 2, 3, 4], read: async () => '{}', readCheckpoint: jest.fn() };
+  const signal = async (key: string): Promise<string> => {
+    const round = Number(key.at(-1));
+    return JSON.stringify({ signal: { timestamp: toTime(round) }, participants: ['a', round < 3 ? 'b' : 'c'] });
+  };
+  const reports = new RegressionReports({ store: { summaries, signal } } as never, { warn: jest.fn() });
+  const report = await reports.get('ab').finally(() => update.mockRestore());
+  expect(report.regressions).toEqual([
+    { ...regressions[0], members_changed: { time: toTime(3), began: 1, stopped: 1 } },
+  ]);
+});

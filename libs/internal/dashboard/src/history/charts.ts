@@ -117,6 +117,7 @@ export function describeReach(history: PairHistory, series: readonly MeasureSeri
     `The history reaches back to ${formatDate(retained.from)}, and covers ${countRounds(retained.rounds)}.`,
     damage,
     'Bands are 95% intervals, and gaps have too little data or no round.',
+    'Values also change if the model receives other prompts.',
     series.some(({ points }) => points.some(({ shown }) => shown?.high === Infinity)) &&
       'Dashed lines and hollow points mean "at least".',
     explainLimits(limited.map(({ column }) => column)),
