@@ -347,13 +347,14 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 
   it("marks a lower model, and retains the node's own row of an encrypted model", async () => {
     const status = (await (await get(`${urls.node}/v1/status`)).json()) as object;
-    const result = (await (await get(`${urls.node}/v1/signal`)).json()) as PublishedSignal;
+    const result = (await (await get(`${urls.node}/v1/signal?rounds=100`)).json()) as PublishedSignal;
     delete result.signal.reward_signals[`${MODELS[1]}:general`];
+    Object.assign(result.pooled!, { models: result.pooled?.models?.filter(({ model }) => model !== MODELS[1]) });
     const due = [{ reason: 'requests_encrypted', severity: 'note', detail: 'a model stayed encrypted', action: '' }];
     const json = { ...status, due, below_fleet: [{ model: MODELS[0], measures: ['success_rate'] }] };
     const page = await logIn(urls.node, async (opened) => {
       await opened.route(/\/v1\/status/, (route) => route.fulfill({ json }));
-      await opened.route(/\/v1\/signal$/, (route) => route.fulfill({ json: result }));
+      await opened.route(/\/v1\/signal(\?|$)/, (route) => route.fulfill({ json: result }));
     });
     await page.getByRole('rowheader', { name: new RegExp(`${MODELS[0]}.*your success is clearly lower`) }).waitFor();
     const rows = page.getByRole('group', { name: 'Your own values' }).locator('tbody tr');
@@ -395,7 +396,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     const empty = { ...result, signal: { ...result.signal, reward_signals: {} }, details: {} };
     const page = await logIn(urls.node, async (opened) => {
       await opened.route(/\/v1\/signal/, (route) => route.fulfill({ json: empty }));
-      await opened.route(/\/v1\/regressions/, (route) => route.fulfill({ json: { ...report, models: [] } }));
+      await opened.route(/\/v1\/regressions/, (route) => route.fulfill({ json: { ...report, models: [], pairs: [] } }));
     });
     const names = page.getByRole('group', { name: 'Your own values' }).getByRole('rowheader');
     await names.getByText(MODELS[1]).waitFor();

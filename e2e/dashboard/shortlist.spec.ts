@@ -161,10 +161,10 @@ const listTraffic = (round: number): PairTraffic[] =>
     });
 
     it('selects exactly one model with quotation marks', async () => {
-      await open(service, '?models=atlas');
+      await open(service, '?models=atlas&task=chat');
       await getFilter().fill('"atlas" "atlas-pro"');
-      await expectRows('atlas-pro, chat', 'atlas-pro, code');
-      expect(readQuery()).toEqual({ models: '"atlas-pro"' });
+      await expectRows('atlas-pro, chat');
+      expect(readQuery()).toEqual({ models: '"atlas-pro"', task: 'chat' });
     });
 
     describe('in the history of a halved price', () => {
