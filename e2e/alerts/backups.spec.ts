@@ -93,7 +93,8 @@ for (const store of ['SQLite', 'PostgreSQL'])
       machine = new BackupMachine(fleet.at('machine'));
       monitorPort = await freePort();
       const release = extractRelease('646770a3');
-      await fleet.initialise({ options: '--models m', hasPeriods: false });
+      // The earlier release cannot read a limit on scores.
+      await fleet.initialise({ options: '--models m --max-scores-per-pair off', hasPeriods: false });
       await restart(createDatabase(), release);
       await fleet.enrol();
       await fleet.startNodes();

@@ -39,7 +39,8 @@ const runReleased = (args: readonly string[], env: Environment = {}): Promise<un
 
 beforeAll(async () => {
   // On PostgreSQL, the coordinator uses the database's clock, so the test cannot skip a period.
-  await fleet.initialise({ options: '--models m', hasPeriods: false });
+  // The earlier release cannot read a limit on scores.
+  await fleet.initialise({ options: '--models m --max-scores-per-pair off', hasPeriods: false });
   await (await fleet.startCoordinator({ SECAGG_DATA_DIR: fleet.at('embedded') }, released)).stop();
   await fleet.secagg('backup', 'embedded', 'embedded.backup');
 });

@@ -36,7 +36,8 @@ async function listRouters(): Promise<string[]> {
 
 beforeEach(async () => {
   fleet = new Fleet();
-  await initFleet(fleet, '--owners several --nodes berlin,lagos,lima,osaka,oslo,perth');
+  // Version 0.15.0 cannot read a limit on scores.
+  await initFleet(fleet, '--owners several --nodes berlin,lagos,lima,osaka,oslo,perth --max-scores-per-pair off');
   await deployCoordinator(fleet);
   takeOffline(fleet);
 });

@@ -129,12 +129,12 @@ it('retains the longer period after a day without requests', () => {
 describe('when the limit per pair makes a quiet fleet try a shorter period', () => {
   it('returns to six hours as soon as every router reaches that limit', () => {
     const schedule = createWithPairs({ max_requests: 450 });
-    expect(listHours(schedule.run(3, QUIET))).toEqual([6, 24, 12, 24]);
+    expect(listHours(schedule.run(3, everyModel(everyRouter(13))))).toEqual([6, 24, 12, 24]);
     expect(listHours(schedule.run(2, BUSY))).toEqual([24, 12, 6, 6]);
   });
 
   it('does not repeat the attempt if the routers were already at the limit', () => {
-    const schedule = createWithPairs({ max_requests: 230, minimum: { routers: 4, requests: 230 } });
+    const schedule = createWithPairs({ max_requests: 230, max_scores: 100, minimum: { routers: 4, requests: 230 } });
     const hours = listHours(schedule.run(7, everyModel(everyRouter(11))));
     expect(hours.filter((length) => length === 12)).toHaveLength(1);
   });

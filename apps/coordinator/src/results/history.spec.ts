@@ -62,10 +62,11 @@ describe('for an unchanged model', () => {
     ['quality_score', USUAL.quality],
     ['latency_p50', USUAL.latency],
     ['speed_p50', 300 / USUAL.latency],
-  ] as const)('covers the true %s in nine of ten points', (quantity, truth) => {
-    const estimates = listEstimates(history, quantity);
+  ] as const)('covers the true %s in nine of ten points', async (quantity, truth) => {
+    // One model's 30 days are too few to tell 95% from 90%, and the cheaper model differs only in its cost.
+    const estimates = [history, await build('cheaper')].flatMap((pair) => listEstimates(pair, quantity));
     const covering = estimates.filter(({ low, high }) => low <= truth && truth <= (high ?? Infinity));
-    expect(covering.length).toBeGreaterThanOrEqual(Math.max(27, 0.9 * estimates.length));
+    expect(covering.length).toBeGreaterThanOrEqual(Math.max(54, 0.9 * estimates.length));
   });
 
   it('combines the requests and the noisy measures into days', () =>
