@@ -15,7 +15,7 @@ const MAX_CACHED_SUM_BYTES = 64 * 1024 * 1024;
 
 type Store = Pick<RoundStore, 'finishedRounds' | 'signal'> & { readonly summaries: Pick<SummaryStore, 'read'> };
 
-/** What has been computed from one cluster's list of published rounds. */
+/** The results for one cluster's list of published rounds. */
 interface Cache {
   readonly cluster: string;
   /** Identifies the list. */

@@ -66,6 +66,18 @@ it.each([
   ),
 );
 
+it('does not combine the changes of daily rounds that start a minute early', () => {
+  const rounds = parseRounds('abc abc ab abd abd', 23.99);
+  expect(buildMemberHistory(rounds).changes).toMatchObject([{ stopped: 1 }, { began: 1 }]);
+});
+
+it.each([
+  [20, 1],
+  [21, 0],
+])('with %i members, finds %i changes if one stops', (count, expected) =>
+  expect(listChanges(parseRounds(`${count} ${count - 1} ${count - 1}`))).toHaveLength(expected),
+);
+
 describe('in a fleet of 300 that replaces 2% daily and misses 5% of the rounds', () => {
   function simulate(joiners: number): RoundParticipants[] {
     const random = uniform(182);

@@ -103,6 +103,23 @@ it('marks the level of a limited mean', () => {
 it("treats one day's rounds as one piece of evidence", () =>
   expect(write(createSeries('latency_p50', repeat([2, 80], [2.7, 4]), 0.002, 4))).toContain('no clear change'));
 
+it("averages one day's rounds and their errors", () =>
+  expect(write(createSeries('quality_score', repeat([0.8, 56]), 0.04, 4))).toBe(
+    'About 0.80, with no clear change. A change of about 0.07 would show within a week.',
+  ));
+
+it('separates daily rounds whose times vary by a minute', () => {
+  const series = createSeries('cost_efficiency', [4, 2]);
+  const early = { ...series.points[1], fromMs: toMs(2) - 60_000, toMs: toMs(2) - 60_000 };
+  expect(write({ ...series, points: [series.points[0], early] })).toBe('Fell from 4.0 to 2.0 around 2 Jan.');
+});
+
+it('expects less variation between weeks than between days', () => {
+  const series = createSeries('cost_efficiency', [4, 4, 2.9, 2.9]);
+  const points = series.points.map((point, i) => ({ ...point, fromMs: toMs(1 + 7 * i), toMs: toMs(7.75 + 7 * i) }));
+  expect(write({ ...series, step: 'week', points })).toBe('Fell from 4.0 to 2.9 around 15 Jan.');
+});
+
 it('claims no trivial change in a long history', () =>
   expect(write(createSeries('latency_p50', repeat([2, 180], [2.15, 180])))).toContain('no clear change'));
 
@@ -169,6 +186,11 @@ describe('with alarms', () => {
     expect(write(fallen, { alarms: [] })).toBe(
       'Fell from 0.85 to 0.74 around 16 Jan. No alarm is open, because alarms apply another test to recent rounds.',
     ));
+
+  it('repeats that the limit on scores has changed', () => {
+    const alarm = createAlarm(15, { score_limit_changed: { round: 15, before: null, after: 50 } });
+    expect(write(noisy, { alarms: [alarm] })).toContain('limit on scores may be the cause');
+  });
 
   it('states the scope of an alarm for all tasks', () =>
     expect(write(noisy, { alarms: [createAlarm(15)], isGrouped: true })).toContain('0.75 for all tasks together'));

@@ -103,7 +103,9 @@ function describeAlarm(series: MeasureSeries, alarm: Alarm, isGrouped: boolean):
       ? ''
       : ` from ${formatValue(series, baseline)} to ${formatValue(series, baseline + change.value)}`;
   const event = `${subject} ${measure === 'latency' ? 'rose' : 'fell'}${values}${scope} around ${formatDay(start.time)}`;
-  return outcome ? `An earlier alarm reported that ${event}${OUTCOMES[outcome]}.` : `An alarm reports that ${event}.`;
+  const policy = alarm.score_limit_changed ? " The policy's new limit on scores may be the cause." : '';
+  if (outcome) return `An earlier alarm reported that ${event}${OUTCOMES[outcome]}.${policy}`;
+  return `An alarm reports that ${event}.${policy}`;
 }
 
 function describeMembers(members: MemberHistory | undefined, fromMs: number, toMs: number): string | undefined {
@@ -180,7 +182,7 @@ function explainMissingAlarm(
   return !isOpen && 'No alarm is open, because alarms apply another test to recent rounds.';
 }
 
-/** Returns the conclusion of a chart. The number of requests has none, because it says nothing about the model. */
+/** Returns the conclusion of a chart. The number of requests has none, because it does not describe the model. */
 export function writeCaption(series: MeasureSeries, context: CaptionContext): string {
   if (series.column === 'total_samples') return series.step === 'day' ? "The mean of each day's rounds." : '';
   const bounds = series.points.flatMap(({ shown }) => (shown?.high === Infinity ? shown.low : []));

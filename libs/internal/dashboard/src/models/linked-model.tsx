@@ -1,4 +1,4 @@
-/** Shows the history of an open model–task pair that has no row in the table, for example because nobody uses it now. */
+/** Shows the history of an open model–task pair that has no row in the table, such as one that is no longer used. */
 import { splitKey } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { changeView } from '../view/current-view';
