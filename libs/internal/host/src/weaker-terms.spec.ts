@@ -91,3 +91,21 @@ it.each([
 ])('describes the candidates %j', (candidates, text) => {
   expect(describeChangedCandidates([{}, read()], read({ committee: { candidates } }))).toBe(text);
 });
+
+it('names a candidate that only one of the earlier policies lacked', () => {
+  const active = read({ committee: { candidates: ['a', 'b', 'c', 'd'] } });
+  expect(describeChangedCandidates([read(), active], active)).toBe("the committee's candidates now include d");
+});
+
+describe.each([
+  ['a signed layout', undefined],
+  ['signed pairs', createSignedLayout({ measures: MEASURES })],
+])('for a cluster without %s', (_, layout) => {
+  it('records no limits', () =>
+    expect(read({ cluster: { layout } })).toMatchObject({ requests_per_pair: null, scores_per_pair: null }));
+
+  it('records whether the inputs are verified', () => {
+    expect(read({ cluster: { layout } }).has_proofs).toBe(false);
+    expect(read({ cluster: { layout, verified_inputs: {} } }).has_proofs).toBe(true);
+  });
+});

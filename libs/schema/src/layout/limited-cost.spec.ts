@@ -117,7 +117,18 @@ it('allows for the plain mean in a comparison if nearly half is omitted', () => 
   const { served, round, shown } = present([...drawCosts(1, 0, 5200), ...drawCosts(256, 0, 4800)]);
   const error = computeTotalErrors(served, round.layout, new Map([[KEY, round.source]])).get(KEY)?.cost_efficiency;
   expect(shown.value).toBeLessThan(1.1e-6);
-  expect(error! / shown.unlimited!).toBeCloseTo(0.5, 1);
+  expect(error! / (shown.unlimited! - shown.value)).toBeCloseTo(0.5, 2);
+});
+
+it('adds no margin if a gap separates the omitted costs from the others', () => {
+  for (const price of PRICES) {
+    const honest = [...drawCosts(price, 0, 9000), ...drawCosts(12 * price, 0, 1000)];
+    const [before, after] = [honest, [...honest, ...drawCosts(400 * price, 0, 100)]].map(
+      (costs) => present(costs, { noise: 1 }).shown,
+    );
+    expect(after.unlimited).toBeDefined();
+    expect((after.high - after.low) / (before.high - before.low)).toBeCloseTo(1, 1);
+  }
 });
 
 it('limits the mean if a minority of the requests is free', () => {
@@ -138,6 +149,7 @@ it('covers the mean of the costs below the limit in heavy tails', () => {
     const costs = drawCosts(median, 1.5 + (i % 3) / 4, 15_000);
     const { low, high } = present(costs, { noise: 5 }).shown;
     const truth = 1e-6 * getMean(costs.filter((cost) => cost <= 24 * median));
+    expect(high / low).toBeLessThan(3);
     return Number(low <= truth && truth <= high);
   });
   expect(getMean(isCovered)).toBeGreaterThanOrEqual(0.9);
