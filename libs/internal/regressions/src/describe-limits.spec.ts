@@ -37,6 +37,11 @@ it('names a measure that no model has', () =>
     'too little data for an alarm about the quality score.',
   ));
 
+it('names every other measure if the fleet has only comparisons', () =>
+  expect(describeDetection(createReport([createModel('a', { comparison: 0.1 })], 'comparison'))).toContain(
+    'an alarm about the success rate, the quality score, and the mean latency.',
+  ));
+
 it('starts with the limit of comparisons, and retains the others', () =>
   expect(describeDetection(createReport([createModel('a', { success: 0.01 })], 'comparison'))).toContain(
     "4.1 points in a watched model's correct answers and a loss of about 1 point in a typical model's success rate.",

@@ -45,7 +45,7 @@ function listLimits(
     const models = all.filter(
       ({ model }) => !regressions.some((open) => open.model === model && open.measure === measure),
     );
-    if (models.length === 0) continue;
+    if (models.length === 0 && all.length > 0) continue;
     const known = models.flatMap((model) => readLimit(model, measure) ?? []).sort((a, b) => a - b);
     const noun = MEASURE_NOUNS[measure];
     if (known.length === 0) {

@@ -1,5 +1,5 @@
 /** Shows how a simulated fleet detects a degraded model. The seed is fixed, so every run has the same outcome. */
-import { buildRegressionReport, describeDetection, describeRegression } from '@secagg/regressions';
+import { buildRegressionReport, describeRegression } from '@secagg/regressions';
 import { type Workload } from '@secagg/sandbox/quality/workload';
 import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import { createComparisons, DAILY_COMPARISONS, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
@@ -30,7 +30,7 @@ export function showRegression({ models, traffic }: Workload): string[] {
   return [
     '3. A model that became worse (simulated gateways, judges and clock; real encoding, noise and alarm rule)',
     `${GATEWAYS} gateways each share about ${DAILY_COMPARISONS} comparisons a day of three models (${WATCHED.join(', ')}). On day ${HEALTHY_DAYS}:`,
-    `  ${describeDetection(fleet.before)}`,
+    `  Within a week, this fleet can detect a loss of about ${fleet.before.detectable_loss?.points} points in a watched model's correct answers.`,
     `On day ${HEALTHY_DAYS + 1}, ${WATCHED[0]} silently loses ${LOSS_POINTS} points of correct answers. The fleet ${fleet.outcome}. On day ${HEALTHY_DAYS + DEGRADED_DAYS}:`,
     ...fleet.after.regressions.map((regression) => `  ${describeRegression(regression)}`),
     `One gateway alone ${alone.outcome}.`,
