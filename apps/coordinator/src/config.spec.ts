@@ -107,6 +107,7 @@ describe('configuration', () => {
       'identityKeyFile (SECAGG_IDENTITY_KEY_FILE): is missing',
       'authorityKeyFile (SECAGG_AUTHORITY_KEY_FILE): is missing',
       'dataDir (SECAGG_DATA_DIR): is missing',
+      expect.stringContaining('set SECAGG_CONFIG'),
     ]);
   });
 

@@ -43,6 +43,10 @@ export const commonVariables: readonly OtherVariable[] = [
 /** Variables used by the CLI. Services ignore them, because they may share an environment with the CLI. */
 const COMMAND_VARIABLES = ['SECAGG_FLEET_DIR'];
 
+const NO_FILE_ADVICE =
+  'no configuration file is set; set SECAGG_CONFIG to the path of a JSON file with these settings, such as the ' +
+  'coordinator.json that secagg fleet init writes, or the router-node.json that secagg join writes';
+
 /** An invalid configuration. The message has one human-readable line per problem. */
 export class ConfigError extends HostFault {
   constructor(message: string) {
@@ -92,7 +96,8 @@ export function readSettings<Schema extends z.ZodType>(
   const result = schema.safeParse(reader.values);
   if (result.success && reader.problems.size === 0) return { config: result.data, notices: reader.notices };
   if (!result.success) for (const issue of result.error.issues) reader.reject(issue, toJsonSchema(schema));
-  throw new ConfigError([...reader.problems.values()].join('\n'));
+  const lacksFile = file && !values && !(configFile ?? environment.SECAGG_CONFIG) && reader.hasMissingField;
+  throw new ConfigError([...reader.problems.values(), ...(lacksFile ? [NO_FILE_ADVICE] : [])].join('\n'));
 }
 
 class SettingsReader {
@@ -100,6 +105,7 @@ class SettingsReader {
   /** Keyed by field, so that the schema does not report an unparsable value a second time. */
   readonly problems = new Map<string, string>();
   readonly notices: string[] = [];
+  hasMissingField = false;
 
   constructor(
     private readonly settings: readonly Setting[],
@@ -181,7 +187,9 @@ class SettingsReader {
         );
       return;
     }
-    this.problem(names, message.endsWith('received undefined') ? 'is missing' : message);
+    const isMissing = message.endsWith('received undefined');
+    this.hasMissingField ||= isMissing && !this.problems.has(names.join('.'));
+    this.problem(names, isMissing ? 'is missing' : message);
   }
 
   private setFromText(setting: Setting, text: string, toAbsolute: (path: string) => string): void {
