@@ -44,6 +44,17 @@ it('scales only the pairs of a signal that exceed the limit', () => {
   expect([vector[0] / fields[0].scale, vector[fields.length] / fields[0].scale, scaledBy]).toEqual([LIMIT, 3, 0.1]);
 });
 
+it("counts a signal's quality for at most the limit on scores", () => {
+  const pairs = { models: ['a'], maxRequests: LIMIT, quotas: true, maxScores: 3 };
+  const limited = {
+    ...layout,
+    fields: buildSignedFields(createSignedLayout({ measures: ['success', 'quality'], pairs })),
+  };
+  const entry = { total_samples: 6, success_rate: 1, avg_latency: 1, quality_score: 1 };
+  const rows = createRequests('a', 6).map((row, i) => ({ ...row, success: true, ...(i < 3 && { quality: 1 }) }));
+  expect(encodeSignal(limited, { reward_signals: { 'a:t': entry } }).vector).toEqual(accumulate(limited, rows).vector);
+});
+
 it.each([2, LIMIT, LIMIT + 1, LIMIT + 2, 60])("bounds the effect of each of a signal's %i requests", (count) => {
   const others = createRequests('a', 30);
   const encode = (rows: RewardObservation[]): Float64Array =>

@@ -93,7 +93,8 @@ function encodeSum(field: FieldSpec, value: number, samples: number): number {
  * Encodes a valid local signal (see `parseSignal`) for the privacy unit `router`. Each key gets the sums that requests
  * with its averages would produce. Means are clamped to the field's bound, and an optional mean is weighted by all of
  * the entry's samples. If the signal has more requests than a router may send, its counts are scaled down and its means
- * are preserved. A mean does not determine a distribution, so histograms remain empty.
+ * are preserved. The quality counts for at most the limit on scores. A mean does not determine a distribution, so
+ * histograms remain empty.
  */
 export function encodeSignal(
   layout: RoundLayout,
@@ -113,16 +114,19 @@ export function encodeSignal(
       total += entry.total_samples;
     }
   }
+  const hasScoreLimit = findScoreLimit(layout.fields) !== undefined;
   let scaledBy = 1;
   for (const { key, start, entry } of known) {
     const limited = layout.max_requests_per_pair === undefined ? total : entry.total_samples;
     const factor = Math.min(1, getPairLimit(layout, key) / limited);
     scaledBy = Math.min(scaledBy, factor);
+    const requests = entry.total_samples * factor;
+    const scores = hasScoreLimit ? Math.min(requests, getScoreLimit(layout, key)) : requests;
     layout.fields.forEach((field, f) => {
       const { mean, isCount, knots } = getSource(field, f);
       const value = mean && entry[mean];
       if (value !== undefined && !knots)
-        vector[start + f] = encodeSum(field, isCount ? 1 : value, entry.total_samples * factor);
+        vector[start + f] = encodeSum(field, isCount ? 1 : value, mean === 'quality_score' ? scores : requests);
     });
   }
   limitPresence(layout, vector);
