@@ -15,18 +15,24 @@ export const oftenExcluded = defineCondition<{ readonly excluded: number; readon
   ],
 });
 
-export const dominatesSum = defineCondition<{ readonly round: number; readonly names: readonly string[] }>({
+export interface DominatedCounts {
+  readonly names: readonly string[];
+  /** Whether reporting a further measure would reduce one of the counts. A score beyond the limit would not. */
+  readonly lacksMeasure: boolean;
+}
+
+export const dominatesSum = defineCondition<DominatedCounts & { readonly round: number }>({
   reason: 'dominates_sum',
   summary:
     'In its latest round since it started, the node sent most requests of a pair, or most of those without a measure. ' +
-    'For quality, that is the number of requests minus the number of scores.',
+    'For quality, that is the number of requests minus the number of counted scores.',
   severity: 'note',
   detail: ({ round, names }) =>
     `round ${round} reveals this router's totals, because it sent most requests of ${formatList(names)}`,
-  remedies: () => [
-    {
-      actor: 'gateway_owner',
-      text: 'stop reporting those pairs if these totals are confidential, or report the same measures as the other routers',
-    },
-  ],
+  remedies: ({ lacksMeasure }) => {
+    const alternative = lacksMeasure ? ', or report the same measures as the other routers' : '';
+    return [
+      { actor: 'gateway_owner', text: `stop reporting those pairs if these totals are confidential${alternative}` },
+    ];
+  },
 });

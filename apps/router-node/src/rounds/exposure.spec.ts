@@ -42,6 +42,25 @@ describe.each([
   });
 });
 
+it.each([
+  [250, 'a:x beyond the limit on scores', false],
+  [249, 'a:x without quality', true],
+])('advises a node with %i scores only what the limit of 250 allows', (scores, name, isAdvised) => {
+  const pairs = { models: ['a'], maxRequests: 2500, quotas: true, maxScores: 250 };
+  const layout = createSignedRoundLayout(['a:x'], createSignedLayout({ pairs }));
+  const createRows = (scored: number, requests: number): Rows => [
+    [request, scored],
+    [{ ...request, quality: undefined }, requests - scored],
+  ];
+  const [exposure, random, own] = [create(), unsafeSeededRandom('limit'), createRows(scores, 2500)];
+  exposure.recordContribution(1, readRequestCounts(layout, sumRows(layout, own, 0, random).sums));
+  const total = sumRows(layout, [...own, ...createRows(1250, 3000)], 0, random);
+  exposure.recordResult({ round: 1 as never, round_time_ms: START_MS, layout }, true, total);
+  const [{ detail, remedies }] = exposure.listProblems();
+  expect(detail.split('requests of ')[1]).toBe(name);
+  expect(JSON.stringify(remedies).includes('report the same measures')).toBe(isAdvised);
+});
+
 it('logs only the round in which the node dominates a pair', () => {
   const [layout, warn, random] = [createLayout(['a:x']), jest.fn(), unsafeSeededRandom('log')];
   const exposure = new Exposure({ log: { warn }, metrics: { roundsExcluded }, now: () => START_MS } as never);

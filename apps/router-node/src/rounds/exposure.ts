@@ -9,10 +9,10 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { type RoundConfig } from '@secagg/schema';
-import { isClosed } from '@secagg/schema/internal';
+import { findScoreLimit, isClosed } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { readRequestCounts, type RequestCounts } from '../worker/account/request-counts';
-import { dominatesSum, oftenExcluded } from './exposure-conditions';
+import { type DominatedCounts, dominatesSum, oftenExcluded } from './exposure-conditions';
 
 /** The number of published rounds in which exclusions are counted. */
 const RECENT_ROUNDS = 28;
@@ -44,7 +44,7 @@ export class Exposure {
   /** The exact counts in the node's latest contributions, by round number. */
   private readonly ownCounts = new Map<number, readonly RequestCounts[]>();
   /** The result of {@link listDominatedCounts} for the round that was compared last. */
-  private dominated: { readonly round: number; readonly names: readonly string[] } = { round: 0, names: [] };
+  private dominated: DominatedCounts & { readonly round: number } = { round: 0, names: [], lacksMeasure: false };
 
   constructor(private readonly node: Pick<Node, 'log' | 'metrics' | 'now'>) {
     this.startedAtMs = node.now();
@@ -85,11 +85,11 @@ export class Exposure {
   }
 
   /** Logs only the first of consecutive findings. The names are private, so only the status shows them. */
-  private recordDominated(round: number, names: readonly string[]): void {
-    const isNewFinding = names.length > 0 && this.dominated.names.length === 0;
+  private recordDominated(round: number, found: DominatedCounts): void {
+    const isNewFinding = found.names.length > 0 && this.dominated.names.length === 0;
     if (isNewFinding)
       this.node.log.warn({ round }, "a published sum mostly consists of this node's requests; see secagg status");
-    this.dominated = { round, names };
+    this.dominated = { round, ...found };
   }
 
   private countExclusions(): number {
@@ -105,8 +105,10 @@ function listDominatedCounts(
   layout: Round['layout'],
   ownCounts: readonly RequestCounts[],
   { sums, noiseVariance }: PublishedSum,
-): string[] {
+): DominatedCounts {
   const names: string[] = [];
+  let lacksMeasure = false;
+  const maxScores = findScoreLimit(layout.fields) ?? Infinity;
   for (const total of readRequestCounts(layout, sums)) {
     const own = ownCounts.find(({ without }) => without === total.without);
     if (!own) continue;
@@ -117,10 +119,18 @@ function listDominatedCounts(
       if (isClosed(layout, sums, pairIndex)) continue;
       const isVisible = own.counts[pairIndex] > maxHiddenCount;
       const isMajority = own.counts[pairIndex] > total.counts[pairIndex] / 2;
-      if (isVisible && isMajority) names.push(total.without ? `${key} without ${total.without}` : key);
+      if (!isVisible || !isMajority) continue;
+      const measured = ownCounts[0].counts[pairIndex] - own.counts[pairIndex];
+      if (!total.without) names.push(key);
+      else if (total.without === 'quality' && Math.round(measured) >= maxScores)
+        names.push(`${key} beyond the limit on scores`);
+      else {
+        names.push(`${key} without ${total.without}`);
+        lacksMeasure = true;
+      }
     }
   }
-  return names;
+  return { names, lacksMeasure };
 }
 
 function deleteOldestRound(byRound: Map<number, unknown>): void {

@@ -80,12 +80,16 @@ const READ_WEEK: Remedy = {
   actor: 'node_owner',
   text: `read the dashboard's view "Last week", which combines rounds and needs fewer scores in each`,
 };
+const ASK_MEMBERS: Remedy = { actor: 'operator', text: 'ask more members to score these models' };
 
 function adviseOnScores(scores: SparseScores): Remedy[] {
   const { needed, requests, quota = requests, scoresPerPair = 0, maxScores = requests } = scores;
   // A node contributes at most one score for each counted request.
-  if (needed > Math.min(requests, maxScores))
-    return [READ_WEEK, { actor: 'operator', text: 'ask more members to score these models' }];
+  if (needed > requests) return [READ_WEEK, ASK_MEMBERS];
+  if (needed > maxScores) {
+    const text = `if the members already score them, raise --max-scores-per-pair from ${maxScores} with secagg fleet policy`;
+    return [READ_WEEK, ASK_MEMBERS, { actor: 'operator', text }];
+  }
   const formatShare = (sample: number): string => `${Math.ceil((1000 * needed) / sample) / 10}%`;
   const sample = scoresPerPair >= needed ? quota : requests;
   const scoreMore: Remedy = {
@@ -105,10 +109,15 @@ export const scoresTooFew = defineCondition<SparseScores>({
     "This node's latest published round withheld the quality of a pair at its limit, whose sample had " +
     '[too few scores](../guide/join-a-fleet.md#score-enough-requests).',
   severity: 'note',
-  detail: ({ round, pairs, needed }) =>
-    `round ${round} withheld the quality of ${formatList(pairs.map(({ key }) => key))}, because it needs about ` +
-    `${needed} scores per pair from the whole fleet, and this node's random sample of requests supplied at most ` +
-    `${Math.max(...pairs.map(({ scores }) => scores))}`,
+  detail: ({ round, pairs, needed, maxScores }) => {
+    const most = Math.max(...pairs.map(({ scores }) => scores));
+    const cause =
+      most === maxScores ? 'the policy limits this node to' : "this node's random sample of requests supplied at most";
+    return (
+      `round ${round} withheld the quality of ${formatList(pairs.map(({ key }) => key))}, because it needs about ` +
+      `${needed} scores per pair from the whole fleet, and ${cause} ${most}`
+    );
+  },
   remedies: adviseOnScores,
 });
 

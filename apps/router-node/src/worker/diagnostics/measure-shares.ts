@@ -16,8 +16,8 @@ import {
   isWatchKey,
   type PoolableRound,
   readKnotCounts,
-  selectCompatible,
   selectKnots,
+  selectPoolable,
 } from '@secagg/schema/internal';
 import {
   type ContributedPair,
@@ -41,13 +41,13 @@ interface Finding {
   readonly key?: string;
 }
 
-/** The sums of one pair or model. Each array has one element for each field of the layout. */
+/** The sums of one pair or model. Each array has one element for each field of the latest layout, in its units. */
 interface Totals {
   /** This node's exact part. */
   readonly own: Float64Array;
   /** The published sums of all routers, including the noise. */
   readonly all: Float64Array;
-  noiseVariance: number;
+  readonly noiseVariances: Float64Array;
 }
 
 interface RunningTotals {
@@ -63,7 +63,7 @@ export function checkMeasureShares(
   const latestOwn = rounds.findIndex(({ isOurs }) => isOurs);
   if (latestOwn < 0) return [];
   const candidates = rounds.slice(latestOwn, latestOwn + REVIEWED_ROUNDS);
-  const reviewed = selectCompatible(candidates) as (PoolableRound & KnownRound)[];
+  const reviewed = selectPoolable(candidates) as (PoolableRound & KnownRound)[];
   const fields = reviewed.at(0)?.layout.fields ?? [];
   const totals: RunningTotals = { byPair: new Map(), byModel: new Map() };
   let inLatestRound: Finding[] = [];
@@ -71,20 +71,25 @@ export function checkMeasureShares(
     const ownPairs = round.isOurs ? contributed.get(roundKey(round.cluster, round.round)) : [];
     // The node no longer knows its part of this round, so the total must not reach further back.
     if (!ownPairs) break;
-    addRound(totals, round, ownPairs);
+    addRound(totals, fields, round, ownPairs);
     if (round === reviewed[0]) inLatestRound = findLargeShares(fields, totals);
   }
   const findings = [...inLatestRound, ...findLargeShares(fields, totals)];
   return findings.length > 0 ? [dominatesMeasure(groupFindings(findings))] : [];
 }
 
-/** Adds the sums of each pair that a round opened to the totals of that pair and of its model. */
+/**
+ * Adds the sums of each pair that a round opened to the totals of that pair and of its model.
+ * @param fields those of the totals. Quotas and the limit on scores change the weights of the counts.
+ */
 function addRound(
   { byPair, byModel }: RunningTotals,
+  fields: readonly FieldSpec[],
   { layout, source }: PoolableRound,
   ownPairs: readonly ContributedPair[],
 ): void {
-  const width = layout.fields.length;
+  const width = fields.length;
+  const factors = fields.map(({ scale }, field) => scale / layout.fields[field].scale);
   const ownUnitsByIndex = new Map(ownPairs.map(({ index, units }) => [index, units]));
   for (const [pairIndex, key] of layout.keys.entries()) {
     if (isWatchKey(key) || isClosed(layout, source.sums, pairIndex)) continue;
@@ -92,17 +97,21 @@ function addRound(
     const pairTotals = getOrCreateTotals(byPair, key, width);
     const modelTotals = getOrCreateTotals(byModel, splitSignalKey(key).model, width);
     for (const totals of [pairTotals, modelTotals]) {
-      totals.noiseVariance += source.noiseVariance;
-      for (let field = 0; field < width; field++) {
-        totals.own[field] += ownUnits?.[field] ?? 0;
-        totals.all[field] += source.sums[pairIndex * width + field];
+      for (const [field, factor] of factors.entries()) {
+        totals.own[field] += factor * (ownUnits?.[field] ?? 0);
+        totals.all[field] += factor * source.sums[pairIndex * width + field];
+        totals.noiseVariances[field] += factor * factor * source.noiseVariance;
       }
     }
   }
 }
 
 function getOrCreateTotals(byName: Map<string, Totals>, name: string, width: number): Totals {
-  const totals = byName.get(name) ?? { own: new Float64Array(width), all: new Float64Array(width), noiseVariance: 0 };
+  const totals = byName.get(name) ?? {
+    own: new Float64Array(width),
+    all: new Float64Array(width),
+    noiseVariances: new Float64Array(width),
+  };
   byName.set(name, totals);
   return totals;
 }
@@ -123,13 +132,12 @@ function findLargeShares(fields: readonly FieldSpec[], { byPair, byModel }: Runn
 }
 
 /** Returns the node's share of the values from which the decoder estimates a measure, or 0 if it withholds them. */
-function computeOwnShare(fields: readonly FieldSpec[], measure: Measure, { own, all, noiseVariance }: Totals): number {
-  const noiseDeviation = Math.sqrt(noiseVariance);
+function computeOwnShare(fields: readonly FieldSpec[], measure: Measure, { own, all, noiseVariances }: Totals): number {
   const histogram = findHistogram(fields, measure);
   if (histogram) {
     // The decoder uses only the knots whose counts stand out from the noise.
     const allCounts = readKnotCounts(histogram, all, 0);
-    const isSelected = selectKnots(allCounts, noiseDeviation / histogram.scale);
+    const isSelected = selectKnots(allCounts, Math.sqrt(noiseVariances[histogram.offset]) / histogram.scale);
     if (!isSelected.includes(true)) return 0;
     const ownCounts = readKnotCounts(histogram, own, 0);
     return sumSelected(ownCounts, isSelected) / sumSelected(allCounts, isSelected);
@@ -139,6 +147,7 @@ function computeOwnShare(fields: readonly FieldSpec[], measure: Measure, { own, 
   const countName = getDenominator(measure, fields);
   const countField = fields.findIndex(({ name }) => name === countName);
   const halfRequest = fields[countField].scale / 2;
+  const noiseDeviation = Math.sqrt(noiseVariances[countField]);
   const isPublished = all[countField] >= Math.max(halfRequest, DEFAULT_WITHHOLD_BELOW * noiseDeviation);
   return isPublished ? own[countField] / all[countField] : 0;
 }

@@ -20,7 +20,9 @@ const HEADER = { aggregation_round: 1, cluster_hash: CLUSTER, participant_count:
 const LIMITS = { requests: 2500, quota: 12_500, scoresPerPair: 250 };
 const pairs = { models: ['a'], maxRequests: LIMITS.requests, quotas: true, minimum: { routers: 3, requests: 400 } };
 const measures = ['success', 'latency', 'quality', 'cost', 'speed'];
-const layout = createSignedRoundLayout(['a:general'], createSignedLayout({ pairs, measures }));
+const createLayout = (maxScores: number) =>
+  createSignedRoundLayout(['a:general'], createSignedLayout({ pairs: { ...pairs, maxScores }, measures }));
+const layout = createLayout(250);
 const variance = 6 * planShareVariance(layout, 5);
 const bare = { model: 'a', task: 'general', success: true, latency_s: 2 };
 const random = unsafeSeededRandom('sparse scores');
@@ -50,18 +52,26 @@ function check({ scores = 60, otherScores = 0, signals, isClosed, ...limits }: S
 }
 
 it('names the pair, its scores and the number that a round needs', () => {
-  const detail = expect.stringMatching(/quality of a:general, .* about 248 scores .* at most 60$/);
+  const detail = expect.stringMatching(/quality of a:general, .* about 183 scores .* at most 60$/);
   expect(check()).toMatchObject([{ reason: 'scores_too_few', severity: 'note', detail }]);
 });
 
 it.each<[Situation, RegExp]>([
-  [{}, /Last week.*score 2% (?!.*scoresPerPair to)/],
-  [{ quota: 5952 }, /score 4\.2% /],
-  [{ scoresPerPair: 0 }, /score 10% .*to 2%, set scoresPerPair to 248/],
-  [{ quota: undefined }, /score 10% (?!.*scoresPerPair to)/],
-  [{ requests: 200 }, /^[^%]*ask more members/],
+  [{}, /Last week.*score 1\.5% (?!.*scoresPerPair to)/],
+  [{ quota: 5952 }, /score 3\.1% /],
+  [{ scoresPerPair: 0 }, /score 7\.4% .*to 1\.5%, set scoresPerPair to 183/],
+  [{ quota: undefined }, /score 7\.4% (?!.*scoresPerPair to)/],
+  [{ requests: 150 }, /^[^%]*ask more members(?!.*--max-scores)/],
 ])('adapts its advice to the limits %p', (limits, advice) => {
   expect(JSON.stringify(check(limits)[0].remedies)).toMatch(advice);
+});
+
+it('names the limit on scores if it is below the number that a round needs', () => {
+  const own = listUsedPairs(layout, sumRows(layout, createRows(10), 0, random).sums);
+  const round = { ...createRound(createRows(60)), layout: createLayout(10) };
+  const [{ detail, remedies }] = checkSparseScores([round], { get: () => own }, { getRound: () => undefined }, LIMITS);
+  expect(detail).toMatch(/the policy limits this node to 10$/);
+  expect(JSON.stringify(remedies)).toContain('raise --max-scores-per-pair from 10');
 });
 
 it.each<[string, Situation]>([
@@ -75,8 +85,8 @@ it.each<[string, Situation]>([
 });
 
 it.each([
-  [248, 1],
-  [50, 28],
+  [183, 1],
+  [37, 28],
 ])('usually publishes quality with %i scores in each of %i rounds', (scores, length) => {
   const trials = Array.from({ length: 40 }, () => {
     const rounds = Array.from({ length }, () => createRound(createRows(scores)));
