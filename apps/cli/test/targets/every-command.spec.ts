@@ -4,12 +4,20 @@
  */
 import { needsLinux } from '@secagg/test-support/platform';
 import '../../src/backup/postgres';
+import type * as program from '../../src/program';
 import { type Line, LINES } from './command-lines';
 import { PRODUCTION, type Situation, TracedMachine } from './traced-machine';
 
 jest.mock('@secagg/journal/sqlite', () => {
   const actual = jest.requireActual<{ openSqlite: () => unknown }>('@secagg/journal/sqlite');
   return { ...actual, openSqlite: jest.fn(actual.openSqlite) };
+});
+
+// The resolver only reads the definitions, so it can share them. `runCli` still builds its own.
+jest.mock('../../src/program', () => {
+  const actual = jest.requireActual<typeof program>('../../src/program');
+  const definitions = actual.createProgram({ out: () => undefined, err: () => undefined });
+  return { ...actual, createProgram: () => definitions };
 });
 
 const EVERY_ROLE = ['maintainer', 'coordinator', 'join'] as const;

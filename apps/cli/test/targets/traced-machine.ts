@@ -12,6 +12,7 @@ import { dirname, resolve } from 'node:path';
 import * as sqlite from '@secagg/journal/sqlite';
 // eslint-disable-next-line @nx/enforce-module-boundaries -- Every client sends its requests through this private class.
 import { Transport } from '../../../../libs/internal/coordinator-api/src/http/transport';
+import { takeHiddenNodeWarning } from '../../src/authority/directory/hidden-node';
 import { dispatch } from '../../src/installed/dispatch';
 import { becomeWorker } from '../../src/installed/target';
 import { runCli } from '../../src/program';
@@ -139,17 +140,12 @@ export class TracedMachine {
     try {
       this.simulateUser(host.uid);
       process.env = { ...host.variables };
+      // A real process inherits nothing from an earlier command.
+      takeHiddenNodeWarning();
+      this.enterContext('{"workingDirectory":"."}');
       this.replaceWorker((uid, environment, [context, ...rest]) =>
         runAs(uid ?? host.uid, environment, () => {
-          const depth = this.restorers.length;
-          this.replace(net, 'Socket', () => PassThrough);
-          Object.assign(PassThrough.prototype, {
-            unref() {
-              return this;
-            },
-          });
-          becomeWorker(context);
-          this.restore(depth);
+          this.enterContext(context);
           return runCli(rest, output);
         }),
       );
@@ -171,6 +167,21 @@ export class TracedMachine {
     const real = owner[name];
     this.restorers.push(() => void (owner[name] = real));
     owner[name] = create(real as never) as Owner[Name];
+  }
+
+  private enterContext(context: string): void {
+    const depth = this.restorers.length;
+    const socket: PassThrough = Object.assign(new PassThrough(), { unref: () => socket });
+    this.replace(
+      net,
+      'Socket',
+      () =>
+        function () {
+          return socket;
+        },
+    );
+    becomeWorker(context);
+    this.restore(depth);
   }
 
   private restore(depth: number): void {
