@@ -47,7 +47,13 @@ export {
   wipeStoreKey,
   writeNextIdentity,
 } from './identity-file';
-export { createDataDirectory, ensurePrivateDatabase, readKeyFile, readTokenFile } from './key-file';
+export {
+  createDataDirectory,
+  ensurePrivateDatabase,
+  isSystemdCredential,
+  readKeyFile,
+  readTokenFile,
+} from './key-file';
 export { type DatabaseRecord, findMachineRoot, readDatabaseRecord, recordDatabase } from './database-record';
 export { backupFailed, backupOverdue, databaseReplaced } from './backups/backup-conditions';
 export {

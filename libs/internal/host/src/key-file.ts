@@ -1,5 +1,5 @@
 /** Helpers for files and directories that only their owner may access: keys, tokens and databases. */
-import { chmodSync, closeSync, fstatSync, openSync, readFileSync, type Stats, statSync } from 'node:fs';
+import { chmodSync, closeSync, fstatSync, openSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal';
 import { createDirectories, isWindows, syncPath } from './disk';
@@ -38,9 +38,24 @@ export function readKeyFile(setting: string, path: string, groupAccess = false):
 export const fileFault = (setting: string, path: string, what: string): HostFault =>
   new HostFault(exitCodes.config, `${setting}: ${path} ${what}`);
 
+/**
+ * Returns true for a file of `LoadCredential=`. Recent versions of systemd give the service access through an ACL, whose
+ * mask appears as the mode 0440 although no group can read the file. Only the service itself has the variable.
+ */
+export function isSystemdCredential(path: string): boolean {
+  const own = process.env.CREDENTIALS_DIRECTORY;
+  try {
+    const file = realpathSync(path);
+    return file.startsWith('/run/credentials/') || (Boolean(own) && file.startsWith(`${realpathSync(String(own))}/`));
+  } catch {
+    return false;
+  }
+}
+
 function checkMode(setting: string, path: string, { mode, uid }: Stats, groupAccess: boolean): void {
   if (!hasFileModes()) return;
   if ((mode & (groupAccess ? FORBIDDEN & ~GROUP_READS : FORBIDDEN)) === 0) return;
+  if ((mode & FORBIDDEN) === GROUP_READS && isSystemdCredential(path)) return;
   const hint = (mode & FORBIDDEN) === GROUP_READS ? `, ${GROUP_ACCESS_HINT}` : '';
   throw new HostFault(
     exitCodes.noPermission,
