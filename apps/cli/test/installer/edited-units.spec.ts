@@ -42,7 +42,7 @@ function createMachine(version: string): void {
   for (const name of ['join', 'own']) machine.write(`/etc/secagg/${name}.env`, `SECAGG_DATA_DIR=/srv/${name}\n`);
 }
 
-onLinux.each(['0.15.0', '0.16.0'])('an upgrade from %s', (version) => {
+onLinux.each(['0.15.0', '0.16.0', '0.17.0'])('an upgrade from %s', (version) => {
   beforeEach(() => createMachine(version));
 
   it.each([

@@ -39,20 +39,22 @@ const startMaintainer = (
     --coordinator https://${HOST} ${SHORT_PERIOD}
   systemctl enable --now secagg-maintainer`;
 
+/** The manuals of the releases with an installer have the same steps. */
+const WITH_INSTALLER: Omit<Release, 'commit' | 'version'> = {
+  hasInstaller: true,
+  install: 'cp -a /mnt/released /opt/secagg',
+  maintainer: `/opt/secagg/bin/secagg fleet init acme --owners several --models ${MODELS} --nodes ${MEMBERS.join()} \\
+      --coordinator https://${HOST} ${SHORT_PERIOD}
+    /opt/secagg/bin/secagg service install maintainer fleet --ca ca.pem`,
+  server: `/opt/secagg/bin/secagg service install coordinator ./coordinator \\
+    --host ${HOST} --cert ${HOST}.pem --key ${HOST}.key`,
+  invitation: (id) => `invitations/${id}.txt`,
+  member: (id) => `/opt/secagg/bin/secagg service install node https://${HOST} @${id}.txt --ca ca.pem`,
+};
+
 export const RELEASES: readonly Release[] = [
-  {
-    commit: '646770a3',
-    version: '0.16.0',
-    hasInstaller: true,
-    install: 'cp -a /mnt/released /opt/secagg',
-    maintainer: `/opt/secagg/bin/secagg fleet init acme --owners several --models ${MODELS} --nodes ${MEMBERS.join()} \\
-        --coordinator https://${HOST} ${SHORT_PERIOD}
-      /opt/secagg/bin/secagg service install maintainer fleet --ca ca.pem`,
-    server: `/opt/secagg/bin/secagg service install coordinator ./coordinator \\
-      --host ${HOST} --cert ${HOST}.pem --key ${HOST}.key`,
-    invitation: (id) => `invitations/${id}.txt`,
-    member: (id) => `/opt/secagg/bin/secagg service install node https://${HOST} @${id}.txt --ca ca.pem`,
-  },
+  { commit: '8774a3e5', version: '0.17.0', ...WITH_INSTALLER },
+  { commit: '646770a3', version: '0.16.0', ...WITH_INSTALLER },
   {
     commit: 'ce6b8ff5',
     version: '0.15.0',
