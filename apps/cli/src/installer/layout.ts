@@ -8,6 +8,8 @@ export { BACKUP_DIRECTORY } from '@secagg/host';
 export const PREFIX = '/opt/secagg';
 export const EXECUTABLE = `${PREFIX}/bin/secagg`;
 export const LINK = '/usr/local/bin/secagg';
+/** The `PATH` of cron, and that of sudo on RHEL, lack /usr/local/bin. */
+export const SYSTEM_LINK = '/usr/bin/secagg';
 export const SETTINGS_DIRECTORY = '/etc/secagg';
 export const COORDINATOR_SETTINGS = `${SETTINGS_DIRECTORY}/coordinator.json`;
 export const JOIN_VARIABLES = `${SETTINGS_DIRECTORY}/join.env`;

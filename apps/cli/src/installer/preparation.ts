@@ -1,8 +1,8 @@
 /** The steps that every role needs, and that work without a fleet. */
-import { existsSync, lstatSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { accessSync, constants, existsSync, lstatSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { planAccount } from './accounts';
-import { EXECUTABLE, LINK, listUnits, type Role, SETTINGS_DIRECTORY } from './layout';
+import { EXECUTABLE, LINK, listUnits, type Role, SETTINGS_DIRECTORY, SYSTEM_LINK } from './layout';
 import { type Plan } from './plan';
 import { CA_FILE, planPrivateCa } from './private-ca';
 import { checkAccess } from './requirements';
@@ -35,15 +35,27 @@ export function planPreparation(plan: Plan, role: Role, { ca }: CommonRequest): 
 
 /** Puts the command on the `PATH`. */
 export function planLink(plan: Plan): void {
-  const [link, target] = [LINK, EXECUTABLE].map((path) => plan.machine.at(path));
-  if (existsSync(link) && realpathSync(link) === realpathSync(target)) return;
-  if (existsSync(link) && !lstatSync(link).isSymbolicLink()) {
-    plan.warnings.push(`${LINK} is not a link, so it stays; make sure that it runs ${EXECUTABLE}`);
-    return;
+  for (const path of [LINK, SYSTEM_LINK]) {
+    const [link, target] = [path, EXECUTABLE].map((name) => plan.machine.at(name));
+    if (existsSync(link) && realpathSync(link) === realpathSync(target)) continue;
+    if (existsSync(link) && !lstatSync(link).isSymbolicLink())
+      plan.warnings.push(`${path} is not a link, so it stays; make sure that it runs ${EXECUTABLE}`);
+    else if (isReadOnly(dirname(link)))
+      plan.warnings.push(`cannot link ${path} on a read-only file system; if secagg is not found, run ${EXECUTABLE}`);
+    else
+      plan.add([`link ${path} to ${EXECUTABLE}`], () => {
+        makePublicDirectory(dirname(link));
+        rmSync(link, { force: true });
+        symlinkSync(target, link);
+      });
   }
-  plan.add([`link ${LINK} to ${EXECUTABLE}`], () => {
-    makePublicDirectory(dirname(link));
-    rmSync(link, { force: true });
-    symlinkSync(target, link);
-  });
+}
+
+function isReadOnly(directory: string): boolean {
+  try {
+    accessSync(directory, constants.W_OK);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EROFS';
+  }
 }

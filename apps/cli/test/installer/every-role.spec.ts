@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { needsLinux } from '@secagg/test-support/platform';
 import { readShipped, ROLE_NAMES, ROLES } from '../../src/installer/layout';
 import { createCertificate, createFleet, readReleased, SITE, TestMachine, UNITS } from './test-machine';
@@ -37,6 +37,12 @@ onLinux.each(ROLE_NAMES)('the %s without a fleet', (role) => {
     expect([machine.getOwner(directory), machine.getMode(directory)]).toEqual([`${user}:${user}`, '700']);
     expect([...machine.running, ...machine.enabled]).toEqual([]);
     expect(Object.keys(machine.listFiles()).filter((path) => /^\/(etc\/secagg|var)/.test(path))).toEqual([]);
+  });
+
+  it("puts the command on the PATH of a shell, and on cron's", async () => {
+    await machine.install(role, [], PREPARE);
+    for (const link of ['/usr/local/bin/secagg', '/usr/bin/secagg'])
+      expect(readlinkSync(machine.at(link))).toBe(machine.at('/opt/secagg/bin/secagg'));
   });
 
   it('cannot start', () => machine.expectRejected('or --no-start', role));
