@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { mockNpx } from '../test/support/npx';
-import { onTerminal } from '../test/support/secagg';
+import { findTarget, onTerminal } from '../test/support/secagg';
 import { getExecutable } from './executable';
 import { locateGatewayLines, saveGatewayLines } from './joining/gateway-lines';
 import { FLEET_FORMS } from './terminal/forms/fleet';
@@ -67,7 +67,11 @@ describe('text for another machine or a file', () => {
     'omits npx from the step after an offline %s',
     (command) => {
       const result = { approved: [], file: 'requests.json' };
-      const { next } = FLEET_FORMS[command](result as never, { args: [], options: { out: 'signed.json' } });
+      const { next } = FLEET_FORMS[command](result as never, {
+        args: [],
+        target: findTarget(),
+        options: { out: 'signed.json' },
+      });
       expect(next?.[1]).toMatch(/^secagg fleet /);
     },
   );

@@ -2,13 +2,13 @@
 import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expectMode } from '@secagg/test-support/platform';
+import { expectMode, needsPosix } from '@secagg/test-support/platform';
 import { readLogins } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
 import { lockedBy } from '@secagg/test-support/lock';
 import { json, secagg } from '../test/support/secagg';
 import { partyKey } from './node/party-key';
-import { replaceFile, replaceSecret, writeSecret } from './files';
+import { checkOutputFile, replaceFile, replaceSecret, writeSecret } from './files';
 
 let folder: string;
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'secagg-files-'))));
@@ -90,3 +90,9 @@ asRoot("gives files created by root to the directory's owner", () => {
   for (const made of [path, join(folder, 'service/new'), join(folder, 'service/new/inner')])
     expect(statSync(made)).toMatchObject({ uid: 1234, gid: 1235 });
 });
+
+// Only the check runs here, because a write would replace the machine's device.
+needsPosix(it, 'devices').each(['/dev/stdout', '/dev/../dev/stderr', '/dev/fd/999', '/proc/self/fd/999'])(
+  'rejects %s as an output, wherever it leads',
+  (path) => expect(() => checkOutputFile(path)).toThrow('a stream or a device'),
+);

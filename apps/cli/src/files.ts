@@ -10,7 +10,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pause } from '@secagg/client';
 import {
   createDirectories,
@@ -27,7 +27,7 @@ import {
 import { openSqlite } from '@secagg/journal/sqlite';
 import { decodeHexKey } from '@secagg/schema/internal';
 import type Libsql from 'libsql';
-import { CommandError } from './output';
+import { CommandError, UsageError } from './output';
 
 /** Returns true if a file exists and is not empty. An interrupted command or a full disk can leave an empty file. */
 export const isWritten = (path: string): boolean => (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0;
@@ -39,6 +39,19 @@ export const isWritten = (path: string): boolean => (statSync(path, { throwIfNoE
 export function checkFilePath(path: string): string {
   if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return path;
   throw Object.assign(new Error(`${path} is a directory`), { code: 'EISDIR', syscall: 'stat', path });
+}
+
+/** Such a path can lead to a regular file, if the shell has redirected the stream. */
+export const isStreamPath = (path: string): boolean => /^\/(dev\/(std(in|out|err)$|fd\/)|proc\/)/.test(resolve(path));
+
+/**
+ * Returns the path unless it names a directory, a stream or a device. A command writes a file by renaming another one,
+ * which would replace the device.
+ */
+export function checkOutputFile(path: string): string {
+  const isSpecial = statSync(checkFilePath(path), { throwIfNoEntry: false })?.isFile() === false;
+  if (path !== '-' && !isSpecial && !isStreamPath(path)) return path;
+  throw new UsageError(`cannot write to ${path}, which is a stream or a device; pass the path of a regular file`);
 }
 
 export const readBytes = (path: string): Uint8Array => new Uint8Array(readFileSync(checkFilePath(path)));
@@ -100,7 +113,7 @@ export async function makeDurablyAsync(path: string, make: (draft: string) => Pr
 }
 
 function createDraft(path: string): string {
-  const draft = `${path}.new`;
+  const draft = `${checkOutputFile(path)}.new`;
   removeDraft(draft);
   closeSync(openSync(draft, 'wx', 0o600));
   return draft;

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { type Command } from 'commander';
-import { getFullName } from './command';
 import { MANUAL_PATH } from './deploy-files';
 import { getExecutable } from './executable';
+import { getFullName } from './target/command-line';
 
 /** The one-line summary of every top-level command, by heading and in the order of the overview. */
 const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {

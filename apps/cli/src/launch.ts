@@ -18,6 +18,7 @@ import {
   SET_UP_FOR_PARENT,
   STOP_MESSAGE,
 } from './programs';
+import type { RunContext } from './run';
 
 const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
 /** These commands handle signals themselves, or run for so long that a second process would waste memory. */
@@ -30,23 +31,24 @@ const UNITS = ['maintainer', 'coordinator', 'join', 'router-node'].map((name) =>
 
 export async function launch(args: readonly string[]): Promise<void> {
   if (args[0] === RUN_AS_WORKER) {
-    (await import('./installed/target')).becomeWorker(args[1]);
+    const context = (await import('./installed/worker-process')).becomeWorker(args[1]);
     process.argv.splice(2, 2);
-    return launchHere(args.slice(2));
+    return launchHere(args.slice(2), context);
   }
-  if (mayConcernInstalledService(args) && (await (await import('./installed/dispatch')).dispatchFromProcess(args)))
-    return;
-  return launchHere(args);
+  if (!mayConcernInstalledService(args)) return launchHere(args, {});
+  const outcome = await (await import('./installed/dispatch')).dispatchFromProcess(args);
+  if (typeof outcome === 'number') process.exitCode = outcome;
+  else await launchHere(args, { selection: outcome });
 }
 
 /** A command that runs a service never works on the installed one, but root may have selected its directory. */
 function mayConcernInstalledService([name = '-']: readonly string[]): boolean {
-  if (process.platform !== 'linux' || name.startsWith('-')) return false;
+  if (process.platform !== 'linux' || /^(-\w|--.|-$)/.test(name)) return false;
   if (process.getuid?.() !== 0 && [...SERVICES, 'join', 'start'].includes(name)) return false;
   return UNITS.some((unit) => existsSync(`/etc/systemd/system/${unit}.service`) || existsSync(`/var/lib/${unit}`));
 }
 
-async function launchHere(args: readonly string[]): Promise<void> {
+async function launchHere(args: readonly string[], context: RunContext): Promise<void> {
   const [name, ...options] = args;
   const isInit = process.pid === 1;
   if (isInit) exitOnUnhandledSignals();
@@ -61,7 +63,7 @@ async function launchHere(args: readonly string[]): Promise<void> {
   if (name === BACK_UP_FOR_TIMER) return (await import('./backup/daily-backup')).runDailyBackup(options[0], options[1]);
   if (name === SET_UP_FOR_PARENT) exitWithParent();
   const { run } = await import('./run');
-  return run(name === SET_UP_FOR_PARENT ? options : args);
+  return run(name === SET_UP_FOR_PARENT ? options : args, context);
 }
 
 /** Returns the exit status with which a shell reports that a signal has terminated a process. */

@@ -6,17 +6,25 @@ export interface Output {
   err(text: string): void;
   /** The width of the terminal, or undefined if standard output is a pipe or a file. */
   readonly columns?: number;
+  /** If the command works on copies, waits until the files that it has written so far are at their real paths. */
+  readonly flushFiles?: () => Promise<void>;
 }
 
 /**
  * An action returns a {@link CommandResult}, an {@link ErrorReport}, a value to print as JSON, or undefined to print
  * nothing. `runCli` adds `--json` to every command. On a terminal, the command's form presents the result.
  * @template Result the JSON value, as the command's form declares it
+ * @template Target the type of the command's target, which belongs to a higher layer
  */
-export type Command<Result, Arguments extends unknown[] = [], Options = { readonly json?: true }> = TypedCommand<
+export type Command<
+  Result,
+  Arguments extends unknown[] = [],
+  Options = { readonly json?: true },
+  Target = unknown,
+> = TypedCommand<
   Arguments,
   Options,
-  CommandOutput<Result>,
+  [CommandOutput<Result>, Target],
   Printable<Result> | void | Promise<Printable<Result> | void>
 >;
 
@@ -37,8 +45,8 @@ const CONTROL_CHARACTERS = /[^\P{Cc}\n\t]|[\u202a-\u202e\u2066-\u2069]/gu;
 const INVITATION = /secagg[12]-[\w-]{32,}/g;
 
 /** Wraps an output to replace control characters, and invitations in errors. */
-export const sanitiseOutput = ({ out, err, columns }: Output): Output => ({
-  columns,
+export const sanitiseOutput = ({ out, err, ...rest }: Output): Output => ({
+  ...rest,
   out: (text) => void out(text.replace(CONTROL_CHARACTERS, '\ufffd')),
   err: (text) => void err(text.replace(CONTROL_CHARACTERS, '\ufffd').replace(INVITATION, '[invitation]')),
 });

@@ -6,7 +6,7 @@ import { type Due, type Overview, type RouterNodeStatus } from '@secagg/client';
 import { formatAction } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { mockNpx } from '../test/support/npx';
-import { json } from '../test/support/secagg';
+import { findTarget, json } from '../test/support/secagg';
 import { listFleetProblems, listNodeProblems } from './problems';
 import { formatProblems } from './status/report';
 
@@ -29,9 +29,9 @@ const RENEW = createProblem([{ actor: 'authority', text: 'renew it', command: ['
 const NAMES = createProblem([{ actor: 'node_owner', text: 'list them', command: ['names'] }]);
 
 const adviseForNode = (problem: Due, fleet: string, selection?: string[]): string =>
-  formatAction(listNodeProblems({ fleet, due: [problem] } as RouterNodeStatus, selection)[0]);
+  formatAction(listNodeProblems(findTarget(), { fleet, due: [problem] } as RouterNodeStatus, selection)[0]);
 const adviseForFleet = (problem: Due, overview: Partial<Overview>): string =>
-  formatAction(listFleetProblems({ due: [problem], clusters: [], ...overview } as Overview)[0]);
+  formatAction(listFleetProblems(findTarget(), { due: [problem], clusters: [], ...overview } as Overview)[0]);
 
 describe("with a remedy of the fleet's authority", () => {
   it.each([
@@ -56,14 +56,18 @@ it("repeats the node's URL and token file in a command that queries it", () =>
 it('omits npx from a command that the reader passes on', () => {
   mockNpx(directory);
   const due = [createProblem([...RENEW.remedies!, ...NAMES.remedies!])];
-  expect(formatProblems('To do', listNodeProblems({ fleet: 'other', due } as RouterNodeStatus)).at(-1)).toContain(
-    'to renew it (secagg fleet renew); list them (npx secagg names)',
-  );
+  expect(
+    formatProblems(
+      findTarget(),
+      'To do',
+      listNodeProblems(findTarget(), { fleet: 'other', due } as RouterNodeStatus),
+    ).at(-1),
+  ).toContain('to renew it (secagg fleet renew); list them (npx secagg names)');
 });
 
 it('starts a command with npx if the reader used npx', () => {
   mockNpx(directory);
-  expect(formatProblems('To do', [RENEW]).at(-1)).toContain('(npx secagg example)');
+  expect(formatProblems(findTarget(), 'To do', [RENEW]).at(-1)).toContain('(npx secagg example)');
 });
 
 it.each([

@@ -3,11 +3,10 @@ import { existsSync } from 'node:fs';
 import { type Due, type Overview, type RouterNodeStatus } from '@secagg/client';
 import { type Actor, type Remedy, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
-import { clusterName, getDefaultFleet } from './authority/directory/fleet-lookup';
-import { getInstalledTarget } from './installed/target';
+import { clusterName } from './authority/directory/fleet-lookup';
 import { olderNode } from './status/conditions';
-import { adaptRemedy } from './installed/advice';
 import { getExecutable } from './executable';
+import { type Target } from './target/target';
 
 /** The roles of a person who looks at a node. */
 export const OWNERS: readonly Actor[] = ['node_owner', 'gateway_owner'];
@@ -16,9 +15,14 @@ const ACTORS: readonly string[] = [...OWNERS, 'operator', 'authority'];
 /** The advised commands that query a node. Without a URL, they would query the local one. */
 const NODE_COMMANDS = ['names', 'budget show', 'status'];
 
+/** Maps the commands that run a service in a terminal to those that install and start it. */
+const SERVICE_COMMANDS: Readonly<Record<string, readonly string[] | undefined>> = {
+  'join URL @FILE --start': ['service', 'install', 'node', 'URL', '@FILE'],
+  'fleet maintain': ['service', 'install', 'maintainer'],
+};
+
 /** Returns the roles that the fleet directory gives the reader, if it belongs to this fleet. */
-export function listFleetRoles(fleet: string | null | undefined): Actor[] {
-  const directory = getDefaultFleet();
+export function listFleetRoles({ fleet: directory }: Target, fleet: string | null | undefined): Actor[] {
   if (!fleet || directory.findRecord()?.fleet !== fleet) return [];
   return existsSync(directory.at('authority.key')) ? ['operator', 'authority'] : ['operator'];
 }
@@ -27,18 +31,25 @@ export function listFleetRoles(fleet: string | null | undefined): Actor[] {
  * Renders the remedies again, because a service knows neither the reader's roles nor the reader's shell. An earlier
  * service sends no remedies, and a later one may name an unknown actor, so their own text remains.
  */
-function renderForReader(problem: Due, actors: readonly Actor[], selection: readonly string[] = []): Due {
+function renderForReader(
+  target: Target,
+  problem: Due,
+  actors: readonly Actor[],
+  selection: readonly string[] = [],
+): Due {
   if (!problem.remedies?.every(({ actor }) => ACTORS.includes(actor))) return problem;
-  const remedies = (problem.remedies as readonly Remedy[]).map((remedy) => selectNode(adaptRemedy(remedy), selection));
+  const remedies = (problem.remedies as readonly Remedy[]).map((remedy) => adaptRemedy(target, remedy, selection));
   const { reason, severity, detail, cluster } = problem;
   const condition = { reason, severity, detail, remedies, supersedes: [] };
   return { ...renderCondition(condition, { actors, quote: shellQuote }), cluster };
 }
 
-const selectNode = (remedy: Remedy, selection: readonly string[]): Remedy =>
-  remedy.command && NODE_COMMANDS.includes(remedy.command.join(' '))
-    ? { ...remedy, command: [...remedy.command, ...selection] }
-    : remedy;
+function adaptRemedy({ selection: { unit } }: Target, remedy: Remedy, selection: readonly string[]): Remedy {
+  const { command } = remedy;
+  if (!command) return remedy;
+  if (NODE_COMMANDS.includes(command.join(' '))) return { ...remedy, command: [...command, ...selection] };
+  return { ...remedy, command: (unit && SERVICE_COMMANDS[command.join(' ')]) || command };
+}
 
 /** Builds the list for a node of a release that had none. */
 const listLegacyProblems = ({ not_ready: notReady = [], warnings = [] }: RouterNodeStatus): Due[] => [
@@ -50,25 +61,27 @@ const listLegacyProblems = ({ not_ready: notReady = [], warnings = [] }: RouterN
 ];
 
 /** @param selection the arguments with which a command reaches this node */
-export function listNodeProblems(status: RouterNodeStatus, selection: readonly string[] = []): Due[] {
-  const actors = [...OWNERS, ...listFleetRoles(status.fleet)];
-  return (status.due ?? listLegacyProblems(status)).map((problem) => renderForReader(problem, actors, selection));
+export function listNodeProblems(target: Target, status: RouterNodeStatus, selection: readonly string[] = []): Due[] {
+  const actors = [...OWNERS, ...listFleetRoles(target, status.fleet)];
+  return (status.due ?? listLegacyProblems(status)).map((problem) =>
+    renderForReader(target, problem, actors, selection),
+  );
 }
 
 /**
  * Names the cluster in each problem if the fleet has several.
  * @param owner the reader's role, if the command's settings show it
  */
-export function listFleetProblems({ fleet, due, clusters, contacts }: Overview, owner?: Actor): Due[] {
+export function listFleetProblems(target: Target, { fleet, due, clusters, contacts }: Overview, owner?: Actor): Due[] {
   // The coordinator does not show the contacts to a member, or to a command that reads with its own key.
-  const isOperator = owner === 'operator' || contacts !== undefined || getInstalledTarget()?.role === 'coordinator';
-  const actors: Actor[] = isOperator ? ['operator', ...listFleetRoles(fleet)] : listFleetRoles(fleet);
+  const isOperator = owner === 'operator' || contacts !== undefined || target.installed?.role === 'coordinator';
+  const actors: Actor[] = [...(isOperator ? (['operator'] as const) : []), ...listFleetRoles(target, fleet)];
   return due
-    .map((problem) => renderForReader(problem, actors))
+    .map((problem) => renderForReader(target, problem, actors))
     .map((problem) =>
       problem.cluster === null || clusters.length === 1
         ? problem
-        : { ...problem, detail: `${formatCluster(problem.cluster)}: ${problem.detail}` },
+        : { ...problem, detail: `${formatCluster(target, problem.cluster)}: ${problem.detail}` },
     );
 }
 
@@ -76,13 +89,15 @@ export function listFleetProblems({ fleet, due, clusters, contacts }: Overview, 
 const COMMAND_START = /(\bask the .*?)?\(secagg /g;
 
 /**
- * Starts each command in parentheses as the reader started this one, such as with `npx`. The first command after a
- * request is unchanged, because another party may run it on another machine.
+ * Starts each command in parentheses as the reader started this one, such as with `npx` or `--dir`. The first
+ * command after a request is unchanged, because another party may run it on another machine.
  */
-export const withExecutable = (action: string): string =>
-  action.replace(COMMAND_START, (text, request?: string) => (request ? text : `(${getExecutable()} `));
+export function withExecutable(target: Target, action: string): string {
+  const start = target.selection.fleetOrigin === 'option' ? target.select(getExecutable()) : getExecutable();
+  return action.replace(COMMAND_START, (text, request?: string) => (request ? text : `(${start} `));
+}
 
-export function formatCluster(cluster: string): string {
-  const name = clusterName(cluster);
+export function formatCluster({ fleet }: Target, cluster: string): string {
+  const name = clusterName(cluster, fleet);
   return name === cluster ? cluster.slice(0, 12) : name;
 }

@@ -28,15 +28,22 @@ import { statusCommand } from './commands/status';
 import { suspicionCommand } from './commands/suspicion';
 import { totalCommand } from './commands/total';
 import { describeFailure, USAGE } from './failure';
-import { withClusterNames } from './authority/directory/fleet-lookup';
-import { takeHiddenNodeWarning } from './authority/directory/hidden-node';
+import { parseCluster, withClusterNames } from './authority/directory/fleet-lookup';
+import { several } from './base/parameter-roles';
 import { compareCommand } from './features/commands/compare';
 import { priorsCommand } from './features/commands/priors';
 import { startCommand } from './features/commands/start';
 import { unwatchCommand, watchCommand } from './features/commands/watch';
 import { addGroupedCommands } from './help';
 import { ExitWithStatus, type Output, sanitiseOutput } from './output';
+import { getLocalHost } from './installed/services';
 import { parseText } from './parse';
+import { CommandLine, findDeclaration } from './target/command-line';
+import { tryRead } from './target/hidden-node';
+import { watchCopy } from './target/installed-fleet';
+import { resolveTargets } from './target/resolve';
+import { type Selection } from './target/selection';
+import { Target } from './target/target';
 
 /** Builds the tree of all commands, from which `npm run reference` also generates their list. */
 export function createProgram(output: Output): Command {
@@ -85,14 +92,20 @@ export function createProgram(output: Output): Command {
 /**
  * Runs one command line and returns the exit status: 0 for success, 1 for a rejected request or failed check, 2 for
  * invalid usage, and a code from sysexits(3) otherwise.
+ * @param selection the target, if it has been resolved among installed services
  */
-export async function runCli(args: readonly string[], terminal: Output): Promise<number> {
+export async function runCli(args: readonly string[], terminal: Output, selection?: Selection): Promise<number> {
   const output = sanitiseOutput(terminal);
   const program = createProgram(output);
   // The words after `--` are never options of this program.
   const ownArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+  const isJson = ownArgs.includes('--json');
+  let target: Target | undefined;
+  let listWarnings = (): string[] => [];
   try {
     rejectLongDashes(ownArgs);
+    const line = CommandLine.parse(program, args);
+    if (line) ({ target, listWarnings } = bindTarget(line, output, selection));
     await program.parseAsync([...args], { from: 'user' });
     return 0;
   } catch (error) {
@@ -103,17 +116,25 @@ export async function runCli(args: readonly string[], terminal: Output): Promise
     const ended = error instanceof ExitWithStatus ? error : undefined;
     if (ended && ended.cause === undefined) return ended.status;
     const { code, message: cause, status } = describeFailure(ended?.cause ?? error);
-    const warning = takeHiddenNodeWarning();
     // A failure must remain a single line, because scripts parse it.
-    const message = warning ? `${cause} (${warning})` : cause;
-    output.err(
-      ownArgs.includes('--json') ? JSON.stringify({ code, message }) : `secagg: ${code}: ${withClusterNames(message)}`,
-    );
+    const message = [cause, ...listWarnings().map((warning) => `(${warning})`)].join(' ');
+    listWarnings = () => [];
+    const named = tryRead(() => target && withClusterNames(message, target.fleet)) ?? message;
+    output.err(isJson ? JSON.stringify({ code, message }) : `secagg: ${code}: ${named}`);
     return ended?.status ?? status;
   } finally {
-    const warning = takeHiddenNodeWarning();
-    if (warning) output.err(`warning: ${warning}`);
+    for (const warning of listWarnings()) output.err(isJson ? JSON.stringify({ warning }) : `warning: ${warning}`);
   }
+}
+
+/** Gives the command its target. Without a selection, no installed service concerns the command. */
+function bindTarget(line: CommandLine, output: Output, selection: Selection | undefined) {
+  const inputs = { line, host: getLocalHost(), directory: process.cwd(), services: [] };
+  const target = new Target(selection ?? resolveTargets(inputs)[0].selection, process.env);
+  if (line.command instanceof PrintingCommand) line.command.context = { line, target, output };
+  line.findOption('cluster')?.argParser((text) => parseCluster(text, target.fleet));
+  const warnAboutCopy = watchCopy(target);
+  return { target, listWarnings: () => [...target.warnings, ...warnAboutCopy()] };
 }
 
 /**
@@ -128,15 +149,12 @@ function configure(command: Command, output: Output, children: readonly Command[
       writeOut: (text) => output.out(text.trimEnd()),
       writeErr: (text) => output.err(text.trimEnd()),
     });
-  if (command instanceof PrintingCommand) command.columns = output.columns;
   for (const option of command.options)
     if (!option.parseArg && (option.required || option.optional) && !option.variadic) option.argParser(parseText);
   for (const option of command.options) warnAboutReplacedList(option, output);
-  for (const argument of command.registeredArguments) {
-    if (argument.parseArg) continue;
-    if (argument.variadic) argument.argParser((text, before: string[] = []) => [...before, parseText(text)]);
-    else argument.argParser(parseText);
-  }
+  for (const argument of command.registeredArguments)
+    if (!argument.parseArg && argument.variadic) argument.argParser(several(parseText));
+    else if (!argument.parseArg) argument.argParser(parseText);
   for (const child of children) configure(child, output);
   // Every command accepts --json, even if it has no JSON form, so that scripts can pass it unconditionally.
   if (command.commands.length === 0) command.option('--json', 'print output and errors as JSON');
@@ -145,7 +163,8 @@ function configure(command: Command, output: Output, children: readonly Command[
 /** Makes an option warn if a repetition drops entries of its earlier list. */
 function warnAboutReplacedList(option: Option, output: Output): void {
   const parse = option.parseArg?.bind(option);
-  if (!parse) return;
+  // No list has a role, and the new parser would lack the declaration.
+  if (!parse || findDeclaration(option)) return;
   option.argParser((text, before: unknown) => {
     const value = parse(text, before);
     const isList = Array.isArray(before) && Array.isArray(value) && before !== option.defaultValue;

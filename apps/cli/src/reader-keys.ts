@@ -4,15 +4,16 @@ import { join } from 'node:path';
 import { readIdentityFile, readStoreKey, settingName, takeStoreKey, wipeStoreKey } from '@secagg/host';
 import { type ReaderKeys } from '@secagg/protocol/internal';
 import { handOverMessage, invitationMessage, type InvitationToken, type PartyId, partyId } from '@secagg/schema';
-import { getConfigPath, readLocalSetUp } from './node/node-directory';
+import { readLocalSetUp } from './node/node-directory';
 import { describeFailure } from './failure';
 import { type FleetDirectory, readAuthorityKey, readCertificate } from './authority/directory/fleet-directory';
-import { findMemberNode, findOperatorDirectory, getDefaultFleet } from './authority/directory/fleet-lookup';
-import { isConfigured, type SetUp } from './service-set-up';
+import { findOperatorDirectory } from './authority/directory/fleet-lookup';
+import { type SetUp } from './service-set-up';
 import { cliSettings } from './settings';
 
-/** Where to look for keys. By default, that is the fleet directory, and then the local service. */
+/** Where to look for keys. */
 export interface KeySource {
+  /** If the directory has no key, its local service supplies one. */
   readonly directory?: FleetDirectory;
   /** An operator's name or party directory. */
   readonly operator?: string | undefined;
@@ -41,10 +42,10 @@ export function findReaderKeys(source: KeySource): { keys: ReaderKeys | undefine
     return { keys: { authorityKey, party, invitation, secretKeys: [new Uint8Array(secret), ...own] }, problems };
   }
   if (node !== undefined) return { keys: attempt(() => readServiceKeys(readLocalSetUp(node))), problems };
-  const directory = source.directory ?? attempt(getDefaultFleet);
+  const { directory } = source;
   const authority = directory && attempt(() => readAuthority(directory));
   const operator = directory && attempt(() => readOperator(directory, source.operator));
-  if (!authority) return { keys: operator ?? attempt(() => readServiceKeys(findLocalService())), problems };
+  if (!authority) return { keys: operator ?? attempt(() => readServiceKeys(directory?.findService?.())), problems };
   // The operator's key still works if the coordinator knows an earlier or later key of the authority.
   const secretKeys = [...authority.secretKeys, ...(operator?.secretKeys ?? [])];
   return { keys: { ...authority, ...operator, secretKeys }, problems };
@@ -80,12 +81,8 @@ function findLocalOperator(directory: FleetDirectory): string | undefined {
     .find((own) => existsSync(join(own, 'identity.key')));
 }
 
-function findLocalService(): SetUp {
-  const setUp = readLocalSetUp(!process.env.SECAGG_CONFIG && existsSync(getConfigPath('.')) ? '.' : undefined);
-  return isConfigured(setUp) ? setUp : (findMemberNode() ?? setUp);
-}
-
-function readServiceKeys(setUp: SetUp): ReaderKeys | undefined {
+function readServiceKeys(setUp: SetUp | undefined): ReaderKeys | undefined {
+  if (!setUp) return undefined;
   const { id: party = partyId.parse('coordinator'), identityKeyFile, authorityKeyFile } = setUp;
   if (identityKeyFile === undefined || authorityKeyFile === undefined) return undefined;
   const authorityKey = readAuthorityKey(authorityKeyFile);

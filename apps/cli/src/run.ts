@@ -1,17 +1,23 @@
 import { ignoreBrokenPipe } from '@secagg/host';
-import { getWorkerContext } from './installed/target';
 import { type Output } from './output';
 import { runCli } from './program';
+import { type Selection } from './target/selection';
 
-export const createProcessOutput = (): Output => ({
+/** What the command's process has received from the step that chose its user. */
+export interface RunContext extends Pick<Output, 'columns' | 'flushFiles'> {
+  readonly selection?: Selection;
+}
+
+export const createProcessOutput = ({ columns, flushFiles }: RunContext = {}): Output => ({
   // A pseudo-terminal without a size reports zero columns.
-  columns: process.stdout.isTTY ? process.stdout.columns || 80 : getWorkerContext()?.columns,
+  columns: process.stdout.isTTY ? process.stdout.columns || 80 : columns,
+  flushFiles,
   out: (text) => process.stdout.write(`${text}\n`),
   err: (text) => process.stderr.write(`${text}\n`),
 });
 
 /** Runs the command line with the streams of this process. */
-export async function run(args: readonly string[]): Promise<void> {
+export async function run(args: readonly string[], context: RunContext): Promise<void> {
   ignoreBrokenPipe();
-  process.exitCode = await runCli(args, createProcessOutput());
+  process.exitCode = await runCli(args, createProcessOutput(context), context.selection);
 }

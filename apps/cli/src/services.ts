@@ -1,17 +1,12 @@
 /** Helpers that make requests to a service and then close the connection. */
 import { CoordinatorClient, type CoordinatorClientOptions, parseServiceUrl, RouterNodeClient } from '@secagg/client';
 import { wipe } from '@secagg/crypto';
-import { readCertificates, readCoordinatorTrust, readTokenFile, settingName, type TypedOption } from '@secagg/host';
+import { readCoordinatorTrust, readTokenFile, type TypedOption } from '@secagg/host';
 import { signRead } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { isReadDenied } from '@secagg/schema/internal';
 import { Option } from 'commander';
-import { coordinatorUrl, findMemberNode, getDefaultFleet } from './authority/directory/fleet-lookup';
-import { recordFleetChoice } from './authority/directory/hidden-node';
-import { adviseOnMissingNode, findLocalNode } from './node/local-node';
-import { UsageError } from './output';
-import { serviceUrl } from './parse';
-import { getServiceUrl, readOwnToken } from './service-set-up';
+import { inputFile, targetUrl } from './base/parameter-roles';
 import { findReaderKeys, type KeySource } from './reader-keys';
 
 /**
@@ -19,7 +14,7 @@ import { findReaderKeys, type KeySource } from './reader-keys';
  * the command is given.
  */
 export const tokenFile = (): TypedOption<{ readonly tokenFile?: string }> =>
-  new Option('--token-file <file>', "file with the service's bearer token (mode 0600 or 0400)");
+  new Option('--token-file <file>', "file with the service's bearer token (mode 0600 or 0400)").argParser(inputFile);
 
 /** @throws HostFault naming the option */
 export const readToken = (file: string): string => readTokenFile('--token-file', file);
@@ -36,7 +31,7 @@ export async function withClient<Client extends { close(): Promise<void> }, Repl
 }
 
 /** The token in `tokenFile`, or else the local keys. */
-export interface Credentials extends KeySource {
+export interface Credentials extends KeySource, Pick<CoordinatorClientOptions, 'ca' | 'onCertificates'> {
   readonly tokenFile?: string | undefined;
 }
 
@@ -53,7 +48,6 @@ async function withCredentials<Reply>(
     return await run({ signRead: keys && ((target, atMs) => signRead(keys, target, atMs)) });
   } catch (error) {
     if (!(error instanceof SecaggError) || !isReadDenied(error)) throw error;
-    if (!source.directory && source.node === undefined) recordFleetChoice(getDefaultFleet());
     const causes = problems.map((problem) => `cannot use a local key: ${problem}`);
     throw new SecaggError(error.code, [keys ? error.message : NO_KEY, ...causes].join('; '), error.details);
   } finally {
@@ -62,34 +56,25 @@ async function withCredentials<Reply>(
 }
 
 const NO_KEY =
-  "only this fleet's members and logins can read it; set SECAGG_FLEET_DIR to a fleet directory with a key, set " +
+  "only this fleet's members and logins can read it; select a fleet directory with a key (--dir or SECAGG_FLEET_DIR), set " +
   "SECAGG_CONFIG to your node's configuration, or pass a login's token with --token-file";
 
-/** Returns the private certificate authority that the local node trusts for its coordinator. */
-function readNodeCa(): CoordinatorClientOptions['ca'] {
-  const file = findMemberNode()?.coordinatorCaFile;
-  return file === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), file);
-}
-
-/** @param url defaults to the fleet's coordinator */
 export const withCoordinator = <Reply>(
-  url: string | undefined,
-  credentials: Credentials,
+  url: string,
+  { ca = readCoordinatorTrust(), onCertificates, ...credentials }: Credentials,
   ask: (client: CoordinatorClient) => Promise<Reply>,
-  onCertificates?: CoordinatorClientOptions['onCertificates'],
 ): Promise<Reply> =>
-  withCredentials(credentials, (authentication) => {
-    const ca = (url === undefined ? readNodeCa() : undefined) ?? readCoordinatorTrust();
-    return withClient(new CoordinatorClient({ url: coordinatorUrl(url), ca, onCertificates, ...authentication }), ask);
-  });
+  withCredentials(credentials, (authentication) =>
+    withClient(new CoordinatorClient({ url, ca, onCertificates, ...authentication }), ask),
+  );
 
 /** Requests a proof that coordinators and nodes serve at the same path. */
 export const withProofServer = <Reply>(
   url: string,
-  file: string | undefined,
+  credentials: Credentials,
   ask: (server: RouterNodeClient) => Promise<Reply>,
 ): Promise<Reply> =>
-  withCredentials({ tokenFile: file }, (authentication) =>
+  withCredentials(credentials, (authentication) =>
     withClient(new RouterNodeClient({ url, ca: readCoordinatorTrust(), ...authentication }), ask),
   );
 
@@ -106,21 +91,13 @@ export const listSelection = (url: string | undefined, file: string | undefined)
   ...(file === undefined ? [] : ['--token-file', file]),
 ];
 
-export const nodeArgument = ['[url]', 'URL of the router-node (default: the local node)', serviceUrl] as const;
+export const nodeArgument = ['[url]', 'URL of the router-node (default: the local node)', targetUrl] as const;
 
-/**
- * @param url defaults to the local node, which is the only one that receives the token from its configuration
- * @param file the file with the node's bearer token
- */
-export function withRouterNode<Reply>(
-  url: string | undefined,
+/** @param file the file with the node's bearer token, which otherwise comes from `findToken` */
+export const withRouterNode = <Reply>(
+  url: string,
   file: string | undefined,
   ask: (node: RouterNodeClient) => Promise<Reply>,
-): Promise<Reply> {
-  const token = file === undefined ? undefined : readToken(file);
-  if (url !== undefined) return withClient(new RouterNodeClient({ url, token }), ask);
-  const node = findLocalNode();
-  if (!node)
-    throw new UsageError(`you have set up no node here; pass its URL, or ${adviseOnMissingNode('secagg start')}`);
-  return withClient(new RouterNodeClient({ url: getServiceUrl(node), token: token ?? readOwnToken(node) }), ask);
-}
+  findToken?: () => string | undefined,
+): Promise<Reply> =>
+  withClient(new RouterNodeClient({ url, token: file === undefined ? findToken?.() : readToken(file) }), ask);

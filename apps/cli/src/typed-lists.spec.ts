@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type Command, type Option } from 'commander';
 import fc from 'fast-check';
 import { json, secagg } from '../test/support/secagg';
-import { getFullName } from './command';
+import { getFullName } from './target/command-line';
 import { parseTraffic } from './features/compare/node-set-up';
 import { clusterHashOption } from './joining/signal-declarations';
 import { nameList, parseNameArguments } from './parse';

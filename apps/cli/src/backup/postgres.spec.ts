@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { removeDirectory } from '@secagg/test-support/platform';
+import { findTarget } from '../../test/support/secagg';
 import { appendDigest } from './digest';
 import { restorePostgres } from './postgres';
 
@@ -42,16 +43,18 @@ it.each([
 ])('rejects %s with one changed byte, without connecting', async (_, header) => {
   const file = createBackup(header);
   writeFileSync(file, readFileSync(file).fill(0, 2000, 2001));
-  await expect(restorePostgres(file, {})).rejects.toThrow('its content does not match its digest');
+  await expect(restorePostgres(findTarget(), file, {})).rejects.toThrow('its content does not match its digest');
   expect(connections).toBe(0);
 });
 
 it('connects to the database if a dump is intact', async () => {
-  await expect(restorePostgres(createBackup('PGDMP'), {})).rejects.toThrow('cannot use the database');
+  await expect(restorePostgres(findTarget(), createBackup('PGDMP'), {})).rejects.toThrow('cannot use the database');
   expect(connections).toBe(1);
 });
 
 it("rejects a node's assumption, without connecting", async () => {
-  await expect(restorePostgres(createBackup('PGDMP'), { units: 1 })).rejects.toThrow('--assume-spent-rho applies only');
+  await expect(restorePostgres(findTarget(), createBackup('PGDMP'), { units: 1 })).rejects.toThrow(
+    '--assume-spent-rho applies only',
+  );
   expect(connections).toBe(0);
 });

@@ -4,12 +4,21 @@ import { InvalidArgumentError } from 'commander';
 import { makeBackup, restoreBackup } from '../backup/data-directory';
 import { command } from '../command';
 import { UsageError } from '../output';
-import { count, nonNegative } from '../parse';
+import { count, nonNegative, parseText } from '../parse';
 import { deferStopSignals } from '../stop-signals';
 import { OPERATION_FORMS } from '../terminal/forms/operations';
+import { several, withRole } from '../base/parameter-roles';
+import { NO_TARGET } from '../target/scope';
+import { checkOutputFile } from '../files';
 
 /** Loads the driver on demand, because it would slow down the start of every other command. */
 const loadPostgres = () => import('../backup/postgres');
+
+const backupPaths = withRole(
+  (_, words, index) => ({ kind: index === 0 && !words.has('postgres') ? 'place' : 'output' }),
+  several(parseText),
+);
+const restorePaths = withRole((_, _words, index) => ({ kind: index === 0 ? 'input' : 'place' }), several(parseText));
 
 export const backupCommand = () =>
   command(
@@ -17,15 +26,17 @@ export const backupCommand = () =>
     'write a consistent snapshot of a running or stopped coordinator or router-node to a file; excludes ' +
       'votes and epoch secrets',
     OPERATION_FORMS.backup,
+    (words) => (words.has('postgres') ? { installed: ['coordinator'], sources: [], kind: 'database' } : NO_TARGET),
   )
     .usage('<dataDir> <file>  |  backup --postgres <file>')
-    .argument('<paths...>', "the service's data directory, and the backup file to create (mode 0600)")
+    .argument('<paths...>', "the service's data directory, and the backup file to create (mode 0600)", backupPaths)
     .option('--postgres', 'back up the PostgreSQL database in DATABASE_URL; requires pg_dump on PATH')
-    .action(async (paths, { postgres }) =>
-      postgres
-        ? (await loadPostgres()).backUpPostgres(...requirePaths(['file'], paths))
-        : deferStopSignals(() => makeBackup(...requirePaths(['dataDir', 'file'], paths))),
-    );
+    .action(async (paths, { postgres }, _output, target) => {
+      const file = checkOutputFile(requirePaths(postgres ? ['file'] : ['dataDir', 'file'], paths)[paths.length - 1]);
+      return postgres
+        ? (await loadPostgres()).backUpPostgres(target, file)
+        : deferStopSignals(() => makeBackup(paths[0], file));
+    });
 
 export const restoreCommand = () =>
   command(
@@ -33,9 +44,10 @@ export const restoreCommand = () =>
     'restore a backup into an empty data directory or database; the service compensates for lost state ' +
       'when it starts',
     OPERATION_FORMS.restore,
+    (words) => ({ sources: [], kind: words.has('postgres') ? 'database' : 'restores' }),
   )
     .usage('<file> <dataDir>  |  restore --postgres <file>')
-    .argument('<paths...>', "a file written by secagg backup, and the service's data directory")
+    .argument('<paths...>', "a file written by secagg backup, and the service's data directory", restorePaths)
     .option(
       '--postgres',
       "restore a coordinator's backup of either database into the empty PostgreSQL database in DATABASE_URL; a backup of PostgreSQL requires pg_restore and psql on PATH",
@@ -51,11 +63,11 @@ export const restoreCommand = () =>
         'elapsed time allows)',
       parseRoundLimit,
     )
-    .action(async (paths, { postgres, assumeSpentRho: rho, assumeRounds: rounds }) => {
+    .action(async (paths, { postgres, assumeSpentRho: rho, assumeRounds: rounds }, _output, target) => {
       // Convert to the ledger's units, rounding up.
       const units = rho === undefined || rho === 0 ? rho : rhoToBudgetUnits(rho) + 1;
       return postgres
-        ? (await loadPostgres()).restorePostgres(...requirePaths(['file'], paths), { units, rounds })
+        ? (await loadPostgres()).restorePostgres(target, ...requirePaths(['file'], paths), { units, rounds })
         : deferStopSignals(() => restoreBackup(...requirePaths(['file', 'dataDir'], paths), { units, rounds }));
     });
 

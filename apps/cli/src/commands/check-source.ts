@@ -2,10 +2,14 @@
 import { type Command as Commander } from 'commander';
 import { command } from '../command';
 import { UsageError } from '../output';
-import { collect, oneOf, parseOutputFile, parseText, positive, positiveCount, rejectValue } from '../parse';
+import { collect, oneOf, parseText, positive, positiveCount, rejectValue } from '../parse';
 import { checkSource } from '../source-check/check-source';
 import { checkSignals } from '../source-check/signals/check-signals';
 import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
+import { withRole } from '../base/parameter-roles';
+import { FLEET_RUNNER, NO_TARGET } from '../target/scope';
+import { fleetDir } from '../authority/directory/fleet-options';
+import { checkFilePath, checkOutputFile } from '../files';
 
 const DEFAULT_TIMEOUT_S = 60;
 const MAX_TIMEOUT_S = 3600;
@@ -36,6 +40,9 @@ const parseTimeout = (text: string): number =>
 /** Replaces the default parser, which rejects the quotes and white space that a script or prompt can contain. */
 const appendVerbatim = (word: string, previous: string[] = []): string[] => [...previous, word];
 
+/** The command appends to this file, so a stream such as /dev/stdout works too. */
+const parseRecordFile = (text: string): string => (text === '-' ? checkOutputFile : checkFilePath)(parseText(text));
+
 function parseRouters(text: string): number {
   const routers = positiveCount(text);
   return routers >= MIN_ROUTERS && routers <= MAX_ROUTERS
@@ -48,14 +55,26 @@ export function checkSourceCommand(): Commander {
     'check-source',
     "check how a node counts the spans of your libraries, or your router's signals. Exits with status 1 unless they count as defined",
     DIAGNOSIS_FORMS['check-source'],
+    (words) => (words.has('signals') ? FLEET_RUNNER : NO_TARGET),
   )
-    .argument('[command...]', 'command that makes one instrumented model call, after --', appendVerbatim)
-    .option('--record <file>', 'save the spans for a bug report; they can contain prompts', parseOutputFile)
+    .argument(
+      '[command...]',
+      'command that makes one instrumented model call, after --',
+      withRole('value', appendVerbatim),
+    )
+    .option(
+      '--record <file>',
+      'save the spans for a bug report; they can contain prompts',
+      withRole('output', parseRecordFile),
+    )
     .option('--timeout-s <n>', 'time limit of each run, in seconds', parseTimeout, DEFAULT_TIMEOUT_S)
     .option(
       '--signals <files...>',
       "instead of running a command, check a sample of one router's signals, as JSON lines or an array; - reads standard input",
-      collect((text) => [parseText(text)]),
+      withRole(
+        'input',
+        collect((text) => [parseText(text)]),
+      ),
     )
     .option(
       '--routers <n>',
@@ -74,14 +93,15 @@ export function checkSourceCommand(): Commander {
       positive,
     )
     .option('--every-s <n>', 'with --signals, seconds between rounds (default: 6 hours)', positiveCount)
+    .addOption(fleetDir('with --signals, the fleet directory that the proposed commands must not overwrite'))
     .addHelpText('after', DETAILS)
-    .action((words = [], { signals, record, timeoutS, json, ...choices }, output) => {
+    .action((words = [], { signals, record, timeoutS, json, dir, ...choices }, output) => {
       if ((signals === undefined) === (words.length === 0))
         throw new UsageError('pass either a command after --, to check its spans, or --signals FILE');
       if (signals !== undefined) {
         // With --json, standard error contains only JSON.
         const showProgress = (text: string): void => (json ? undefined : output.err(text));
-        return checkSignals(signals, { owners: 'several', routers: DEFAULT_ROUTERS, ...choices }, showProgress);
+        return checkSignals(signals, { owners: 'several', routers: DEFAULT_ROUTERS, ...choices }, dir, showProgress);
       }
       if (Object.keys(choices).length > 0)
         throw new UsageError('--routers, --owners, --every-s and the bounds require --signals');

@@ -3,7 +3,7 @@
  * on the same machine. If the policy signs the models and tasks, their commands publish a policy instead.
  */
 import { command, group } from '../command';
-import { cluster, clusterName } from '../authority/directory/fleet-lookup';
+import { clusterName, parseCluster } from '../authority/directory/fleet-lookup';
 import { count, parseNameArguments } from '../parse';
 import { fleetJudgeOption } from '../authority/policy/fleet-watch';
 import { addNames, type NameKind, removeNames, warnAboutNames } from '../authority/policy/catalogue-names';
@@ -19,6 +19,8 @@ import {
 } from '../authority/clusters/changes';
 import { type TerminalForm } from '../terminal/form';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import { cluster } from '../authority/directory/fleet-options';
+import { inputFile } from '../base/parameter-roles';
 
 const createChangeCommand = <Result extends object>(name: string, what: string, form: TerminalForm<Result>) =>
   addConfigOptions(command(name, what, form)).option(
@@ -106,9 +108,12 @@ export const clusterCommand = () =>
         "replace all clusters with those in a file, in the configuration's format; accepts names instead of " +
           'hashes',
         FLEET_FORMS['cluster apply'],
-      ).argument('<file>', '{ "clusters": [ .. ] }'),
+      ).argument('<file>', '{ "clusters": [ .. ] }', inputFile),
     ).action(async (file, options, output) => {
-      const named = readClusters(file).clusters.map((entry) => ({ ...entry, cluster: cluster(entry.cluster) }));
+      const named = readClusters(file).clusters.map((entry) => ({
+        ...entry,
+        cluster: parseCluster(entry.cluster, options.dir),
+      }));
       const applied = await apply(options, output, () => named);
       return { clusters: applied.map((entry) => clusterName(entry.cluster, options.dir)) };
     }),

@@ -3,12 +3,15 @@
  * that missed it.
  */
 import { command } from '../command';
-import { authorityOption, cluster } from '../authority/directory/fleet-lookup';
-import { positiveCount, serviceUrl, parseOutputFile } from '../parse';
+import { positiveCount } from '../parse';
 import { tokenFile } from '../services';
 import { runVerification } from '../verification/verdict';
 import { verifyDecision } from '../verification/decision';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
+import { authorityOption, cluster, FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
+import { destinationUrl, outputFile } from '../base/parameter-roles';
+import { READER } from '../target/scope';
+import { proofSource } from '../verification/proof-source';
 
 export const decisionCommand = () =>
   command(
@@ -16,14 +19,22 @@ export const decisionCommand = () =>
     "verify a quorum's decision on a round using only the authority's key; exits with status 0 if the " +
       'proof is valid, and 1 otherwise',
     ROUND_FORMS.decision,
+    READER,
   )
-    .argument('[file or url]', 'proof file, or URL of a coordinator or router-node (default: standard input)')
+    .argument(
+      '[file or url]',
+      'proof file, or URL of a coordinator or router-node (default: standard input)',
+      proofSource,
+    )
     .option(...authorityOption)
     .option('--cluster <name>', "cluster name (default: the one in the URL, or the fleet's only cluster)", cluster)
     .option('--round <n>', 'round number; required if the URL does not include it', positiveCount)
-    .option('--out <file>', 'save the verified proof to this file', parseOutputFile)
-    .option('--send <url>', 'send the verified proof to this router-node', serviceUrl)
+    .option('--out <file>', 'save the verified proof to this file', outputFile)
+    .option('--send <url>', 'send the verified proof to this router-node', destinationUrl)
     .addOption(tokenFile())
-    .action((where, options, output) =>
-      runVerification(['verified', 'NOT VERIFIED'], () => verifyDecision(where, options, (text) => output.err(text))),
+    .addOption(fleetDir(FLEET_OR_NODE))
+    .action((where, options, output, target) =>
+      runVerification(['verified', 'NOT VERIFIED'], () =>
+        verifyDecision(target, where, options, (text) => output.err(text)),
+      ),
     );

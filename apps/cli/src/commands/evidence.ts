@@ -1,10 +1,19 @@
 /** The `evidence` commands, which let anyone verify evidence of misbehaviour. */
 import { command, group } from '../command';
-import { authorityOption, readTrustedKey, urlArgument } from '../authority/directory/fleet-lookup';
 import { tokenFile } from '../services';
 import { runVerification } from '../verification/verdict';
 import { listEvidence, checkEvidence } from '../verification/evidence';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
+import {
+  authorityOption,
+  createAuthorityOption,
+  FLEET_OR_NODE,
+  fleetDir,
+  urlArgument,
+} from '../authority/directory/fleet-options';
+import { inputFile } from '../base/parameter-roles';
+import { READER } from '../target/scope';
+import { proofSource } from '../verification/proof-source';
 
 export const evidenceCommand = () =>
   group(
@@ -14,20 +23,30 @@ export const evidenceCommand = () =>
       'list',
       'fetch and verify all evidence stored by a coordinator; exits with status 1 if any is invalid',
       ROUND_FORMS['evidence list'],
+      READER,
     )
       .argument(...urlArgument)
-      .option(...authorityOption)
+      .option(...createAuthorityOption(inputFile))
       .addOption(tokenFile())
-      .action((url, { authority, ...credentials }) => listEvidence(url, credentials, readTrustedKey(authority))),
+      .addOption(fleetDir(FLEET_OR_NODE))
+      .action((url, { authority, ...credentials }, _output, target) =>
+        listEvidence(target, url, credentials, target.readTrustedKey(authority)),
+      ),
     command(
       'check',
       "verify evidence using only the authority's key; exits with status 0 if it is valid, and 1 otherwise",
       ROUND_FORMS['evidence check'],
+      READER,
     )
-      .argument('[file or url]', 'evidence file, or its URL on a coordinator or router-node (default: standard input)')
+      .argument(
+        '[file or url]',
+        'evidence file, or its URL on a coordinator or router-node (default: standard input)',
+        proofSource,
+      )
       .option(...authorityOption)
       .addOption(tokenFile())
-      .action((where, { authority, tokenFile: token }) =>
-        runVerification(['proved', 'NOT PROVED'], () => checkEvidence(where, authority, token)),
+      .addOption(fleetDir(FLEET_OR_NODE))
+      .action((where, { authority, tokenFile: token }, _output, target) =>
+        runVerification(['proved', 'NOT PROVED'], () => checkEvidence(target, where, authority, token)),
       ),
   );

@@ -3,10 +3,10 @@
  * be destroyed.
  */
 import { command } from '../command';
-import { coordinatorOption, fleetDir } from '../authority/directory/fleet-lookup';
 import { handOver } from '../authority/publishing/hand-over';
-import { parseOutputFile } from '../parse';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import { coordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { outputFile } from '../base/parameter-roles';
 
 export const fleetHandOverCommand = () =>
   command(
@@ -18,7 +18,7 @@ export const fleetHandOverCommand = () =>
     .option(
       '--out <file>',
       "write the signed documents to this file instead of publishing them, and do not read the coordinator's roster",
-      parseOutputFile,
+      outputFile,
     )
     .addOption(fleetDir())
     .action(({ dir: directory, coordinator, out }) => directory.withLock(() => handOver(directory, coordinator, out)));

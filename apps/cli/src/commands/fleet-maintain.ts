@@ -3,21 +3,24 @@ import { SecaggError } from '@secagg/schema';
 import { checkAuthority } from '../authority/directory/authority-key';
 import { command } from '../command';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
-import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
+import { coordinatorUrl } from '../authority/directory/fleet-lookup';
 import { runPass } from '../authority/maintainer/pass';
 import { CommandResult, ExitWithStatus, type CommandOutput } from '../output';
 import { withCoordinator } from '../services';
 import { EXPIRY_WARNING, createEventOutput, maintainForever } from '../authority/maintainer/loop';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import { createCoordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { FLEET_RUNNER } from '../target/scope';
 
 export const fleetMaintainCommand = () =>
   command(
     'maintain',
     'keep admitting preapproved nodes, and renewing certificates, policy, roster and freshness',
     FLEET_FORMS['fleet maintain'],
+    FLEET_RUNNER,
   )
     .option('--once', 'make one pass and exit, with status 1 if the coordinator is unreachable')
-    .option(...coordinatorOption)
+    .option(...createCoordinatorOption('destination'))
     .addOption(fleetDir())
     .action(({ dir: directory, coordinator, once, json }, output) => {
       checkAuthority(directory);

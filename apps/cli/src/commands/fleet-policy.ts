@@ -1,6 +1,6 @@
 /** The `fleet policy` command. */
 import { command } from '../command';
-import { clusterName, fleetDir } from '../authority/directory/fleet-lookup';
+import { clusterName } from '../authority/directory/fleet-lookup';
 import { addWarnings } from '../output';
 import { collect, nameList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
@@ -9,6 +9,7 @@ import { applyPolicyOptions } from '../authority/policy-change/change-policy';
 import { maxScoresPerPairOption, quotasOption } from '../authority/policy/owners/options';
 import { checkReleaseReadiness } from '../authority/policy-change/release-readiness';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import { fleetDir } from '../authority/directory/fleet-options';
 
 export const fleetPolicyCommand = () =>
   addPolicyOptions(

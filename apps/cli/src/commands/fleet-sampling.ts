@@ -2,12 +2,12 @@
 import { type PolicyTerms } from '@secagg/protocol';
 import { changePolicy, refreshStatement } from '../authority/signing/documents';
 import { command } from '../command';
-import { coordinatorOption, fleetDir } from '../authority/directory/fleet-lookup';
 import { oneOf } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { warnAboutConflicts } from '../authority/policy/signed-terms/conflicts';
 import { chooseVersions, describeSampledRounds, findDrawnLimit } from '../authority/policy/sampling';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import { coordinatorOption, fleetDir } from '../authority/directory/fleet-options';
 
 function warnAboutConsent(terms: PolicyTerms): string {
   const limit = Math.max(...terms.clusters.flatMap((cluster) => findDrawnLimit(terms, cluster) ?? []));

@@ -8,9 +8,9 @@ import { signNextRoster } from '../authority/signing/documents';
 import { command, group } from '../command';
 import { signRequests } from '../authority/membership/approval-steps';
 import { warnAboutMembership } from '../authority/membership/membership';
-import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
+import { coordinatorUrl } from '../authority/directory/fleet-lookup';
 import { addWarnings, UsageError } from '../output';
-import { choiceList, collect, wordList, positiveCount, publicKey, serviceUrl, parseOutputFile } from '../parse';
+import { choiceList, collect, parseText, positiveCount, publicKey, serviceUrl, wordList } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { tokenFile } from '../services';
 import { fleetHandOverCommand } from './fleet-hand-over';
@@ -25,6 +25,8 @@ import { freshnessCommand } from './freshness';
 import { signRenewals, certifyParty } from '../authority/membership/certificates';
 import { checkAndPublish } from '../authority/publishing/checked-publication';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import { coordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { inputFile, outputFile, several, withRole } from '../base/parameter-roles';
 
 export const fleetCommand = () =>
   group(
@@ -68,8 +70,12 @@ export const fleetCommand = () =>
       'send the policy, roster and freshness statement to coordinators and router-nodes',
       FLEET_FORMS['fleet publish'],
     )
-      .argument('[urls...]', "URLs of coordinators and router-nodes (default: the fleet's coordinator)")
-      .option('--signed <file>', 'first import the documents in this file, written by `secagg fleet sign`')
+      .argument(
+        '[urls...]',
+        "URLs of coordinators and router-nodes (default: the fleet's coordinator)",
+        withRole('destination', several(parseText)),
+      )
+      .option('--signed <file>', 'first import the documents in this file, written by `secagg fleet sign`', inputFile)
       .addOption(fleetDir())
       .addOption(tokenFile())
       .action((urls, { dir: directory, signed, tokenFile: token }) => {
@@ -81,11 +87,15 @@ export const fleetCommand = () =>
       "issue certificates from a file of requests and sign the roster; run this on the authority's machine",
       FLEET_FORMS['fleet sign'],
     )
-      .argument('<file>', 'requests file, written by `secagg routers approve` on a machine without authority.key')
+      .argument(
+        '<file>',
+        'requests file, written by `secagg routers approve` on a machine without authority.key',
+        inputFile,
+      )
       .argument('[names...]', 'parties to approve; use name=key to require a specific public key')
       .option('--all', 'approve every valid request in the file')
       .option('--days <n>', 'days until the certificates expire', positiveCount, 365)
-      .option('--out <file>', 'file to write the signed documents to', parseOutputFile, 'signed.json')
+      .option('--out <file>', 'file to write the signed documents to', outputFile, 'signed.json')
       .addOption(fleetDir())
       .action((file, names, options) => signRequests(file, { ...options, names })),
     command(
@@ -93,7 +103,7 @@ export const fleetCommand = () =>
       'set the coordinator URL that invitations and other commands use by default',
       FLEET_FORMS['fleet coordinator'],
     )
-      .argument('<url>', 'URL of the coordinator', serviceUrl)
+      .argument('<url>', 'URL of the coordinator', withRole('value', serviceUrl))
       .addOption(fleetDir())
       .action(async (url, { dir: directory }) => {
         await directory.withLock(() => directory.writeRecord({ ...directory.record(), coordinator: url }));

@@ -4,12 +4,14 @@
  */
 import { describeStatement, getStatementLifetime, signStatement } from '../authority/signing/documents';
 import { command, group } from '../command';
-import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
-import { positive, positiveCount, publicKey, serviceUrl } from '../parse';
+import { parseText, positive, positiveCount, publicKey, serviceUrl } from '../parse';
 import { tokenFile } from '../services';
 import { describeKey, lend } from '../authority/signing/online-key';
 import { renewAndPublish, revokeOnlineKey } from '../authority/publishing/freshness';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-options';
+import { inputFile, several, withRole } from '../base/parameter-roles';
+import { AUTHORITY, FLEET_RUNNER } from '../target/scope';
 
 export const freshnessCommand = () =>
   group(
@@ -43,9 +45,10 @@ export const freshnessCommand = () =>
       'renew',
       'sign a statement with the online key and send it to coordinators and router-nodes; repeats with --every',
       FLEET_FORMS['fleet freshness renew'],
+      (words) => (words.has('every') ? FLEET_RUNNER : AUTHORITY),
     )
-      .argument('[urls...]', 'URLs of coordinators and router-nodes')
-      .option('--key <file>', 'online key file (default: freshness.key in the fleet directory)')
+      .argument('[urls...]', 'URLs of coordinators and router-nodes', withRole('destination', several(parseText)))
+      .option('--key <file>', 'online key file (default: freshness.key in the fleet directory)', inputFile)
       .option(
         '--hours <n>',
         'hours until a statement expires (default: the longest that the policy and key allow)',

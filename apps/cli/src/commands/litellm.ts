@@ -5,12 +5,13 @@ import { ConfigError, formatSetVariable } from '@secagg/host';
 import { command, group } from '../command';
 import { replaceFile } from '../files';
 import { HOOK_PATH } from '../deploy-files';
-import { withRightsOfConfiguration } from '../installed/configuration-rights';
-import { findLocalNode } from '../node/local-node';
 import { CommandResult, CommandError } from '../output';
 import { getServiceUrl, type SetUp } from '../service-set-up';
 import { getExecutable } from '../executable';
 import { NODE_FORMS } from '../terminal/forms/node';
+import { withRole } from '../base/parameter-roles';
+import { type Target } from '../target/target';
+import { parseText } from '../parse';
 
 const REPORTING_CONFIG = `litellm_settings:
   callbacks: ["secagg_router.secagg_router"]`;
@@ -42,9 +43,9 @@ function listMemberSteps(node: SetUp): string[] {
 }
 
 /** Returns the local node if it has joined a fleet. The hook is useful even if no single node can be identified. */
-function findJoinedNode(): SetUp | undefined {
+function findJoinedNode(target: Target): SetUp | undefined {
   try {
-    const node = findLocalNode();
+    const node = target.findNode();
     return node?.standalone ? undefined : node;
   } catch (error) {
     if (error instanceof CommandError || error instanceof ConfigError) return undefined;
@@ -52,13 +53,25 @@ function findJoinedNode(): SetUp | undefined {
   }
 }
 
+const hookDirectory = withRole(
+  () => ({ kind: 'edit', member: basename(HOOK_PATH) }),
+  parseText,
+  () => '.',
+);
+
 const initCommand = () =>
-  command('init', 'write the hook secagg_router.py and print the settings that enable it', NODE_FORMS['litellm init'])
-    .argument('[directory]', "the directory that contains the proxy's config.yaml (default: the current directory)")
+  command('init', 'write the hook secagg_router.py and print the settings that enable it', NODE_FORMS['litellm init'], {
+    sources: ['service'],
+  })
+    .argument(
+      '[directory]',
+      "the directory that contains the proxy's config.yaml (default: the current directory)",
+      hookDirectory,
+    )
     .option('--force', 'replace an existing secagg_router.py that has different contents')
-    .action(async (directory, { force }) => {
+    .action((directory, { force }, _output, target) => {
       const { path, written } = installHook(directory ?? '.', force === true);
-      const node = await withRightsOfConfiguration(process.env.SECAGG_CONFIG, findJoinedNode);
+      const node = findJoinedNode(target);
       const config = node ? REPORTING_CONFIG : ROUTING_CONFIG;
       const text = [
         written ? `Wrote ${path}.` : `${path} is already up to date.`,

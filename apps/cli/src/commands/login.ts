@@ -2,19 +2,21 @@
 import { parseServiceUrl } from '@secagg/client';
 import { type LoginRole, loginRoles } from '@secagg/host';
 import { command, group } from '../command';
-import {
-  coordinatorUrl,
-  findOperatorDirectory,
-  operatorOption,
-  urlArgument,
-} from '../authority/directory/fleet-lookup';
+import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { oneOf } from '../parse';
 import { createLoginLink } from '../authority/signing/login-link';
 import { addLogin, removeLogin } from '../credentials/logins';
 import { OPERATION_FORMS } from '../terminal/forms/operations';
+import { fleetDir, operatorOption, urlArgument, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-options';
+import { parseOutputFile, withRole } from '../base/parameter-roles';
+import { OPERATOR } from '../target/scope';
 
-const fileOption = ['--file <file>', "the coordinator's loginsFile (SECAGG_LOGINS_FILE)"] as const;
+const fileOption = [
+  '--file <file>',
+  "the coordinator's loginsFile (SECAGG_LOGINS_FILE)",
+  withRole('place', parseOutputFile),
+] as const;
 
 export const loginCommand = () =>
   group(
@@ -42,13 +44,15 @@ export const loginCommand = () =>
       'link',
       'print a secret, single-use login link for a fleet operator, valid for about a minute',
       OPERATION_FORMS['login link'],
+      OPERATOR,
     )
       .argument(...urlArgument)
       .option(...operatorOption)
-      .action(async (url, { operator }) => {
-        const { shown, socketPath } = parseServiceUrl(coordinatorUrl(url));
+      .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
+      .action(async (url, { operator, dir }, _output, target) => {
+        const { shown, socketPath } = parseServiceUrl(target.coordinatorUrl(url));
         if (socketPath !== undefined)
           throw new CommandError('a browser cannot connect to a Unix socket; pass the http or https URL');
-        return { link: await createLoginLink(shown, findOperatorDirectory(operator)) };
+        return { link: await createLoginLink(shown, findOperatorDirectory(operator, dir)) };
       }),
   );

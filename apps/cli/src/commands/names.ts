@@ -6,25 +6,31 @@ import { type Aliases } from '@secagg/client';
 import { command } from '../command';
 import { readJson } from '../files';
 import { CommandResult } from '../output';
-import { nodeArgument, withRouterNode, tokenFile } from '../services';
+import { nodeArgument, tokenFile } from '../services';
 import { formatReport } from '../status/name-report';
 import { NODE_FORMS } from '../terminal/forms/node';
+import { inputFile } from '../base/parameter-roles';
+import { NODE_READER } from '../target/scope';
+import { FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
 
 export const namesCommand = () =>
   command(
     'names',
     "show which of a router-node's waiting requests match the catalogue, and why the others do not",
     NODE_FORMS.names,
+    NODE_READER,
   )
     .argument(...nodeArgument)
     .option(
       '--aliases <file>',
       'preview the effect of this aliases file (SECAGG_ALIASES_FILE) without changing anything',
+      inputFile,
     )
     .addOption(tokenFile())
-    .action((url, { aliases, tokenFile: token, json }) => {
+    .addOption(fleetDir(FLEET_OR_NODE))
+    .action((url, { aliases, tokenFile: token, json }, _output, target) => {
       const rules = aliases === undefined ? undefined : (readJson(aliases) as Aliases);
-      return withRouterNode(url, token, async (node) => {
+      return target.withRouterNode(url, token, async (node) => {
         const report = await (rules ? node.tryAliases(rules) : node.names());
         const notes = rules || json ? [] : ((await node.status()).reports?.notes ?? []);
         return new CommandResult(report, [...formatReport(report), ...notes.map((note) => `note: ${note}`)].join('\n'));

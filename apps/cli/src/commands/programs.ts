@@ -1,10 +1,13 @@
 import { Command } from 'commander';
 import { type ProgramName, programs, runProgram } from '../programs';
+import { type Scope } from '../target/scope';
 
 /** Creates commands such as `secagg coordinator`, which pass their remaining arguments to another executable. */
 export const programCommands = (): Command[] =>
   (Object.keys(programs) as ProgramName[]).map((name) =>
-    new Command(name)
+    Object.assign(new Command(name), {
+      scope: { sources: name === 'demo' ? [] : ['service'], kind: 'program' } satisfies Scope,
+    })
       .description(`${programs[name][1]}; run secagg ${name} --help for its options`)
       .helpOption(false)
       .allowUnknownOption()

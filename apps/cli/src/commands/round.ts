@@ -3,23 +3,26 @@ import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { getVectorShape, roundConfigMessage, voteBodyMessage } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { command, group } from '../command';
-import {
-  clusterOption,
-  createKeyFinder,
-  onlyCluster,
-  findOperatorDirectory,
-  operatorOption,
-  urlArgument,
-} from '../authority/directory/fleet-lookup';
+import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { delta, positive, positiveCount } from '../parse';
-import { tokenFile, withCoordinator } from '../services';
+import { tokenFile } from '../services';
 import { signRequest } from '../authority/signing/operator';
 import { followRound, startWhenReady } from '../rounds/follow-round';
 import { type ResultSource } from '../rounds/verified-results';
 import { fetchLatestRound, resolveRound, waitForRound } from '../rounds/waiting';
 import { checkResultFormat, showEarlierResult, showResult } from '../rounds/show-result';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
+import {
+  clusterOption,
+  FLEET_OR_NODE,
+  fleetDir,
+  operatorOption,
+  urlArgument,
+  WITH_OR_WITHOUT_KEY,
+} from '../authority/directory/fleet-options';
+import { inputFile } from '../base/parameter-roles';
+import { OPERATOR, READER } from '../target/scope';
 
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;
 
@@ -31,6 +34,7 @@ export const roundCommand = () =>
       'start',
       "announce a round now; omitted options come from the coordinator's configuration",
       ROUND_FORMS['round start'],
+      OPERATOR,
     )
       .argument(...urlArgument)
       .option(...clusterOption)
@@ -44,10 +48,12 @@ export const roundCommand = () =>
       .option('--delta <d>', 'delta for --epsilon', delta, DEFAULT_DELTA)
       .option('--force', 'start even if another round in the cluster is still accepting contributions')
       .option('--wait', 'wait for the round to finish, and print its verified result as `round result` does')
-      .action(async (url, { cluster = onlyCluster(), operator, force, epsilon, wait, ...options }, output) => {
+      .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
+      .action(async (url, options, output, target) => {
+        const { cluster = target.onlyCluster(), operator, force, epsilon, wait } = options;
         const warn = (text: string): void => output.err(text);
         // Read the key first, so that no budget is spent on a result that the command cannot verify.
-        const findKey = wait && createKeyFinder(undefined, warn);
+        const findKey = wait && target.createKeyFinder(undefined, warn);
         const { isReadable } = output;
         const report = isReadable ? warn : () => undefined;
         const overrides = {
@@ -60,14 +66,14 @@ export const roundCommand = () =>
         };
         const start = { action: 'start-round' as const, cluster, overrides, ...(force ? { force } : {}) };
         const announce = () =>
-          withCoordinator(url, { operator }, async (client) =>
-            client.startRound(cluster, await signRequest(findOperatorDirectory(operator), start)),
+          target.withCoordinator(url, { operator }, async (client) =>
+            client.startRound(cluster, await signRequest(findOperatorDirectory(operator, target.fleet), start)),
           );
         const opened = await (wait ? startWhenReady(announce, report) : announce());
         const config = roundConfigMessage.decode(opened.announcement.body);
         const { round, deadline_ms, epoch, layout } = config;
         if (findKey)
-          return withCoordinator(url, { operator }, async (client) => {
+          return target.withCoordinator(url, { operator }, async (client) => {
             await followRound(client, config, { report, warn });
             return showResult({ client, cluster, findKey, warn }, round, { isReadable });
           });
@@ -80,14 +86,16 @@ export const roundCommand = () =>
           vector: layout.vector && getVectorShape(layout.vector),
         };
       }),
-    command('status', 'show the status of a round', ROUND_FORMS['round status'])
+    command('status', 'show the status of a round', ROUND_FORMS['round status'], READER)
       .argument(...urlArgument)
       .option(...clusterOption)
       .option(...numberOption)
       .option('--wait-s <n>', 'wait up to this many seconds for the round to start and finish', positiveCount)
       .addOption(tokenFile())
-      .action((url, { cluster = onlyCluster(), round, waitS, ...credentials }, output) =>
-        withCoordinator(url, credentials, async (client) => {
+      .addOption(fleetDir(FLEET_OR_NODE))
+      .action((url, { cluster: given, round, waitS, ...credentials }, output, target) => {
+        const cluster = given ?? target.onlyCluster();
+        return target.withCoordinator(url, credentials, async (client) => {
           const found =
             waitS === undefined
               ? await client.roundStatus(cluster, await resolveRound(client, cluster, round))
@@ -99,26 +107,29 @@ export const roundCommand = () =>
           const next = round === undefined ? (await client.latestRound(cluster))?.next : undefined;
           const planned = next && { at: new Date(next.at_ms).toISOString(), put_off: next.put_off };
           return { cluster, round: found.round, phase, contributions, reason, next: planned };
-        }),
-      ),
+        });
+      }),
     command(
       'result',
       'print the aggregated signal, recomputed from the published transcript',
       ROUND_FORMS['round result'],
+      READER,
     )
       .argument(...urlArgument)
       .option(...clusterOption)
-      .option('--authority <file>', "trusted authority key (default: the fleet's authority.pub)")
+      .option('--authority <file>', "trusted authority key (default: the fleet's authority.pub)", inputFile)
       .option(...numberOption)
       .option('--wait-s <n>', 'wait up to this many seconds for the round to start and finish', positiveCount)
       .option('--table', 'print a table even in a pipe, without the values that are mostly noise')
       .option('--csv', 'print one row for each round and model–task pair, for a spreadsheet')
       .option('--rounds <n>', 'pool this many published rounds, up to --round; --csv lists them instead', positiveCount)
       .addOption(tokenFile())
-      .action((url, { cluster = onlyCluster(), authority, round, waitS, tokenFile: file, ...format }, output) => {
+      .addOption(fleetDir(FLEET_OR_NODE))
+      .action((url, options, output, target) => {
+        const { cluster = target.onlyCluster(), authority, round, waitS, tokenFile: file, ...format } = options;
         checkResultFormat(format);
-        return withCoordinator(url, { tokenFile: file }, async (client) => {
-          const findKey = createKeyFinder(authority, (text) => output.err(text));
+        return target.withCoordinator(url, { tokenFile: file }, async (client) => {
+          const findKey = target.createKeyFinder(authority, (text) => output.err(text));
           const source: ResultSource = { client, cluster, findKey, warn: (text) => output.err(text) };
           const shown = { ...format, isReadable: output.isReadable };
           const awaited =

@@ -4,7 +4,6 @@ import { shellQuote } from '@secagg/host';
 import { type InvitationToken } from '@secagg/schema';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { signNextRoster } from '../authority/signing/documents';
-import { getInstalledUnit } from '../installed/advice';
 import { EXECUTABLE } from '../installer/layout';
 import { command, group } from '../command';
 import { approve } from '../authority/membership/approval-steps';
@@ -12,14 +11,22 @@ import { getInvitedId, INVITATION_FILE } from '../invitation-format/invitation-f
 import { DEFAULT_INVITATION_HOURS, locateInvitations } from '../authority/membership/invitations';
 import { warnAboutMembership } from '../authority/membership/membership';
 import { formatShortInvitation } from '../invitation-format/short-invitation';
-import { cluster, coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
 import { addWarnings, CommandResult } from '../output';
-import { choiceList, positive, positiveCount, parseOutputFile } from '../parse';
+import { choiceList, positive, positiveCount } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { repeatLocation, suggest } from '../terminal/suggestions';
 import { listRouters } from '../authority/membership/router-list';
 import { inviteRouters } from '../authority/membership/invitation-steps';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
+import {
+  cluster,
+  coordinatorOption,
+  createCoordinatorOption,
+  fleetDir,
+  parseOperator,
+  WITH_OR_WITHOUT_KEY,
+} from '../authority/directory/fleet-options';
+import { outputFile } from '../base/parameter-roles';
 
 export const routersCommand = () =>
   group(
@@ -31,7 +38,7 @@ export const routersCommand = () =>
       "list pending requests and invitations, and each node's certificate and last contact",
       FLEET_FORMS['routers list'],
     )
-      .option(...coordinatorOption)
+      .option(...createCoordinatorOption('destination'))
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(({ dir: directory, coordinator }) => listRouters(directory, coordinator)),
     command(
@@ -43,12 +50,7 @@ export const routersCommand = () =>
       .argument('[names...]', 'names from `secagg routers list`; use name=key to require a specific public key')
       .option('--all', 'approve every valid pending request')
       .option('--days <n>', 'days until the certificates expire', positiveCount, 365)
-      .option(
-        '--out <file>',
-        'file to write the requests to if there is no authority.key',
-        parseOutputFile,
-        'requests.json',
-      )
+      .option('--out <file>', 'file to write the requests to if there is no authority.key', outputFile, 'requests.json')
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action((names, { coordinator, ...options }) => approve({ ...options, names }, coordinator)),
@@ -88,21 +90,28 @@ const inviteCommand = () =>
       '--preapprove',
       `let \`fleet maintain\` admit the routers, and add or replace their lines in ${INVITATION_FILE}, or their own files with --owners several`,
     )
-    .option('--operator <name>', 'operator that signs the invitations (default: the only operator with a local key)')
+    .option(
+      '--operator <name>',
+      'operator that signs the invitations (default: the only operator with a local key)',
+      parseOperator,
+    )
     .option(...coordinatorOption)
     .addOption(fleetDir())
-    .action(async (names, options, output) => {
+    .action(async (names, options, output, target) => {
+      const { unit } = target.selection;
       const { result, invited, expires, url, warnings } = await inviteRouters(names, options);
       const coordinator = repeatLocation(options.coordinator).flatMap((shown) => ['--coordinator', shown]);
       const paragraphs = [
         `Send each node's owner the invitation file, as you would send a password. It expires at ${expires}.`,
-        ...invited.map(({ token }) => describeInvitation(token, url, options.preapprove && options.dir)),
-        getInstalledUnit()
+        ...invited.map(({ token }) =>
+          describeInvitation(token, url, options.preapprove && options.dir, unit !== undefined),
+        ),
+        unit
           ? 'docs/guide/join-a-fleet.md describes that command, the option --ca, and other ways to run a node.'
           : 'That command runs the node in a terminal. For a service, the owner follows docs/guide/join-a-fleet.md instead.',
         options.preapprove
-          ? `${getInstalledUnit() ?? 'secagg fleet maintain'} admits the routers.`
-          : `When they have run it, admit them with: ${suggest({ args: [], options }, 'routers approve --all', ...coordinator)}`,
+          ? `${unit ?? 'secagg fleet maintain'} admits the routers.`
+          : `When they have run it, admit them with: ${suggest({ args: [], options, target }, 'routers approve --all', ...coordinator)}`,
         ...warnings.map((warning) => `Warning: ${warning}.`),
       ];
       // Scripts read the JSON without passing --json, so only a terminal gets the text.
@@ -113,7 +122,12 @@ const inviteCommand = () =>
  * Advises a file, because an argument would appear in the process list and in npm's log.
  * @param directory the fleet directory, if it has the invitation in a file
  */
-function describeInvitation(token: InvitationToken, url: string, directory: FleetDirectory | undefined): string {
+function describeInvitation(
+  token: InvitationToken,
+  url: string,
+  directory: FleetDirectory | undefined,
+  isInstalled: boolean,
+): string {
   const id = getInvitedId(token);
   const path = directory && locateInvitations(directory, id);
   const file = path ? basename(path) : `${id}.txt`;
@@ -121,7 +135,7 @@ function describeInvitation(token: InvitationToken, url: string, directory: Flee
   // The name of the directory selects a line of the shared file.
   const selection = file === INVITATION_FILE ? ` --dir ${id}` : '';
   const args = `${shellQuote(url)} ${shellQuote(`@${file}`)}`;
-  const line = getInstalledUnit()
+  const line = isInstalled
     ? `${selection && `SECAGG_ID=${id} `}${EXECUTABLE} service install node ${args}`
     : `secagg join ${args} --start${selection}`;
   return `${id}: ${source}\nNext to the file, its owner runs:\n  ${line}`;

@@ -1,8 +1,10 @@
 import { command } from '../command';
-import { serviceUrl } from '../parse';
 import { tokenFile } from '../services';
 import { fetchStatus } from '../status/service-status';
 import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
+import { targetUrl } from '../base/parameter-roles';
+import { READER } from '../target/scope';
+import { FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
 
 export const statusCommand = () =>
   command(
@@ -10,7 +12,9 @@ export const statusCommand = () =>
     'summarise a fleet, a parent of cohorts or a node; exits with status 0 if it is well, 2 ' +
       'if it needs attention, and 1 if it is unreachable',
     DIAGNOSIS_FORMS.status,
+    { ...READER, coversEach: true },
   )
-    .argument('[url]', "URL of the service (default: the fleet's coordinator, or else the local node)", serviceUrl)
+    .argument('[url]', "URL of the service (default: the fleet's coordinator, or else the local node)", targetUrl)
     .addOption(tokenFile())
-    .action((url, options, output) => fetchStatus(url, options.tokenFile, output));
+    .addOption(fleetDir(FLEET_OR_NODE))
+    .action((url, options, output, target) => fetchStatus(target, url, options.tokenFile, output));

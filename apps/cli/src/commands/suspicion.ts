@@ -4,33 +4,38 @@
  */
 import { type SuspicionReport } from '@secagg/schema';
 import { command } from '../command';
-import { clusterName, clusterOption, onlyCluster, urlArgument } from '../authority/directory/fleet-lookup';
+import { clusterName } from '../authority/directory/fleet-lookup';
 import { alignColumns, CommandResult, pluralise } from '../output';
-import { tokenFile, withCoordinator } from '../services';
+import { tokenFile } from '../services';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
+import { clusterOption, FLEET_OR_NODE, fleetDir, urlArgument } from '../authority/directory/fleet-options';
+import { READER } from '../target/scope';
 
 export const suspicionCommand = () =>
   command(
     'suspicion',
     "list routers that the coordinator suspects of repeatedly corrupting their groups' sums",
     ROUND_FORMS.suspicion,
+    READER,
   )
     .argument(...urlArgument)
     .option(...clusterOption)
     .addOption(tokenFile())
-    .action(async (url, { cluster = onlyCluster(), ...credentials }) => {
-      const report = await withCoordinator(url, credentials, (client) => client.suspicion(cluster));
-      return new CommandResult(report, formatReport(report).join('\n'));
+    .addOption(fleetDir(FLEET_OR_NODE))
+    .action(async (url, options, _output, target) => {
+      const { cluster = target.onlyCluster() } = options;
+      const report = await target.withCoordinator(url, options, (client) => client.suspicion(cluster));
+      return new CommandResult(report, formatReport(report, clusterName(report.cluster, target.fleet)).join('\n'));
     });
 
 const HEADINGS = ['router', 'rounds', 'flagged', 'base rate', 'p-value', 'named in', 'excluded until'];
 const percent = (share: number): string => `${(100 * share).toFixed(0)}%`;
 
-function formatReport({ cluster, rounds, suspects, routers, ...report }: SuspicionReport): string[] {
+function formatReport({ rounds, suspects, routers, ...report }: SuspicionReport, cluster: string): string[] {
   const { latest_round, min_rounds, error_probability, quarantine_rounds } = report;
   const named = routers.filter(({ named_in_round }) => named_in_round !== null);
   return [
-    `cluster ${clusterName(cluster)}: ${pluralise(rounds, 'round')} ` +
+    `cluster ${cluster}: ${pluralise(rounds, 'round')} ` +
       `counted${rounds > 0 ? `, latest ${latest_round}` : ''}; ${suspects.length} of ${routers.length} ` +
       'routers named as suspects',
     `  routers are scored after ${min_rounds} rounds; the probability of ever suspecting an honest ` +

@@ -3,11 +3,12 @@ import { ParentClient } from '@secagg/client';
 import { InvalidArgumentError } from 'commander';
 import { command } from '../command';
 import { readAuthorityKey } from '../authority/directory/fleet-directory';
-import { publicKey, serviceUrl, time, parseText } from '../parse';
+import { publicKey, time, parseText } from '../parse';
 import { readToken, tokenFile, withClient } from '../services';
 import { runVerification } from '../verification/verdict';
 import { verifyTotals } from '../verification/totals';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
+import { targetUrl, withRole } from '../base/parameter-roles';
 
 export const totalCommand = () =>
   command(
@@ -16,12 +17,12 @@ export const totalCommand = () =>
       'correct, and 1 otherwise',
     ROUND_FORMS.total,
   )
-    .argument('<url>', 'URL of the parent', serviceUrl)
+    .argument('<url>', 'URL of the parent', targetUrl)
     .requiredOption('--parent-key <hex>', 'public key of the parent', publicKey)
     .requiredOption(
       '--authority <fleet=file...>',
       'authority.pub of each cohort; these are the only trusted inputs',
-      authority,
+      withRole((text) => ({ kind: 'input', prefix: /^[^=]*=?/.exec(text)?.[0] }), authority),
     )
     .option('--after <time>', 'only totals after this time', time, 0)
     .option(

@@ -25,6 +25,7 @@ import { type PartyId, partyId } from '@secagg/schema';
 import { readSecret, writeSecret, checkFilePath, withFileLock } from '../files';
 import { CommandError, UsageError } from '../output';
 import { checkOldKeyUnused } from './key-promotion';
+import { type Target } from '../target/target';
 
 interface Sealing {
   readonly id: string;
@@ -86,7 +87,7 @@ export function createIdentity(file: string, options: Partial<Sealing>) {
   return create(file, options, (key) => writeSecret(file, key));
 }
 
-type RotationOptions = Partial<Sealing> & { readonly coordinator?: string };
+type RotationOptions = Partial<Sealing> & { readonly coordinator?: string; readonly target: Target };
 
 /** Reads a key that may be sealed. */
 function readKey(file: string, sealing: Sealing | undefined): Uint8Array {

@@ -12,13 +12,12 @@ import { signRead } from '@secagg/protocol/internal';
 import { type PartyId, partyId, SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { FleetDirectory, readAuthorityKey, readCertificate } from '../authority/directory/fleet-directory';
-import { coordinatorUrl, readTrustedKey } from '../authority/directory/fleet-lookup';
-import { readLocalSetUp } from '../node/node-directory';
 import { CommandError } from '../output';
 import { findReaderKeys } from '../reader-keys';
 import { getServiceUrl, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
 import { withRightsOfConfiguration } from '../installed/configuration-rights';
 import { withClient } from '../services';
+import { type Target } from '../target/target';
 
 interface KeyPair {
   readonly secretKey: Uint8Array;
@@ -28,25 +27,26 @@ interface KeyPair {
 interface OwnerOptions {
   readonly id?: string;
   readonly coordinator?: string;
+  readonly target: Target;
 }
 
 const findConfiguration = (file: string): string | undefined =>
   ['coordinator.json', 'router-node.json'].map((name) => join(dirname(file), name)).find(existsSync);
 
 /** Returns the settings of the service that uses this key file, if they are next to it or in the environment. */
-function findService(file: string): SetUp | undefined {
+function findService(file: string, target: Target): SetUp | undefined {
   const config = findConfiguration(file);
-  const candidates = [...(config === undefined ? [] : [readServiceSetUp({}, config)]), readLocalSetUp()];
+  const candidates = [...(config === undefined ? [] : [readServiceSetUp({}, config)]), target.readService()];
   const setUp = candidates.find(({ identityKeyFile: used }) => used !== undefined && resolve(used) === resolve(file));
   return setUp && { ...setUp, port: setUp.port ?? 8400 };
 }
 
-function findCoordinator(file: string, service: SetUp | undefined): string {
+function findCoordinator(file: string, service: SetUp | undefined, target: Target): string {
   if (service?.coordinatorUrl !== undefined) return service.coordinatorUrl;
   // A party's files are in FLEET/parties/ID.
   const recorded = new FleetDirectory(resolve(file, '../../..')).findRecord()?.coordinator;
   if (recorded !== undefined) return recorded;
-  return service && !isNode(service) ? getServiceUrl(service) : coordinatorUrl(undefined);
+  return service && !isNode(service) ? getServiceUrl(service) : target.coordinatorUrl();
 }
 
 function findParty(file: string, service: SetUp | undefined, given: string | undefined): PartyId | undefined {
@@ -103,13 +103,16 @@ export const checkOldKeyUnused = (file: string, keys: KeyPair, options: OwnerOpt
   withRightsOfConfiguration(findConfiguration(file), () => queryCoordinator(file, keys, options));
 
 async function queryCoordinator(file: string, keys: KeyPair, options: OwnerOptions): Promise<void> {
-  const service = findService(file);
+  const { target } = options;
+  const service = findService(file, target);
   const authorityFile = service?.authorityKeyFile ?? join(dirname(file), 'authority.pub');
-  const authorityKey = existsSync(authorityFile) ? readAuthorityKey(authorityFile) : readTrustedKey(undefined);
+  const authorityKey = existsSync(authorityFile) ? readAuthorityKey(authorityFile) : target.readTrustedKey();
   const party = findParty(file, service, options.id);
   const caFile = service?.coordinatorCaFile;
-  const url = options.coordinator ?? findCoordinator(file, service);
-  const reader = party ? { authorityKey, party, secretKeys: [keys.secretKey, keys.nextKey] } : findReaderKeys({}).keys;
+  const url = options.coordinator ?? findCoordinator(file, service, target);
+  const reader = party
+    ? { authorityKey, party, secretKeys: [keys.secretKey, keys.nextKey] }
+    : findReaderKeys({ directory: target.fleet }).keys;
   const client = new CoordinatorClient({
     url,
     ca: caFile === undefined ? readCoordinatorTrust() : readCertificates(settingName('coordinatorCaFile'), caFile),

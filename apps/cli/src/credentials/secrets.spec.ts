@@ -7,7 +7,7 @@ import { operatorRequestMessage, type PartyId, SecaggError } from '@secagg/schem
 import { isWiped } from '@secagg/test-support/memory';
 import { withSeededPlatform } from '@secagg/test-support/platform-random';
 import { random } from '@secagg/test-support/random';
-import { json } from '../../test/support/secagg';
+import { findTarget, json } from '../../test/support/secagg';
 import { checkAuthority } from '../authority/directory/authority-key';
 import { FleetDirectory } from '../authority/directory/fleet-directory';
 import { lend, renewStatement } from '../authority/signing/online-key';
@@ -126,7 +126,7 @@ it("draws a new nonce for each of an operator's requests", async () => {
 
 describe('no loaded key remains', () => {
   beforeEach(async () => {
-    await createNextIdentity(file, {});
+    await createNextIdentity(file, { target: findTarget() });
     lend(directory, { days: 1 });
     mockKeys = [];
   });
@@ -147,13 +147,13 @@ describe('no loaded key remains', () => {
       'checking a rotation',
       () => {
         const keys = { secretKey: readSecret(file), nextKey: readSecret(`${file}.next`) };
-        return expect(checkOldKeyUnused(file, keys, { coordinator })).rejects.toThrow('offline');
+        return expect(checkOldKeyUnused(file, keys, { target: findTarget(), coordinator })).rejects.toThrow('offline');
       },
     ],
     [
       'a rotation that fails before its check',
       () => {
-        const options = { ...sealing, id: 'NOT AN ID', coordinator };
+        const options = { ...sealing, id: 'NOT AN ID', coordinator, target: findTarget() };
         return expect(createNextIdentity(file, options)).rejects.toThrow();
       },
     ],
@@ -169,9 +169,9 @@ it('wipes a new online key after it has written the file', () => {
 });
 
 it("wipes the copy of the next key's file that a rotation compares", async () => {
-  await createNextIdentity(file, {});
+  await createNextIdentity(file, { target: findTarget() });
   const read = jest.spyOn(fs, 'readFileSync');
-  await expect(createNextIdentity(file, { coordinator })).rejects.toThrow('offline');
+  await expect(createNextIdentity(file, { target: findTarget(), coordinator })).rejects.toThrow('offline');
   const { calls, results } = read.mock;
   read.mockRestore();
   expect(isWiped(results[calls.findIndex(([path]) => path === `${file}.next`)].value)).toBe(true);

@@ -1,23 +1,23 @@
 /** Checks the coordinator's daily backup, if its timer is installed. */
 import { existsSync } from 'node:fs';
 import { backupOverdue, getErrorMessage, isBackupTimerEnabled, readBackupTimer } from '@secagg/host';
-import { getInstalledTarget } from '../installed/target';
 import { BACKUP_SERVICE, BACKUP_TIMER, UNIT_DIRECTORY } from '../installer/layout';
 import { getLocalMachine } from '../installer/system/local-machine';
 import { type Machine } from '../installer/system/machine';
 import { readProperty } from '../installer/system/systemd';
-import { checkBackupUnits } from '../status/local-units';
+import { checkBackupUnits, type UnitStates } from '../status/local-units';
 import { backupUnchecked } from './conditions';
 import { type Finding, ok, report } from './finding';
 
-export function checkBackupTimer(machine: Machine = getLocalMachine()): Finding[] {
+/** @param known the states that root has read for this user */
+export function checkBackupTimer(machine: Machine = getLocalMachine(), known: UnitStates = {}): Finding[] {
   if (!existsSync(machine.at(`${UNIT_DIRECTORY}/${BACKUP_TIMER}`))) return [];
   if (!isBackupTimerEnabled(machine.at('/')))
     return [report(backupUnchecked({ detail: `${BACKUP_TIMER} is disabled`, isDisabled: true }), 'operator')];
   // The checks are independent, because an ordinary user cannot query systemd on a machine without D-Bus.
-  return [checkUnits, checkAge].flatMap((check) => {
+  return [() => checkUnits(machine, known), () => checkAge(machine)].flatMap((check) => {
     try {
-      return check(machine);
+      return check();
     } catch (error) {
       const detail = `cannot check the daily backup: ${getErrorMessage(error)}`;
       return [report(backupUnchecked({ detail, isDisabled: false }), 'operator')];
@@ -25,9 +25,8 @@ export function checkBackupTimer(machine: Machine = getLocalMachine()): Finding[
   });
 }
 
-function checkUnits(machine: Machine): Finding[] {
-  const readState = (unit: string): string =>
-    getInstalledTarget()?.states[unit] ?? readProperty(machine, unit, 'ActiveState');
+function checkUnits(machine: Machine, known: UnitStates): Finding[] {
+  const readState = (unit: string): string => known[unit] ?? readProperty(machine, unit, 'ActiveState');
   const states = Object.fromEntries([BACKUP_SERVICE, BACKUP_TIMER].map((unit) => [unit, readState(unit)]));
   return checkBackupUnits(machine.at('/'), states).map((condition) => report(condition, 'operator'));
 }

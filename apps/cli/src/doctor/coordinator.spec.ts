@@ -4,6 +4,7 @@ import { createServer, type OutgoingHttpHeaders } from 'node:http';
 import { createServer as createTcpServer, type Socket } from 'node:net';
 import { CoordinatorClient, type Overview } from '@secagg/client';
 import { freePort, listen } from '@secagg/test-support/ports';
+import { findTarget } from '../../test/support/secagg';
 import { checkCoordinator, COORDINATOR_TITLE } from './coordinator';
 
 let reply: { status: number; headers?: OutgoingHttpHeaders; body?: string };
@@ -21,7 +22,7 @@ afterAll(() => void server.close());
 
 async function diagnose(at = url) {
   const keys = { identity: undefined, authorityKey: undefined };
-  const [finding] = await checkCoordinator(at, { owner: 'node_owner' }, keys);
+  const [finding] = await checkCoordinator(findTarget(), at, { owner: 'node_owner' }, keys);
   return finding;
 }
 
@@ -121,7 +122,12 @@ describe("when a coordinator reports a problem without the nodes' contacts", () 
     jest.spyOn(client, 'service').mockResolvedValue({ title: COORDINATOR_TITLE, version: '1' });
     jest.spyOn(client, 'fleet').mockResolvedValue(undefined as never);
     jest.spyOn(client, 'overview').mockResolvedValue({ due, clusters: [] } as unknown as Overview);
-    const findings = await checkCoordinator(url, { owner }, { identity: undefined, authorityKey: undefined });
+    const findings = await checkCoordinator(
+      findTarget(),
+      url,
+      { owner },
+      { identity: undefined, authorityKey: undefined },
+    );
     expect(findings).toContainEqual(expect.objectContaining({ check: 'example', action }));
   });
 });

@@ -27,6 +27,7 @@ import { listFleetProblems, listFleetRoles } from '../problems';
 import { findReaderKeys } from '../reader-keys';
 import { type SetUp as ServiceSetUp } from '../service-set-up';
 import { withClient } from '../services';
+import { type Target } from '../target/target';
 import { clockOff, noSpareRouter, type Owner, scheduleDoesNotFit } from './conditions';
 import { type Finding, ok, report, toOwnFinding, toReportedFindings } from './finding';
 import { checkTls } from './tls';
@@ -45,10 +46,11 @@ interface Keys {
 /** The service's settings, and the fleet's verified documents. */
 interface Context extends SetUp {
   readonly view: FleetView;
+  readonly target: Target;
 }
 
-const reportInFleet = (condition: Condition, { owner, view }: Context): Finding =>
-  report(condition, owner, ...listFleetRoles(view.fleet));
+const reportInFleet = (condition: Condition, { owner, view, target }: Context): Finding =>
+  report(condition, owner, ...listFleetRoles(target, view.fleet));
 
 function reportDocuments(problem: Parameters<typeof toFleetCondition>[0], context: Context): Finding {
   const { id = 'coordinator', owner } = context;
@@ -58,6 +60,7 @@ function reportDocuments(problem: Parameters<typeof toFleetCondition>[0], contex
 
 /** Queries the coordinator and checks this party against its responses. */
 export async function checkCoordinator(
+  target: Target,
   url: string,
   setUp: SetUp,
   { identity, authorityKey }: Keys,
@@ -68,7 +71,7 @@ export async function checkCoordinator(
   const keys =
     identity && authorityKey
       ? { authorityKey, party: identity.id, secretKeys: [identity.secretKey, identity.nextKey] }
-      : findReaderKeys({}).keys;
+      : findReaderKeys({ directory: target.fleet }).keys;
   const certificates = new ReceivedCertificates();
   const client = new CoordinatorClient({
     url,
@@ -94,9 +97,11 @@ export async function checkCoordinator(
     });
     // A node's operator gets the node's problems instead of the fleet's.
     const problems =
-      overview && setUp.cluster === undefined ? toReportedFindings(listFleetProblems(overview, setUp.owner)) : [];
+      overview && setUp.cluster === undefined
+        ? toReportedFindings(listFleetProblems(target, overview, setUp.owner))
+        : [];
     if (!authorityKey) return [reached, ...problems];
-    const context = { ...setUp, view: verifyFleet(authorityKey, documents) };
+    const context = { ...setUp, target, view: verifyFleet(authorityKey, documents) };
     return [
       reached,
       ...checkClock(clock, context),
@@ -172,7 +177,7 @@ const hasEnoughRouters = ({ clusters }: Overview): boolean => clusters.some(({ r
 
 /** Reports problems that the coordinator sees as blocking rounds. Documents and plans are checked separately. */
 function checkFleet(overview: Overview, context: Context): Finding[] {
-  const blocking = listFleetProblems(overview, context.owner).filter(
+  const blocking = listFleetProblems(context.target, overview, context.owner).filter(
     ({ reason, severity }) => reason === 'routers_decline' || (reason === 'members_idle' && severity === 'broken'),
   );
   const withoutSpare = overview.clusters.filter(

@@ -1,4 +1,5 @@
 import { type Due } from '@secagg/client';
+import { findTarget } from '../../test/support/secagg';
 import { buildReport, toReportedFindings } from './finding';
 
 const reportProblem = (reason: string) => {
@@ -10,7 +11,7 @@ const reportProblem = (reason: string) => {
     command: null,
     cluster: null,
   };
-  return buildReport(toReportedFindings([problem]));
+  return buildReport(findTarget(), toReportedFindings([problem]));
 };
 
 describe('when the service reports a problem', () => {

@@ -11,6 +11,7 @@ import {
 import { shellQuote } from '@secagg/host';
 import { CommandResult, ExitWithStatus } from '../output';
 import { OWNERS, withExecutable } from '../problems';
+import { type Target } from '../target/target';
 
 /** The result of one check, as it appears in the JSON output. */
 export interface Finding extends Pick<Due, 'remedies'> {
@@ -68,7 +69,7 @@ export interface Diagnosis {
 }
 
 /** Builds the doctor's output. Only a fault changes the exit status. */
-export function buildReport(all: readonly Finding[]): CommandResult<Diagnosis> {
+export function buildReport(target: Target, all: readonly Finding[]): CommandResult<Diagnosis> {
   const faults = new Set(all.filter(isFault).map(({ check }) => check));
   // The service's report would repeat a fault that the doctor has found itself.
   const findings = all.filter(
@@ -77,7 +78,7 @@ export function buildReport(all: readonly Finding[]): CommandResult<Diagnosis> {
   const isServiceWell = getVerdict(all) === 'well';
   const lines = findings.flatMap((finding) => [
     `${getLabel(finding).padEnd(7)}${finding.check}: ${finding.detail}`,
-    ...(finding.action ? [`       -> ${withExecutable(finding.action)}`] : []),
+    ...(finding.action ? [`       -> ${withExecutable(target, finding.action)}`] : []),
   ]);
   if (!isServiceWell) lines.push('', 'The service is degraded and needs attention.');
   const failure = faults.size > 0 ? new ExitWithStatus(1) : undefined;

@@ -3,6 +3,7 @@ import { parseServiceUrl, pause, RouterNodeClient, type RouterNodeStatus } from 
 import { SecaggError } from '@secagg/schema';
 import { listNodeProblems } from '../problems';
 import { type NodeAddress, withClient } from '../services';
+import { type Target } from '../target/target';
 import { type Finding, ok, report, toReportedFindings } from './finding';
 import {
   nodeTokenRejected,
@@ -21,7 +22,7 @@ const POLL_MS = 250;
  * Stops at the first problem. The paid call is made only if both the proxy and the node respond.
  * @param waitS how long to wait for the call's report
  */
-export function checkLitellm(proxy: Proxy, address: NodeAddress, waitS: number): Promise<Finding[]> {
+export function checkLitellm(target: Target, proxy: Proxy, address: NodeAddress, waitS: number): Promise<Finding[]> {
   const { url, token, selection } = address;
   return withClient(new RouterNodeClient({ url, token }), async (node) => {
     const { shown } = parseServiceUrl(url);
@@ -32,7 +33,7 @@ export function checkLitellm(proxy: Proxy, address: NodeAddress, waitS: number):
       const before = await readStatus();
       findings.push(
         ok('node', `${before.id} responds at ${shown}`),
-        ...toReportedFindings(listNodeProblems(before, selection)),
+        ...toReportedFindings(listNodeProblems(target, before, selection)),
       );
       if (liveness.state === 'fault') return findings;
       const { findings: callFindings, choice } = await makeTestCall(proxy);

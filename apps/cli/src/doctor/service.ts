@@ -20,11 +20,8 @@ import {
   portTaken,
 } from './conditions';
 import { type Finding, ok, report, toReportedFindings } from './finding';
-import { adviseOnMissingNode } from '../node/local-node';
-import { hasOnlyDataDirectory, isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
-import { getInstalledTarget } from '../installed/target';
+import { isStandaloneStopped } from '../node/node-directory';
 import { describeFailure } from '../failure';
-import { findMemberNode, getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { serviceUrl } from '../parse';
 import { listNodeProblems } from '../problems';
 import {
@@ -37,24 +34,29 @@ import {
   setUpSchema,
 } from '../service-set-up';
 import { listSelection, type NodeAddress, readToken, withClient } from '../services';
+import { adviseOnMissingNode, hasOnlyDataDirectory } from '../target/local-service';
+import { type Target } from '../target/target';
 import { checkOwnSite, omitRepeatedTls } from './tls';
 
 export const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
 
 export async function examine(
+  target: Target,
   start: readonly string[],
   coordinator: string | undefined,
   hasProxy: boolean,
 ): Promise<Finding[]> {
   const hasTarget = start.length > 0 || coordinator !== undefined || hasProxy;
-  const { setUp, found: settings } = readSetUp(hasTarget ? readLocalSetUp : () => findMemberNode() ?? readLocalSetUp());
+  const { setUp, found: settings } = readSetUp(
+    () => (hasTarget ? undefined : target.findMemberNode()) ?? target.readService(),
+  );
   const { keys, found } = await checkKeys(setUp);
-  const port = await checkPort(setUp);
+  const port = await checkPort(target, setUp);
   // If the service is a running coordinator, query it directly.
   const own = port.runs && !isNode(setUp) ? getServiceUrl(setUp) : undefined;
   const url = coordinator ?? setUp.coordinatorUrl ?? own;
-  const fleet = settings.length > 0 || url !== undefined || hasProxy ? [] : await checkFleetDirectory(setUp);
-  const isServer = !isNode(setUp) && (getInstalledTarget()?.role ?? 'coordinator') === 'coordinator';
+  const fleet = settings.length > 0 || url !== undefined || hasProxy ? [] : await checkFleetDirectory(target, setUp);
+  const isServer = !isNode(setUp) && (target.installed?.role ?? 'coordinator') === 'coordinator';
   return omitRepeatedTls([
     ok('versions', `secagg ${version}, Node ${process.versions.node}`),
     ...(start.length > 0 ? checkSettings(start, getOwner(setUp)) : []),
@@ -62,9 +64,9 @@ export async function examine(
     ...found,
     ...checkDataDirectory(setUp),
     ...port.found,
-    ...(isServer ? [...checkBackupTimer(), ...(await checkOwnSite())] : []),
-    ...(url === undefined ? [] : await checkCoordinator(url, { ...setUp, owner: getOwner(setUp) }, keys)),
-    ...(hasTarget ? [] : checkLocalMaintainer().map((condition) => report(condition, 'authority'))),
+    ...(isServer ? [...checkBackupTimer(undefined, target.installed?.states), ...(await checkOwnSite())] : []),
+    ...(url === undefined ? [] : await checkCoordinator(target, url, { ...setUp, owner: getOwner(setUp) }, keys)),
+    ...(hasTarget ? [] : checkLocalMaintainer(target).map((condition) => report(condition, 'authority'))),
     ...fleet,
   ]);
 }
@@ -73,19 +75,24 @@ export async function examine(
 const getOwner = (setUp: SetUp): Owner => (isConfigured(setUp) && !isNode(setUp) ? 'operator' : 'node_owner');
 
 /** Checks the coordinator of the fleet directory, unless the environment selects a service. */
-async function checkFleetDirectory(setUp: SetUp): Promise<Finding[]> {
-  if (hasOnlyDataDirectory(setUp) && !getDefaultFleet().findRecord()) return [reportNothingSet()];
-  if (isConfigured(readServiceSetUp(process.env))) return [];
-  const url = getDefaultFleet().findRecord()?.coordinator;
-  if (url === undefined) return isConfigured(setUp) ? [] : [reportNothingSet()];
-  return checkCoordinator(url, { owner: 'operator' }, { identity: undefined, authorityKey: readTrustedKey(undefined) });
+async function checkFleetDirectory(target: Target, setUp: SetUp): Promise<Finding[]> {
+  if (hasOnlyDataDirectory(setUp) && !target.findRecord()) return [reportNothingSet(target)];
+  if (isConfigured(readServiceSetUp(target.variables))) return [];
+  const url = target.findRecord()?.coordinator;
+  if (url === undefined) return isConfigured(setUp) ? [] : [reportNothingSet(target)];
+  return checkCoordinator(
+    target,
+    url,
+    { owner: 'operator' },
+    { identity: undefined, authorityKey: target.readTrustedKey() },
+  );
 }
 
 /** Locates the proxy's node. A token from the environment is used only with the URL from the same source. */
-export function findNode(url: string | undefined, file: string | undefined): NodeAddress {
+export function findNode(target: Target, url: string | undefined, file: string | undefined): NodeAddress {
   const token = file === undefined ? undefined : readToken(file);
   if (url !== undefined) return { url, token, selection: listSelection(url, file) };
-  const { setUp } = readSetUp();
+  const { setUp } = readSetUp(() => target.readService());
   if (isNode(setUp) && (setUp.port || setUp.socketPath)) {
     return {
       url: getServiceUrl(setUp),
@@ -93,8 +100,8 @@ export function findNode(url: string | undefined, file: string | undefined): Nod
       selection: listSelection(undefined, file),
     };
   }
-  const hookUrl = serviceUrl(process.env.ROUTER_NODE_URL || DEFAULT_NODE_URL);
-  const hookToken = process.env.ROUTER_NODE_TOKEN?.trim() || undefined;
+  const hookUrl = serviceUrl(target.variables.ROUTER_NODE_URL || DEFAULT_NODE_URL);
+  const hookToken = target.variables.ROUTER_NODE_TOKEN?.trim() || undefined;
   // No other command reads the hook's token from the environment.
   const selection = listSelection(hookUrl, file ?? (hookToken && 'TOKEN_FILE'));
   return { url: hookUrl, token: token ?? hookToken, selection };
@@ -105,7 +112,7 @@ export function findNode(url: string | undefined, file: string | undefined): Nod
 /**
  * Reads the settings. If they are invalid, returns the errors and the defaults, so that the remaining checks can run.
  */
-function readSetUp(read: () => SetUp = readLocalSetUp): { readonly setUp: SetUp; readonly found: Finding[] } {
+function readSetUp(read: () => SetUp): { readonly setUp: SetUp; readonly found: Finding[] } {
   try {
     return { setUp: read(), found: [] };
   } catch (error) {
@@ -117,13 +124,13 @@ function readSetUp(read: () => SetUp = readLocalSetUp): { readonly setUp: SetUp;
 const reportInvalidSettings = (lines: readonly string[], owner: Owner): Finding[] =>
   lines.map((line) => report(badSettings({ owner, cause: 'invalid', detail: line.trim() }), owner));
 
-const reportNothingSet = (): Finding =>
+const reportNothingSet = (target: Target): Finding =>
   report(
     badSettings({
       owner: 'node_owner',
       cause: 'missing',
       detail: 'no service is configured in this environment',
-      advice: adviseOnMissingNode(),
+      advice: adviseOnMissingNode(target),
     }),
   );
 
@@ -205,13 +212,13 @@ function isDiskFull(path: string): boolean {
 }
 
 /** Checks the port or socket. `runs` is true if the service itself is listening on it. */
-async function checkPort(setUp: SetUp): Promise<{ readonly runs: boolean; readonly found: Finding[] }> {
+async function checkPort(target: Target, setUp: SetUp): Promise<{ readonly runs: boolean; readonly found: Finding[] }> {
   const { host, port, socketPath } = setUp;
   if (!port && socketPath === undefined) return { runs: false, found: [] };
   const code = await (socketPath === undefined ? probePort(setUp) : probeSocket(socketPath));
   const where = socketPath ?? `port ${port} of ${host}`;
   const isInUse = code === 'EADDRINUSE';
-  const problems = isInUse && !isStandaloneStopped(setUp) ? await queryService(setUp) : undefined;
+  const problems = isInUse && !isStandaloneStopped(setUp) ? await queryService(target, setUp) : undefined;
   const runs = problems !== undefined;
   if (runs) return { runs, found: [ok('port', `the service is running on ${where}`), ...problems] };
   if (code === undefined) return { runs, found: [ok('port', `${where} is free, so the service is not running`)] };
@@ -250,7 +257,7 @@ const once = { attempts: 1 };
  * Returns the problems of the service on the port, or undefined if it is not the expected service: a node with the
  * configured id, or any coordinator.
  */
-function queryService(setUp: SetUp): Promise<Finding[] | undefined> {
+function queryService(target: Target, setUp: SetUp): Promise<Finding[] | undefined> {
   const url = getServiceUrl(setUp);
   const problems = !isNode(setUp)
     ? withClient(new CoordinatorClient({ url }), async (client) =>
@@ -258,7 +265,7 @@ function queryService(setUp: SetUp): Promise<Finding[] | undefined> {
       )
     : withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), async (client) => {
         const status = await client.status(once);
-        return status.id === setUp.id ? toReportedFindings(listNodeProblems(status)) : undefined;
+        return status.id === setUp.id ? toReportedFindings(listNodeProblems(target, status)) : undefined;
       });
   return problems.catch(() => undefined);
 }

@@ -1,4 +1,5 @@
 import { checkSite } from '@secagg/host';
+import { findTarget } from '../../test/support/secagg';
 import { examine } from './service';
 
 jest.mock('@secagg/host', () => ({ ...jest.requireActual<object>('@secagg/host'), checkSite: jest.fn() }));
@@ -17,7 +18,9 @@ describe('on a server whose coordinator is not running', () => {
     const expiresMs = Date.now() + days * DAY_MS;
     const expiries = [{ certificate: 'server', expiresMs, lifetimeMs: 90 * DAY_MS }] as const;
     jest.mocked(checkSite).mockResolvedValue({ expiries });
-    const findings = (await examine([], undefined, false)).filter((finding) => finding.check.startsWith('tls_'));
+    const findings = (await examine(findTarget(), [], undefined, false)).filter((finding) =>
+      finding.check.startsWith('tls_'),
+    );
     expect(findings).toMatchObject([
       { check, state, detail: expect.stringContaining(new Date(expiresMs).toISOString()) },
     ]);

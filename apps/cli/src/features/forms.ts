@@ -4,14 +4,14 @@ import { suggestForService, suggestService } from '../terminal/suggestions';
 import { type ExportedPack } from './priors/pack-export';
 import { type WatchChange } from './sharing/watch-settings';
 
-const reconfigured: TerminalForm<WatchChange> = ({ config, litellm, next }) =>
+const reconfigured: TerminalForm<WatchChange> = ({ config, litellm, next }, invocation) =>
   next === undefined
     ? { title: 'Nothing was changed.' }
     : {
         title: 'Saved the settings. A running node uses its previous settings until it restarts.',
         fields: hide<WatchChange>('litellm', 'next'),
         verbatim: litellm?.join('\n'),
-        next: ['stop the node and start it again', suggestService('router-node', config)],
+        next: ['stop the node and start it again', suggestService(invocation, 'router-node', config)],
       };
 
 const exported: TerminalForm<ExportedPack> = ({ file, kind }, invocation) => {

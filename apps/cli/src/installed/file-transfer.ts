@@ -21,10 +21,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { syncPath } from '@secagg/host';
+import { isSystemdCredential, syncPath } from '@secagg/host';
+import { checkOutputFile, isStreamPath } from '../files';
 import { type Account } from '../installer/system/machine';
 import { CommandError } from '../output';
-import { findControl, withRightsOf } from './path-control';
+import { findControl, locate, withRightsOf } from './path-control';
 import { type Host, type Service } from './services';
 
 /** Unlike /tmp, it is on a disk, which a large backup needs. */
@@ -50,21 +51,18 @@ export class FileTransfer {
   }
 
   /** Returns true if the command's user does not control the path, and therefore receives a copy. */
-  private isForeign(path: string): boolean {
+  isForeign(path: string): boolean {
     return (findControl(this.services, path)?.service.account.uid ?? this.host.uid) !== this.account.uid;
-  }
-
-  /** Returns the absolute path at which the command's user finds a path that needs no copy. */
-  locate(path: string): string {
-    return findControl(this.services, path, true)?.path ?? resolve(path);
   }
 
   /** Returns the path at which the command reads a file or a directory. If the original is missing, so is the copy. */
   addInput(path: string): string {
-    if (!this.isForeign(path)) return this.locate(path);
+    // The command's process has neither this one's descriptors nor its standard input.
+    if (!this.isForeign(path) && !isStreamPath(path)) return locate(this.services, path);
     const copy = this.locateCopy(path);
     const stats = this.asController(path, (found) => statSync(found, { throwIfNoEntry: false }));
     if (!stats) return copy;
+    const mode = isSystemdCredential(path) ? 0o400 : stats.mode & 0o777;
     const flags = findControl(this.services, path) ? READ_WITHOUT_WAITING : constants.O_RDONLY;
     this.asUser(() => mkdirSync(stats.isDirectory() ? copy : dirname(copy), { recursive: true }));
     if (stats.isDirectory())
@@ -74,20 +72,22 @@ export class FileTransfer {
         this.asController(path, (found) => openSync(found, flags)),
         () => this.asUser(() => openSync(copy, 'w', 0o600)),
         // The command rejects a secret that other users can read.
-        (file) => fchmodSync(file, stats.mode & 0o777),
+        (file) => fchmodSync(file, mode),
       );
     return copy;
   }
 
   /** Returns the path at which the command writes a file. An empty copy shows it that the file already exists. */
   addOutput(path: string): string {
-    if (!this.isForeign(path)) return this.locate(path);
+    this.asController(path, checkOutputFile);
+    if (!this.isForeign(path)) return locate(this.services, path);
     const copy = this.locateCopy(path);
-    const stats = this.asController(path, (found) => statSync(found, { throwIfNoEntry: false }));
-    const hasParent = this.asController(path, (found) => existsSync(dirname(found)));
+    const [exists, hasParent] = this.asController(path, (found) =>
+      [found, dirname(found)].map((name) => existsSync(name)),
+    );
     this.asUser(() => {
-      if (hasParent) mkdirSync(stats?.isDirectory() ? copy : dirname(copy), { recursive: true });
-      if (stats && !stats.isDirectory() && !existsSync(copy)) writeFileSync(copy, '');
+      if (hasParent) mkdirSync(dirname(copy), { recursive: true });
+      if (exists && !existsSync(copy)) writeFileSync(copy, '');
     });
     this.outputs.set(path, this.readVersion(copy));
     return copy;
@@ -95,9 +95,9 @@ export class FileTransfer {
 
   /** Returns the path at which the command reads and replaces a file. */
   addEdited(path: string): string {
-    const copy = this.addInput(path);
-    if (this.isForeign(path)) this.outputs.set(path, this.readVersion(copy));
-    return copy;
+    this.asController(path, checkOutputFile);
+    this.addInput(path);
+    return this.addOutput(path);
   }
 
   /** Applies the command's changes to the original files. */

@@ -1,13 +1,18 @@
 /** Decides whether a service's user can influence where a path leads. Root must not open such a path. */
 import { lstatSync, readlinkSync, realpathSync, type Stats } from 'node:fs';
-import { dirname, isAbsolute, join } from 'node:path';
-import { type Account } from '../installer/system/machine';
-import { type Host, type Service } from './services';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { type Account, type Machine } from '../installer/system/machine';
 
 /** Linux rejects a path with more links. */
 const MAX_LINKS = 40;
 
-export interface Control {
+/** The user of a service, and the directory that it owns. */
+interface Owner {
+  readonly directory: string;
+  readonly account: Account;
+}
+
+export interface Control<Service> {
   readonly service: Service;
   /** The same path, without the links that precede the service's part, which its user may be unable to follow. */
   readonly path: string;
@@ -18,7 +23,11 @@ export interface Control {
  * directory, or a directory or link that the user owns and can reach. Nothing beyond that entry is inspected.
  * @param isConfiguration also counts a file that the user owns, because its content names other paths
  */
-export function findControl(services: readonly Service[], path: string, isConfiguration = false): Control | undefined {
+export function findControl<Service extends Owner>(
+  services: readonly Service[],
+  path: string,
+  isConfiguration = false,
+): Control<Service> | undefined {
   const unprivileged = services.filter(({ account }) => account.uid !== 0);
   const names = split(isAbsolute(path) ? path : `${process.cwd()}/${path}`);
   let [directory, links] = ['/', 0];
@@ -41,10 +50,14 @@ export function findControl(services: readonly Service[], path: string, isConfig
   return undefined;
 }
 
+/** Returns the absolute path at which a command's user finds a path that needs no copy. */
+export const locate = (services: readonly Owner[], path: string): string =>
+  findControl(services, path, true)?.path ?? resolve(path);
+
 /** Runs synchronous file operations with the rights of the user who controls the path. */
 export function withRightsOf<Result>(
-  host: Host,
-  services: readonly Service[],
+  host: Pick<Machine, 'actAs'>,
+  services: readonly Owner[],
   path: string,
   act: (path: string) => Result,
 ): Result {
@@ -63,7 +76,7 @@ function inspect(path: string): Stats | undefined {
 }
 
 /** The operator may have linked the directory to another disk. */
-function resolveDirectory({ directory }: Service): string {
+function resolveDirectory({ directory }: Owner): string {
   try {
     return realpathSync(directory);
   } catch {

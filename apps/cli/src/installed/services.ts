@@ -9,9 +9,10 @@ import {
   SETTINGS_DIRECTORY,
   UNIT_DIRECTORY,
 } from '../installer/layout';
-import { parseVariableList } from '../installer/system/environment-file';
 import { getLocalMachine } from '../installer/system/local-machine';
 import { type Account, type Machine } from '../installer/system/machine';
+import { computeVariables, showUnit, VARIABLE_PROPERTIES } from '../installer/system/unit-variables';
+import { withRightsOf } from './path-control';
 
 /** The part of the operating system that the selection of a service needs. */
 export type Host = Pick<Machine, 'variables' | 'at' | 'run' | 'actAs'> & { readonly uid: number };
@@ -40,9 +41,8 @@ export interface Service extends Role {
   readonly account: Account;
   /** False if the unit is only prepared, or if it has been removed and only its directory remains. */
   readonly isInstalled: boolean;
-  /** The unit's `Environment`, or undefined if systemd does not respond to this user. */
+  /** The variables of the unit's process, or undefined if systemd does not respond to this user. */
   readonly variables: Readonly<Record<string, string>> | undefined;
-  readonly environmentFiles: readonly string[];
 }
 
 const hasUnit = (host: Host, { service }: Role): boolean => existsSync(host.at(`${UNIT_DIRECTORY}/${service}`));
@@ -50,25 +50,17 @@ const hasFiles = (host: Host, layout: Role): boolean => hasUnit(host, layout) ||
 
 /** Lists the services whose unit or directory exists. Their `directory` is a path on the host. */
 export function listServices(host: Host): Service[] {
-  return LAYOUTS.filter((layout) => hasFiles(host, layout)).flatMap(({ evidence, ...layout }) => {
-    const unit = showUnit(host, layout.service, ['LoadState', 'User', 'Group', 'Environment', 'EnvironmentFiles']);
+  const found = LAYOUTS.filter((layout) => hasFiles(host, layout)).flatMap((layout) => {
+    const unit = showUnit(host, layout.service, ['LoadState', 'User', 'Group', ...VARIABLE_PROPERTIES]);
     const isLoaded = unit?.LoadState?.[0] === 'loaded';
     const user = isLoaded ? unit.User?.[0] || 'root' : layout.user;
     const account = findAccount(host, user, isLoaded ? unit.Group?.[0] : undefined);
-    if (!account) return [];
-    const variables = unit && parseVariableList(unit.Environment?.[0] ?? '');
+    return account ? { ...layout, directory: host.at(layout.directory), user, account, unit } : [];
+  });
+  return found.map(({ evidence, unit, ...service }) => {
+    const variables = unit && computeVariables(unit, (path, act) => withRightsOf(host, found, host.at(path), act));
     const settings = evidence.endsWith('.json') ? variables?.SECAGG_CONFIG : undefined;
-    return {
-      ...layout,
-      directory: host.at(layout.directory),
-      user,
-      account,
-      isInstalled: hasUnit(host, layout) && mayExist(settings ?? host.at(evidence)),
-      variables,
-      environmentFiles: (unit?.EnvironmentFiles ?? []).flatMap(
-        (line) => /^(.+) \(ignore_errors=/.exec(line)?.[1] ?? [],
-      ),
-    };
+    return { ...service, variables, isInstalled: hasUnit(host, service) && mayExist(settings ?? host.at(evidence)) };
   });
 }
 
@@ -77,15 +69,6 @@ export const readUnitStates = (host: Host, { service, otherUnits }: Role): Recor
   Object.fromEntries(
     [service, ...otherUnits].map((unit) => [unit, showUnit(host, unit, ['ActiveState'])?.ActiveState?.[0]]),
   );
-
-/** A property can have several lines. An ordinary user cannot query systemd on a machine without D-Bus. */
-function showUnit(host: Host, unit: string, names: readonly string[]): Partial<Record<string, string[]>> | undefined {
-  const { status, stdout } = host.run(['systemctl', 'show', `--property=${names.join()}`, unit]);
-  if (status !== 0) return undefined;
-  const properties: Partial<Record<string, string[]>> = {};
-  for (const [, name, value] of stdout.matchAll(/^(\w+)=(.*)$/gm)) (properties[name] ??= []).push(value);
-  return properties;
-}
 
 function findAccount(host: Host, user: string, group: string | undefined): Account | undefined {
   const lookUp = (database: string, name: string): string[] => host.run(['getent', database, name]).stdout.split(':');

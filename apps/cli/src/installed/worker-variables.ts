@@ -1,9 +1,6 @@
 /** Builds the environment of a command that runs as a service's user. */
-import { readFileSync } from 'node:fs';
 import { type Environment } from '@secagg/host';
-import { parseVariables } from '../installer/system/environment-file';
 import { SYSTEM_PATH } from '../installer/system/machine';
-import { withRightsOf } from './path-control';
 import { type Host, type Service } from './services';
 
 const PROXY = /^(https?|no)_proxy$/i;
@@ -15,23 +12,9 @@ const OWN_SETTINGS = /^(SECAGG_\w+|DATABASE_URL|PG[A-Z_]+|LITELLM_KEY|ROUTER_NOD
 const pick = (variables: Environment, ...patterns: readonly RegExp[]): Environment =>
   Object.fromEntries(Object.entries(variables).filter(([name]) => patterns.some((pattern) => pattern.test(name))));
 
-function readUnitVariables(host: Host, services: readonly Service[], service: Service): Environment {
-  const variables = { ...service.variables };
-  for (const file of service.environmentFiles)
-    try {
-      const text = withRightsOf(host, services, host.at(file), (path) => readFileSync(path, 'utf8'));
-      Object.assign(variables, parseVariables(text));
-    } catch (error) {
-      // The service's own user cannot read the files of root.
-      const { code } = error as NodeJS.ErrnoException;
-      if (code !== 'ENOENT' && code !== 'EACCES') throw error;
-    }
-  return variables;
-}
-
 /** Returns the service's own settings and proxy, for a command that has no other target. */
-export function getInstalledVariables(host: Host, services: readonly Service[], service: Service): Environment {
-  const unit = readUnitVariables(host, services, service);
+export function getInstalledVariables(host: Host, service: Service): Environment {
+  const unit = service.variables ?? {};
   const isMaintainer = service.name === 'maintainer';
   // An operator's store key would conflict with that of a node or a coordinator.
   const shell = pick(host.variables, isMaintainer ? COMMAND_INPUTS : /^(LANG|LC_\w+|TZ|SECAGG_GATEWAY_KEY)$/);
@@ -46,8 +29,8 @@ export function getInstalledVariables(host: Host, services: readonly Service[], 
 }
 
 /** Returns the shell's settings, for a target that the user has selected. The proxy defaults to the service's. */
-export function getSelectedVariables(host: Host, services: readonly Service[], service: Service): Environment {
-  const unit = readUnitVariables(host, services, service);
+export function getSelectedVariables(host: Host, service: Service): Environment {
+  const unit = service.variables ?? {};
   const proxy = pick(host.variables, PROXY);
   return {
     PATH: host.variables.PATH ?? SYSTEM_PATH,

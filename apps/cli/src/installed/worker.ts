@@ -8,9 +8,9 @@ import { type Environment } from '@secagg/host';
 import { type Account } from '../installer/system/machine';
 import { CommandError, type Output } from '../output';
 import { RUN_AS_WORKER } from '../programs';
+import { type RunContext } from '../run';
 import { STOP_SIGNALS } from '../stop-signals';
 import { type FileTransfer } from './file-transfer';
-import { type WorkerContext } from './target';
 
 export interface Job {
   /** The path of the CLI's entry point. */
@@ -18,7 +18,7 @@ export interface Job {
   readonly args: readonly string[];
   readonly account: Account;
   readonly variables: Environment;
-  readonly context: WorkerContext;
+  readonly context: RunContext;
   readonly files: FileTransfer;
   readonly readsStandardInput: boolean;
 }

@@ -6,6 +6,7 @@ import { addJoinOptions } from '../joining/join-options';
 import { type Command, UsageError } from '../output';
 import { toFlag } from '../parse';
 import { type RoleName } from './layout';
+import { inputFile } from '../base/parameter-roles';
 
 export const dryRunOption = ['--dry-run', 'list the files and commands, and change nothing'] as const;
 
@@ -17,6 +18,7 @@ export const addInstallOptions = <Result, Arguments extends unknown[], Options>(
       .option(
         '--ca <file>',
         'certificate of a private certificate authority, for the services and every secagg command',
+        inputFile,
       )
       .option('--no-start', 'prepare the machine, even without a fleet, but neither start nor enable the service')
       .option(...dryRunOption)
@@ -24,8 +26,9 @@ export const addInstallOptions = <Result, Arguments extends unknown[], Options>(
       .option(
         '--cert <file>',
         "the site's TLS certificate, followed by its chain; certbot's live/NAME/fullchain.pem is linked, and other files are copied",
+        inputFile,
       )
-      .option('--key <file>', "the certificate's private key"),
+      .option('--key <file>', "the certificate's private key", inputFile),
   );
 
 type OptionValues = OptionsOf<typeof addInstallOptions>;

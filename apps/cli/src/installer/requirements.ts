@@ -32,6 +32,12 @@ export function checkLocation(machine: Machine): void {
     );
 }
 
+/** Returns true if `secagg service install` would accept this package and this machine. */
+export const canInstallServices = (): boolean =>
+  existsSync('/run/systemd/system') &&
+  existsSync(PREFIX) &&
+  realpathSync(process.argv[1]).startsWith(`${realpathSync(PREFIX)}/`);
+
 const isHidden = (machine: Machine, file: string): boolean =>
   isHiddenFromServices(realpathSync(file).replace(machine.at('/'), '/'));
 

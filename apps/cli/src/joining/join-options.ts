@@ -12,8 +12,8 @@ import {
   signalMeasuresOption,
 } from './signal-declarations';
 
-export const addJoinOptions = <Result, Arguments extends unknown[], Options>(
-  command: Command<Result, Arguments, Options>,
+export const addJoinOptions = <Result, Arguments extends unknown[], Options, Target>(
+  command: Command<Result, Arguments, Options, Target>,
 ) =>
   addSharingOptions(
     command

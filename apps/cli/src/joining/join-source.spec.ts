@@ -1,7 +1,7 @@
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { json } from '../../test/support/secagg';
+import { json, secagg } from '../../test/support/secagg';
 import { getInvitedId } from '../invitation-format/invitation-file';
 import { findJoinSource } from './join-source';
 import { STANDALONE_DIRECTORY, writeNodeSettings } from '../node/node-directory';
@@ -45,7 +45,9 @@ describe("when a node's own file has another name", () => {
 
   it('names the invited node if SECAGG_ID selects another', async () => {
     jest.replaceProperty(process, 'env', { SECAGG_ID: 'lima' });
-    await expect(find('download.txt')).rejects.toThrow('no invitation for lima, only for lagos');
+    copyFileSync(join('fleet', 'invitations', 'lagos.txt'), 'download.txt');
+    const { err } = await secagg('join', 'https://fleet.invalid', '@download.txt');
+    expect(err).toContain('no invitation for lima, only for lagos');
   });
 
   it("does not take another node's line from a shared file", () =>

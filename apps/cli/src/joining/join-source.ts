@@ -14,14 +14,15 @@ import {
   parseInvitations,
   readInvitationFile,
 } from '../invitation-format/invitation-file';
-import { isStandalone, NEW_NODE_SETTINGS, readNodeSettings, STANDALONE_DIRECTORY } from '../node/node-directory';
+import { isStandalone, readNodeSettings } from '../node/node-directory';
 import { parseAnyInvitation } from '../invitation-format/short-invitation';
+import { chooseDirectory, type NodeLocation } from '../target/local-service';
 
 const MAX_NAMES_SHOWN = 10;
 
-interface NodeLocation {
-  readonly dir?: string;
-  readonly port?: number;
+interface Location extends NodeLocation {
+  /** The name that SECAGG_ID selects. */
+  readonly id?: string;
 }
 
 /** `joined` is the directory of a node that has already joined. Such a node needs no invitation. */
@@ -33,7 +34,7 @@ export type JoinSource = { readonly isFromFile?: true } & (
 /** @param argument an invitation, `-` for standard input, or `@FILE` */
 export async function findJoinSource(
   argument: string,
-  location: NodeLocation,
+  location: Location,
   warn: (text: string) => void,
 ): Promise<JoinSource> {
   if (argument === '@') throw new UsageError('@ must be followed by the path of an invitation file');
@@ -52,7 +53,7 @@ async function readStandardInput(): Promise<InvitationToken> {
   );
 }
 
-function findInFile(file: string, location: NodeLocation, warn: (text: string) => void): JoinSource {
+function findInFile(file: string, location: Location, warn: (text: string) => void): JoinSource {
   const names = listPossibleNames(location, file);
   for (const joined of names.map((name) => chooseDirectory(name, location))) {
     const id = readMemberId(joined);
@@ -69,7 +70,7 @@ function findInFile(file: string, location: NodeLocation, warn: (text: string) =
   const token = names.map((name) => tokens.get(name)).find((found) => found !== undefined);
   if (token) return { token };
   // A browser or a mail program may have renamed a node's own file. A shared file can also have a single line.
-  if (tokens.size === 1 && !readChosenId() && !basename(file).startsWith(basename(INVITATION_FILE, '.txt'))) {
+  if (tokens.size === 1 && !location.id && !basename(file).startsWith(basename(INVITATION_FILE, '.txt'))) {
     const [[id, only]] = tokens;
     const directory = chooseDirectory(id, location);
     return { token: only, ...(readMemberId(directory) === id && { joined: directory }) };
@@ -85,9 +86,7 @@ export function listInvitees(tokens: ReadonlyMap<string, InvitationToken>): stri
   return `, only for ${formatShortList([...tokens.keys()], MAX_NAMES_SHOWN)}`;
 }
 
-const readChosenId = (): string | undefined => process.env.SECAGG_ID?.trim();
-
-function isOwnInvitation(file: string, name: string, location: NodeLocation): boolean {
+function isOwnInvitation(file: string, name: string, location: Location): boolean {
   try {
     // Reading a pipe here would consume it.
     if (!statSync(file).isFile()) return false;
@@ -99,9 +98,8 @@ function isOwnInvitation(file: string, name: string, location: NodeLocation): bo
   }
 }
 
-function listPossibleNames(location: NodeLocation, file: string): string[] {
-  const { dir } = location;
-  const id = readChosenId();
+function listPossibleNames(location: Location, file: string): string[] {
+  const { dir, id } = location;
   if (id) return [id];
   // With several owners, each node receives the file NAME.txt.
   const own = basename(file, '.txt');
@@ -127,15 +125,4 @@ export function readUsedInvitation(directory: string): InvitationToken['invitati
 export function hasUsed(directory: string, { invitation }: InvitationToken): boolean {
   const used = readUsedInvitation(directory);
   return used !== undefined && sameDocument(used, invitation);
-}
-
-/**
- * Without `--dir`, continues with the node that `secagg start` set up in the working directory, unless that node is
- * another router or its gateway expects it on another port.
- */
-export function chooseDirectory(id: string, { dir, port }: NodeLocation): string {
-  if (dir !== undefined) return resolve(dir);
-  const settings = existsSync(id) ? undefined : readNodeSettings(STANDALONE_DIRECTORY);
-  const isSamePort = port === undefined || port === Number(settings?.port ?? NEW_NODE_SETTINGS.port);
-  return resolve((isStandalone(settings) && isSamePort) || settings?.id === id ? STANDALONE_DIRECTORY : id);
 }

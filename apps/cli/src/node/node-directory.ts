@@ -1,8 +1,15 @@
 /** The directory with a node's keys, configuration and data, which `secagg start` or `secagg join` creates. */
-import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { sealIdentityKey } from '@secagg/crypto';
-import { HostFault, readIdentityFile, readStoreKey, replaceKeyFile, STANDALONE_ID } from '@secagg/host';
+import {
+  type Environment,
+  HostFault,
+  readIdentityFile,
+  readStoreKey,
+  replaceKeyFile,
+  STANDALONE_ID,
+} from '@secagg/host';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { type PartyId, partyId, withoutNulls } from '@secagg/schema';
 import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../files';
@@ -51,61 +58,15 @@ export function writeNodeSettings(directory: string, settings: NodeSettings): vo
   replaceSecret(path, jsonText(settings));
 }
 
-/** Another user's configuration could direct this user's token files to any host, so it must be chosen explicitly. */
-export function isOwnNode(directory: string): boolean {
-  try {
-    // Another user can create a link to any file.
-    const path = getConfigPath(directory);
-    return [lstatSync(path), statSync(path)].every(({ uid }) => uid === (process.getuid?.() ?? uid));
-  } catch {
-    return false;
-  }
-}
-
-/** Lists the paths in a directory, or nothing if it cannot be read. */
-export function listEntries(directory: string): string[] {
-  try {
-    return readdirSync(directory)
-      .sort()
-      .map((name) => join(directory, name));
-  } catch {
-    return [];
-  }
-}
-
-/** Lists the nodes in a directory or directly below it, restricted to SECAGG_ID if that is set. */
-export function listNodeDirectories(parent: string = process.cwd()): string[] {
-  const directories = isOwnNode(parent) ? [parent] : listEntries(parent).filter(isOwnNode);
-  const id = process.env.SECAGG_ID?.trim();
-  return id ? directories.filter((directory) => readNodeSettings(directory)?.id === id) : directories;
-}
-
-/** The images set SECAGG_DATA_DIR, which does not describe a service without other settings. */
-export const hasOnlyDataDirectory = ({ dataDir, ...others }: SetUp): boolean =>
-  dataDir !== undefined && !isConfigured(others) && !isNode(others);
-
-/** Finds the node that stores its data in SECAGG_DATA_DIR, if the environment names nothing else. */
-function findDirectoryByData(setUp: SetUp): string | undefined {
-  const { dataDir } = setUp;
-  if (dataDir === undefined || !hasOnlyDataDirectory(setUp)) return undefined;
-  const parents = basename(dataDir) === NEW_NODE_SETTINGS.dataDir ? [dirname(dataDir)] : [];
-  const nearest = [...parents, STANDALONE_DIRECTORY, process.cwd()].find(isOwnNode);
-  if (nearest) return nearest;
-  const inside = listNodeDirectories(dataDir);
-  return inside.length === 1 ? inside[0] : undefined;
-}
-
 /**
- * Reads the settings of the node in a directory. By default, it reads those of the service that the environment
- * configures, or else those of the node that `secagg start` set up in the working directory.
+ * Reads the settings of the node in a directory, or else those that the variables give a service.
  * @throws ConfigError if a setting is invalid
  */
-export function readLocalSetUp(directory?: string): SetUp {
-  const setUp = readServiceSetUp(process.env, directory && getConfigPath(directory));
-  const joined = directory ? undefined : findDirectoryByData(setUp);
-  if (joined) return readLocalSetUp(joined);
-  if (isConfigured(setUp)) return { ...setUp, port: setUp.port ?? (isNode(setUp) ? NEW_NODE_SETTINGS.port : 8400) };
-  return !directory && existsSync(getConfigPath(STANDALONE_DIRECTORY)) ? readLocalSetUp(STANDALONE_DIRECTORY) : setUp;
+export function readLocalSetUp(directory: string | undefined, variables: Environment = process.env): SetUp {
+  const setUp = readServiceSetUp(variables, directory && getConfigPath(directory));
+  return isConfigured(setUp)
+    ? { ...setUp, port: setUp.port ?? (isNode(setUp) ? NEW_NODE_SETTINGS.port : 8400) }
+    : setUp;
 }
 
 /** Returns undefined if the node has never run, or if this user cannot read its data directory. */

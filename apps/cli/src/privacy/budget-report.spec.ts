@@ -1,9 +1,10 @@
 import { type RouterNodeStatus } from '@secagg/client';
+import { findTarget } from '../../test/support/secagg';
 import { PRIVACY_FORMS } from '../terminal/forms/privacy';
 import { withRouterNode } from '../services';
 import { type BudgetReport, fetchBudget } from './budget-report';
 
-jest.mock('../services');
+jest.mock('../services', () => ({ ...jest.requireActual<object>('../services'), withRouterNode: jest.fn() }));
 
 const ROUND_RHO = 0.0066415;
 const PRIVACY = {
@@ -20,7 +21,7 @@ function show(bound: Partial<RouterNodeStatus['privacy_bound']>, delta = 1e-6): 
   const status = { id: 'a', cluster: 'c', privacy: PRIVACY, privacy_bound: bound };
   const node = { status: () => Promise.resolve(status) };
   jest.mocked(withRouterNode).mockImplementation((_url, _token, use) => Promise.resolve(use(node as never)));
-  return fetchBudget(undefined, { delta });
+  return fetchBudget('http://node.invalid', { delta }, findTarget());
 }
 
 it("reports the node's bound next to the ledger's unchanged values", async () => {
@@ -36,7 +37,9 @@ it('converts the bound at the requested delta', async () => {
 
 it('separates the limit from the total in the mode event', async () => {
   const report: BudgetReport = { ...(await show(undefined)), protects: 'event' };
-  expect(PRIVACY_FORMS['budget show'](report, { args: [], options: {} }).fields.amounts).toMatchObject([
+  expect(
+    PRIVACY_FORMS['budget show'](report, { args: [], target: findTarget(), options: {} }).fields.amounts,
+  ).toMatchObject([
     { amount: 'limit per request', rho: PRIVACY.budget_rho },
     { amount: 'highest cost of a request', rho: PRIVACY.request_rho },
     { amount: 'all rounds (not limited)', rho: PRIVACY.spent_rho },

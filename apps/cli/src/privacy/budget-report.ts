@@ -5,7 +5,7 @@ import { sampledWindowEpsilon } from '@secagg/dp-noise/internal';
 import { SecaggError } from '@secagg/schema';
 import { clusterName } from '../authority/directory/fleet-lookup';
 import { CommandError, UsageError } from '../output';
-import { withCoordinator, withRouterNode } from '../services';
+import { type Target } from '../target/target';
 import { type Bound, type Spending, summariseSpending } from './budget-summary';
 
 const COORDINATOR_NOTE =
@@ -34,10 +34,11 @@ const isNotFound = (error: unknown): boolean => error instanceof SecaggError && 
 export async function fetchBudget(
   url: string | undefined,
   { tokenFile, cluster, delta }: BudgetOptions,
+  target: Target,
 ): Promise<BudgetReport> {
-  const ledger = await withRouterNode(url, tokenFile, fetchNodeLedger).catch((error: unknown) => {
+  const ledger = await target.withRouterNode(url, tokenFile, fetchNodeLedger).catch((error: unknown) => {
     if (url === undefined || !isNotFound(error)) throw error;
-    return withCoordinator(url, { tokenFile }, (client) => fetchCoordinatorLedger(client, cluster));
+    return target.withCoordinator(url, { tokenFile }, (client) => fetchCoordinatorLedger(client, cluster, target));
   });
   if (cluster !== undefined && !ledger.isCoordinator)
     throw new UsageError("--cluster requires a coordinator's URL, because a node has only one cluster");
@@ -47,14 +48,17 @@ export async function fetchBudget(
 export function fetchBudgetHistory(
   url: string | undefined,
   { tokenFile, limit, before }: { readonly tokenFile?: string; readonly limit: number; readonly before?: number },
+  target: Target,
 ): Promise<BudgetHistory> {
-  return withRouterNode(url, tokenFile, (node) => node.budgetHistory({ limit, before })).catch((error: unknown) => {
-    if (!isNotFound(error)) throw error;
-    throw new SecaggError(
-      'not_found',
-      "the service has no budget history; pass a router-node's URL, or use secagg budget show for a coordinator's totals",
-    );
-  });
+  return target
+    .withRouterNode(url, tokenFile, (node) => node.budgetHistory({ limit, before }))
+    .catch((error: unknown) => {
+      if (!isNotFound(error)) throw error;
+      throw new SecaggError(
+        'not_found',
+        "the service has no budget history; pass a router-node's URL, or use secagg budget show for a coordinator's totals",
+      );
+    });
 }
 
 async function fetchNodeLedger(node: RouterNodeClient): Promise<Ledger> {
@@ -64,7 +68,11 @@ async function fetchNodeLedger(node: RouterNodeClient): Promise<Ledger> {
   return { id, cluster: name ?? cluster, privacy, bound };
 }
 
-async function fetchCoordinatorLedger(client: CoordinatorClient, selected: string | undefined): Promise<Ledger> {
+async function fetchCoordinatorLedger(
+  client: CoordinatorClient,
+  selected: string | undefined,
+  { fleet }: Target,
+): Promise<Ledger> {
   const { id, clusters } = await client.overview();
   if (selected === undefined && clusters.length !== 1)
     throw new UsageError(`the coordinator has ${clusters.length} clusters; pass --cluster <name or hash>`);
@@ -81,7 +89,7 @@ async function fetchCoordinatorLedger(client: CoordinatorClient, selected: strin
     remaining_rho: rho.remaining,
     delta: budget.epsilon.delta,
   };
-  return { id, cluster: clusterName(hash), privacy, isCoordinator: true };
+  return { id, cluster: clusterName(hash, fleet), privacy, isCoordinator: true };
 }
 
 function describeLedger({ id, cluster, privacy, bound: reported, isCoordinator }: Ledger, atDelta: number) {

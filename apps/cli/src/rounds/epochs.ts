@@ -1,7 +1,6 @@
 /** Reads the committee's active epoch, and starts the next one. */
 import { type CallOptions, type CoordinatorClient, pause } from '@secagg/client';
 import { epochMessage } from '@secagg/schema';
-import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { CommandError } from '../output';
 import { signRequest } from '../authority/signing/operator';
 import { PollRetries } from './poll-retries';
@@ -19,14 +18,15 @@ export async function fetchCurrentEpoch(client: CoordinatorClient, call?: CallOp
   };
 }
 
+/** @param findOperator returns the operator's party directory */
 export async function startEpoch(
   client: CoordinatorClient,
-  operator: string | undefined,
+  findOperator: () => string,
   waitS: number,
   warn: (text: string) => void,
 ) {
   const before = (await fetchCurrentEpoch(client))?.epoch ?? 0;
-  await client.startEpoch(await signRequest(findOperatorDirectory(operator), { action: 'start-epoch' }));
+  await client.startEpoch(await signRequest(findOperator(), { action: 'start-epoch' }));
   for (const polls = new PollRetries(waitS * 1000, warn); polls.remainingMs > 0; await pause(250)) {
     const now = await polls.send((call) => fetchCurrentEpoch(client, call));
     if (now && now.epoch > before) return now;

@@ -8,18 +8,18 @@ import {
   listExpiredInvitees,
   listInvited,
 } from '../authority/membership/contacts';
-import { getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, pluralise } from '../output';
 import { formatCluster, listFleetProblems, listFleetRoles } from '../problems';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
+import { type Target } from '../target/target';
 import { buildReport, formatProblems, formatRegressions } from './report';
 
-export function reportFleet(overview: Overview): CommandResult<Overview> {
-  const record = overview.contacts && getDefaultFleet().findRecord();
+export function reportFleet(target: Target, overview: Overview): CommandResult<Overview> {
+  const record = overview.contacts && target.fleet.findRecord();
   const invited = listInvited(record, overview);
   const expired = listExpiredInvitees(record, overview);
   const json = { ...overview, ...(invited.length > 0 && { invited }), ...(expired.length > 0 && { expired }) };
-  return buildReport(overview.due, json, (state) => formatFleet(json, state));
+  return buildReport(overview.due, json, (state) => formatFleet(target, json, state));
 }
 
 export function reportParent({ cohorts, failing_tasks: tasks = [] }: ParentCohorts): CommandResult<ParentCohorts> {
@@ -36,12 +36,16 @@ export function reportParent({ cohorts, failing_tasks: tasks = [] }: ParentCohor
   ]);
 }
 
-function formatFleet(overview: Overview & { invited?: string[]; expired?: string[] }, state: string): string[] {
+function formatFleet(
+  target: Target,
+  overview: Overview & { invited?: string[]; expired?: string[] },
+  state: string,
+): string[] {
   const { fleet, documents, routers, committee, epoch, clusters, invited = [], expired = [] } = overview;
   const { seats, to_decide: toDecide, to_open: toOpen } = committee;
-  const problems = listFleetProblems(overview);
+  const problems = listFleetProblems(target, overview);
   const { leading, notes } = arrangeProblems(problems);
-  const needsDirectory = problems.some(({ command }) => command !== null) && listFleetRoles(fleet).length === 0;
+  const needsDirectory = problems.some(({ command }) => command !== null) && listFleetRoles(target, fleet).length === 0;
   return [
     `fleet ${fleet}: ${state}`,
     '',
@@ -54,11 +58,11 @@ function formatFleet(overview: Overview & { invited?: string[]; expired?: string
     `committee  ${epoch?.members.length ?? 0} of ${seats} seats; ${toDecide} decide a round, ${toOpen} open a sum`,
     `epoch      ${epoch ? `${epoch.epoch}, until ${formatMinute(epoch.not_after)}` : 'none'}`,
     ...clusters.flatMap((cluster) => [
-      `cluster    ${formatCluster(cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
+      `cluster    ${formatCluster(target, cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
       ...formatRegressions(cluster.regressions),
     ]),
-    ...formatProblems('To do', leading),
-    ...formatProblems('Notes', notes),
+    ...formatProblems(target, 'To do', leading),
+    ...formatProblems(target, 'Notes', notes),
     ...(needsDirectory ? ['', 'Run these commands next to the fleet directory, or set SECAGG_FLEET_DIR.'] : []),
   ];
 }

@@ -4,24 +4,24 @@ import { join } from 'node:path';
 import { type Overview } from '@secagg/client';
 import { type Condition, renderCondition } from '@secagg/conditions';
 import { backupFailed, isBackupTimerEnabled, shellQuote } from '@secagg/host';
-import { getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { readPassRecord, RUNTIME_DIRECTORY } from '../authority/maintainer/pass-record';
-import { getInstalledTarget, type InstalledTarget } from '../installed/target';
 import { BACKUP_SERVICE, BACKUP_TIMER, ROLES, UNIT_DIRECTORY } from '../installer/layout';
+import { type InstalledTarget } from '../target/selection';
+import { type Target } from '../target/target';
 import { maintainerFailing, maintainerStopped } from './conditions';
 
-type UnitStates = InstalledTarget['states'];
+export type UnitStates = InstalledTarget['states'];
 
 const MAINTAINER = ROLES.maintainer.service;
 /** A pass starts every five seconds, and its requests time out. */
 const MAX_PASS_INTERVAL_MS = 600_000;
 
-export const checkLocalMaintainer = (): Condition[] =>
-  checkMaintainer('/', getDefaultFleet().path, getInstalledTarget()?.states);
+export const checkLocalMaintainer = ({ fleet, installed }: Target): Condition[] =>
+  checkMaintainer('/', fleet.path, installed?.states);
 
-export const checkLocalUnits = (): Condition[] => [
-  ...checkLocalMaintainer(),
-  ...checkBackupUnits('/', getInstalledTarget()?.states),
+export const checkLocalUnits = (target: Target): Condition[] => [
+  ...checkLocalMaintainer(target),
+  ...checkBackupUnits('/', target.installed?.states),
 ];
 
 /** Puts the conditions first, apart from those that the coordinator reports itself. */

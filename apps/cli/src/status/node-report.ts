@@ -15,29 +15,33 @@ import { type CommandResult, pluralise } from '../output';
 import { listNodeProblems } from '../problems';
 import { getServiceUrl, readOwnToken, type SetUp } from '../service-set-up';
 import { listSelection, type NodeAddress, readToken, withClient } from '../services';
+import { type Target } from '../target/target';
 import { buildReport, formatProblems, formatRegressions } from './report';
 
-export async function fetchLocalNodeReport(setUp: SetUp, file?: string): Promise<CommandResult<RouterNodeStatus>> {
+export async function fetchLocalNodeReport(
+  target: Target,
+  setUp: SetUp,
+  file?: string,
+): Promise<CommandResult<RouterNodeStatus>> {
   if (isStandaloneStopped(setUp)) throw new SecaggError('unavailable', 'the node is not running; run secagg start');
   const token = file === undefined ? readOwnToken(setUp) : readToken(file);
-  return fetchNodeReport({ url: getServiceUrl(setUp), token, selection: listSelection(undefined, file) });
+  return fetchNodeReport(target, { url: getServiceUrl(setUp), token, selection: listSelection(undefined, file) });
 }
 
-export async function fetchNodeReport({
-  url,
-  token,
-  selection,
-}: NodeAddress): Promise<CommandResult<RouterNodeStatus>> {
+export async function fetchNodeReport(
+  target: Target,
+  { url, token, selection }: NodeAddress,
+): Promise<CommandResult<RouterNodeStatus>> {
   const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
   const { id, standalone, scores, results } = status;
-  const problems = listNodeProblems(status, selection);
+  const problems = listNodeProblems(target, status, selection);
   const { leading, notes } = arrangeProblems(problems, status);
   const account = listAccountLines(status);
   const jump = describeRoundJump(status.participations.map(({ round }) => round));
   const { shown, socketPath } = parseServiceUrl(url);
   return buildReport(problems, status, (state) => [
     `node ${id}: ${state}`,
-    ...formatProblems('To do', leading),
+    ...formatProblems(target, 'To do', leading),
     '',
     ...(account.length > 0 ? [...account, ''] : []),
     ...formatComparisons(status.comparisons),
@@ -54,7 +58,7 @@ export async function fetchNodeReport({
         ]
       : []),
     socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
-    ...formatProblems('Notes', notes),
+    ...formatProblems(target, 'Notes', notes),
   ]);
 }
 

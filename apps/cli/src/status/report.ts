@@ -3,6 +3,7 @@ import { type Due, type Overview } from '@secagg/client';
 import { formatAction, getVerdict } from '@secagg/conditions';
 import { CommandResult, ExitWithStatus } from '../output';
 import { withExecutable } from '../problems';
+import { type Target } from '../target/target';
 
 const DEGRADED = 2;
 
@@ -18,11 +19,11 @@ export function buildReport<Status extends object>(
   return new CommandResult({ state, ...json }, formatLines(state).join('\n'), failure);
 }
 
-export const formatProblems = (title: string, problems: readonly Due[]): string[] => [
+export const formatProblems = (target: Target, title: string, problems: readonly Due[]): string[] => [
   ...(problems.length > 0 ? ['', `${title}:`] : []),
   ...problems.flatMap((problem) => [
     `  ${problem.reason}: ${problem.detail}`,
-    `    -> ${withExecutable(formatAction(problem))}`,
+    `    -> ${withExecutable(target, formatAction(problem))}`,
   ]),
 ];
 

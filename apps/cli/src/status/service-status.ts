@@ -2,10 +2,9 @@
 import { type Overview, ParentClient, type ParentCohorts, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { SecaggError } from '@secagg/schema';
-import { findLocalNode } from '../node/local-node';
-import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, ExitWithStatus, type Output } from '../output';
 import { listSelection, readToken, withClient } from '../services';
+import { type Target } from '../target/target';
 import { addConditions, checkLocalUnits } from './local-units';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
 import { reportFleet, reportParent } from './fleet-report';
@@ -19,17 +18,18 @@ const CONFIG_IGNORED =
 
 /** Tries one kind of service at a time. */
 const fetchReport = (
+  target: Target,
   url: string,
   conditions: readonly Condition[],
   file?: string,
   token?: string,
 ): Promise<CommandResult<ServiceStatus>> =>
-  fetchOverviewWithTls(url, file)
-    .then((overview) => reportFleet(addConditions(overview, conditions)))
+  fetchOverviewWithTls(target, url, file)
+    .then((overview) => reportFleet(target, addConditions(overview, conditions)))
     .catch(
       ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.status()).then(reportParent)),
     )
-    .catch(ifNotFound(() => fetchNodeReport({ url, token, selection: listSelection(url, file) })));
+    .catch(ifNotFound(() => fetchNodeReport(target, { url, token, selection: listSelection(url, file) })));
 
 const ifNotFound = (next: () => Promise<CommandResult<ServiceStatus>>) => (error: unknown) => {
   if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
@@ -37,16 +37,19 @@ const ifNotFound = (next: () => Promise<CommandResult<ServiceStatus>>) => (error
 };
 
 export async function fetchStatus(
+  target: Target,
   url: string | undefined,
   file: string | undefined,
   output: Output,
 ): Promise<CommandResult<ServiceStatus>> {
   const token = file === undefined ? undefined : readToken(file);
-  const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
-  const local = hasFleet ? undefined : findLocalNode();
-  const conditions = url === undefined ? checkLocalUnits() : [];
-  const report = local ? fetchLocalNodeReport(local, file) : fetchReport(coordinatorUrl(url), conditions, file, token);
-  const ignoresConfig = url === undefined && hasFleet && Boolean(process.env.SECAGG_CONFIG);
+  const hasFleet = url !== undefined || target.findRecord() !== undefined;
+  const local = hasFleet ? undefined : target.findNode();
+  const conditions = url === undefined ? checkLocalUnits(target) : [];
+  const report = local
+    ? fetchLocalNodeReport(target, local, file)
+    : fetchReport(target, target.coordinatorUrl(url), conditions, file, token);
+  const ignoresConfig = url === undefined && hasFleet && Boolean(target.variables.SECAGG_CONFIG);
   const result = await report.catch((error: unknown) => {
     // A failure must remain a single line, because scripts parse it.
     if (ignoresConfig && error instanceof Error) error.message += ` (${CONFIG_IGNORED})`;

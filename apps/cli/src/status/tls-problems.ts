@@ -2,12 +2,18 @@
 import { type Overview } from '@secagg/client';
 import { renderCondition } from '@secagg/conditions';
 import { checkExpiries, ReceivedCertificates, shellQuote } from '@secagg/host';
-import { withCoordinator } from '../services';
+import { type Target } from '../target/target';
 
 /** A coordinator behind another proxy does not know its certificate, and none knows this machine's copy of the root. */
-export async function fetchOverviewWithTls(url: string, tokenFile: string | undefined): Promise<Overview> {
+export async function fetchOverviewWithTls(
+  target: Target,
+  url: string,
+  tokenFile: string | undefined,
+): Promise<Overview> {
   const certificates = new ReceivedCertificates();
-  const overview = await withCoordinator(url, { tokenFile }, (client) => client.overview(), certificates.record);
+  const overview = await target.withCoordinator(url, { tokenFile, onCertificates: certificates.record }, (client) =>
+    client.overview(),
+  );
   // The coordinator does not show the contacts to a member.
   const owner = overview.contacts ? 'operator' : 'node_owner';
   const own = checkExpiries(certificates.list(), Date.now(), owner)

@@ -1,12 +1,13 @@
 /** Defines how a command presents its result on a terminal. */
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { type Target } from '../target/target';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** A command's parsed arguments and options. */
+/** A command's parsed arguments and options, and its target. */
 export interface Invocation {
   readonly args: readonly unknown[];
-  readonly options: Fields & { readonly dir?: FleetDirectory | string };
+  readonly options: Fields;
+  readonly target: Target;
 }
 
 /** The next step. The purpose completes "Next, ...". A step has no command if it happens outside this shell. */

@@ -1,10 +1,8 @@
 /** Builds commands that the user can paste into a shell. */
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
-import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
+import { clusterName } from '../authority/directory/fleet-lookup';
 import { getExecutable } from '../executable';
-import { getInstalledUnit } from '../installed/advice';
-import { getInstalledTarget } from '../installed/target';
 import { toFlag } from '../parse';
 import { type Invocation } from './form';
 
@@ -16,15 +14,8 @@ export const suggest = (invocation: Invocation, command: string, ...args: readon
 export const suggestElsewhere = (invocation: Invocation, command: string, ...args: readonly unknown[]): string =>
   formatFleetCommand(invocation, `secagg ${command}`, args);
 
-/** Selects the invocation's fleet directory with the variable, because some commands lack `--dir`. */
-function formatFleetCommand({ options: { dir } }: Invocation, command: string, args: readonly unknown[]): string {
-  const defaultPath = getDefaultFleet().path;
-  const path = typeof dir === 'object' ? dir.path : defaultPath;
-  // The user may have set the variable only for the current command.
-  const needsVariable = !getInstalledTarget() && (path !== 'fleet' || defaultPath !== 'fleet');
-  const line = [command, ...args.map((value) => shellQuote(String(value)))].join(' ');
-  return needsVariable ? formatWithVariable('SECAGG_FLEET_DIR', path, line) : line;
-}
+const formatFleetCommand = ({ target }: Invocation, command: string, args: readonly unknown[]): string =>
+  target.select([command, ...args.map((value) => shellQuote(String(value)))].join(' '));
 
 /** Returns the flags and values of the named options, if the invocation has them. */
 export const repeatOptions = ({ options }: Invocation, ...names: readonly string[]): unknown[] =>
@@ -46,13 +37,13 @@ export const suggestForService = (invocation: Invocation, command: string, ...ar
     ...repeatOptions(invocation, 'tokenFile'),
   );
 
-export function suggestService(service: 'coordinator' | 'router-node', config: string): string {
-  const unit = getInstalledUnit();
+export function suggestService({ target }: Invocation, service: 'coordinator' | 'router-node', config: string): string {
+  const { unit } = target.selection;
   // A fleet directory also has a coordinator's files, which the maintainer's unit does not run.
   if (unit && service === 'router-node') return `systemctl restart ${unit}`;
   return formatWithVariable('SECAGG_CONFIG', config, `${getExecutable()} ${service}`);
 }
 
 /** Shortens the commands that a service suggests, because a service knows only the hash of a cluster. */
-export const nameClusterOptions = (text: string): string =>
-  text.replace(/(?<=--cluster )[0-9a-f]{64}\b/g, (hash) => shellQuote(clusterName(hash)));
+export const nameClusterOptions = (text: string, { target }: Invocation): string =>
+  text.replace(/(?<=--cluster )[0-9a-f]{64}\b/g, (hash) => shellQuote(clusterName(hash, target.fleet)));

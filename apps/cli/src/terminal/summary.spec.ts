@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatWithVariable } from '@secagg/host';
 import { type Command } from 'commander';
-import { json, onTerminal, secagg } from '../../test/support/secagg';
-import { command, getFullName, PrintingCommand } from '../command';
+import { findTarget, json, onTerminal, secagg } from '../../test/support/secagg';
+import { command, PrintingCommand } from '../command';
+import { getFullName } from '../target/command-line';
 import { createProgram } from '../program';
 import { programs } from '../programs';
 import { formatFields } from './layout';
@@ -145,16 +146,21 @@ it('does not wrap a command that the user must copy', () => {
 it.each(['status', 'doctor', 'audit', 'decision', 'total', 'evidence check', 'priors verify'])(
   'ends %s with a next step',
   (name) =>
-    expect(formatSummary(FORMS[name], new CommandResult({} as never, 'report'), { args: [], options: {} }, 80)).toMatch(
-      /^report\n\nNext, /,
-    ),
+    expect(
+      formatSummary(
+        FORMS[name],
+        new CommandResult({} as never, 'report'),
+        { args: [], target: findTarget(), options: {} },
+        80,
+      ),
+    ).toMatch(/^report\n\nNext, /),
 );
 
 it('suggests no revocation for a compromised authority key', () => {
   const result = new CommandResult({ kind: 'two-hand-overs' } as ProvedEvidence, 'report');
-  expect(formatSummary(ROUND_FORMS['evidence check'], result, { args: [], options: {} }, 120)).toContain(
-    'stop trusting',
-  );
+  expect(
+    formatSummary(ROUND_FORMS['evidence check'], result, { args: [], target: findTarget(), options: {} }, 120),
+  ).toContain('stop trusting');
 });
 
 describe('privacy plan', () => {

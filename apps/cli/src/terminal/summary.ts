@@ -14,14 +14,14 @@ export function formatSummary<Result extends object>(
 ): string {
   // A script or a CSV file has no JSON form, and must stay as it is.
   if (json === undefined) return text ?? '';
-  if (text !== undefined && failure) return nameClusterOptions(text);
+  if (text !== undefined && failure) return nameClusterOptions(text, invocation);
   const width = Math.min(columns, MAX_WIDTH);
   // A list has no fields, so its form presents all of it.
   const result: WithWarnings = Array.isArray(json) ? {} : json;
   const { title = '', fields, verbatim = '', next } = form(json, invocation);
   const blocks =
     text && !fields
-      ? [[nameClusterOptions(text)]]
+      ? [[nameClusterOptions(text, invocation)]]
       : [
           failure ? [] : wrap(title, width),
           formatFields({ ...result, ...fields, warnings: undefined }, width),

@@ -11,20 +11,26 @@ import {
 } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { clusterName, type KeyFinder } from '../authority/directory/fleet-lookup';
 import { type Verdict } from './verdict';
 
 type Client = Pick<CoordinatorClient, 'regressions' | 'transcript'>;
 
 /** @throws SecaggError if a transcript is invalid, or if the regressions differ */
-export async function auditRegressions(client: Client, findKey: KeyFinder, cluster: string): Promise<Verdict> {
+export async function auditRegressions(
+  client: Client,
+  findKey: KeyFinder,
+  cluster: string,
+  fleet: FleetDirectory,
+): Promise<Verdict> {
   const served = await client.regressions(cluster);
   if (served.rounds.length === 0) throw new SecaggError('no_round', 'no round has published model–task pairs');
   const { summaries, expiredRound } = await auditRounds(client, findKey, cluster, served.rounds);
   const expiry = expiredRound === undefined ? '' : `; the transcripts up to round ${expiredRound} have expired`;
   const report = verifyReport(summaries, served, expiry);
   const lines = [
-    `VERIFIED regressions of cluster ${clusterName(cluster)} (transcripts: ${summaries.length}${expiry})`,
+    `VERIFIED regressions of cluster ${clusterName(cluster, fleet)} (transcripts: ${summaries.length}${expiry})`,
     ...listFindings(report),
     describeDetection(report),
   ];

@@ -13,16 +13,12 @@ import {
 import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } from '@secagg/schema';
 import { readTree } from '../files';
 import { readAuthorityKey } from '../authority/directory/fleet-directory';
-import {
-  clusterName,
-  coordinatorUrl,
-  createKeyFinder,
-  type KeyFinder,
-  onlyCluster,
-} from '../authority/directory/fleet-lookup';
+import { clusterName, type KeyFinder } from '../authority/directory/fleet-lookup';
+import { isUrl } from '../base/parameter-roles';
 import { UsageError, pluralise } from '../output';
-import { isUrl, parseRoundUrl } from './proof-source';
-import { type Credentials, withCoordinator } from '../services';
+import { parseRoundUrl } from './proof-source';
+import { type Credentials } from '../services';
+import { type Target } from '../target/target';
 import { describeImplausible } from '../rounds/implausible';
 import { resolveRound } from '../rounds/waiting';
 import { auditRegressions } from './audit-regressions';
@@ -50,13 +46,14 @@ interface Verified {
 }
 
 const auditServed = (
+  target: Target,
   findKey: KeyFinder,
   url: string,
   credentials: Credentials,
   cluster: ClusterHash,
   round?: number,
 ): Promise<Verified> =>
-  withCoordinator(url, credentials, async (client) => {
+  target.withCoordinator(url, credentials, async (client) => {
     const number = await resolveRound(client, cluster, round);
     // Request the outcome in the same way as a node that skips the transcript, so that false sums served to nodes are
     // also served to the auditor.
@@ -83,7 +80,7 @@ function checkAttested(audited: OpenedRound, sums: Transcript['sums'], attested:
     });
 }
 
-function buildVerdict({ audited, result }: Verified, isKeyFromDirectory: boolean): Verdict {
+function buildVerdict(target: Target, { audited, result }: Verified, isKeyFromDirectory: boolean): Verdict {
   const { fleet, cluster, round } = audited.round.config;
   const { members } = audited.round.epoch.body;
   const { body, decision } = audited.decision;
@@ -92,7 +89,7 @@ function buildVerdict({ audited, result }: Verified, isKeyFromDirectory: boolean
   const committee = members.map(({ id }) => id);
   const decidedBy = decision.votes.map(({ member }) => members[member].id);
   const lines = [
-    `VERIFIED round ${round} of cluster ${clusterName(cluster)} (fleet ${fleet}): ${audited.kind}${reason === undefined ? '' : `, ${reason}`}`,
+    `VERIFIED round ${round} of cluster ${clusterName(cluster, target.fleet)} (fleet ${fleet}): ${audited.kind}${reason === undefined ? '' : `, ${reason}`}`,
     '  authority  ' +
       `${authority}${isKeyFromDirectory ? ' (read from the directory; pass --authority to check it)' : ''}`,
     `  committee  ${committee.join(', ')}; decided by ${decidedBy.join(', ')}`,
@@ -122,6 +119,7 @@ function buildVerdict({ audited, result }: Verified, isKeyFromDirectory: boolean
 
 /** @param where a URL or a transcript's directory; defaults to the fleet's coordinator */
 export async function audit(
+  target: Target,
   where: string | undefined,
   { authority, regressions, ...options }: AuditOptions,
   warn: (text: string) => void,
@@ -129,15 +127,18 @@ export async function audit(
   if (where !== undefined && !isUrl(where)) {
     if (regressions) throw new UsageError('--regressions needs a coordinator URL, but got a directory');
     const key = authority === undefined ? undefined : readAuthorityKey(authority);
-    return buildVerdict(auditFiles(readTree(where), key), key === undefined);
+    return buildVerdict(target, auditFiles(readTree(where), key), key === undefined);
   }
-  const { url, cluster = onlyCluster(), round } = parseRoundUrl(coordinatorUrl(where), options);
+  const { url, cluster = target.onlyCluster(), round } = parseRoundUrl(target.coordinatorUrl(where), options);
   if (regressions && round !== undefined)
     throw new UsageError('--regressions verifies all retained rounds, so omit the round');
-  const findKey = createKeyFinder(authority, warn);
+  const findKey = target.createKeyFinder(authority, warn);
   try {
-    if (regressions) return await withCoordinator(url, options, (client) => auditRegressions(client, findKey, cluster));
-    return buildVerdict(await auditServed(findKey, url, options, cluster, round), false);
+    if (regressions)
+      return await target.withCoordinator(url, options, (client) =>
+        auditRegressions(client, findKey, cluster, target.fleet),
+      );
+    return buildVerdict(target, await auditServed(target, findKey, url, options, cluster, round), false);
   } catch (error) {
     // No round has finished yet. Use a separate exit code, so that a scheduled audit can distinguish this from an
     // invalid transcript.

@@ -3,11 +3,13 @@ import { parseServiceUrl } from '@secagg/client';
 import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
 import { type ClusterHash, decisionProofMessage, SecaggError } from '@secagg/schema';
 import { replaceFile } from '../files';
-import { clusterName, createKeyFinder, onlyCluster } from '../authority/directory/fleet-lookup';
+import { clusterName } from '../authority/directory/fleet-lookup';
+import { isUrl } from '../base/parameter-roles';
 import { UsageError, pluralise } from '../output';
 import { serviceUrl } from '../parse';
-import { isUrl, readProof, parseRoundUrl } from './proof-source';
-import { withProofServer, withRouterNode } from '../services';
+import { readProof, parseRoundUrl } from './proof-source';
+import { type Credentials, withProofServer, withRouterNode } from '../services';
+import { type Target } from '../target/target';
 import { type Verdict } from './verdict';
 
 interface DecisionOptions {
@@ -30,24 +32,25 @@ export interface VerifiedDecision extends Pick<DecidedRound, 'fleet' | 'cluster'
   readonly outcome: string | null | undefined;
 }
 
-function locateProof(url: string, options: Parameters<typeof parseRoundUrl>[1]) {
+function locateProof(target: Target, url: string, options: Parameters<typeof parseRoundUrl>[1]) {
   const location = parseRoundUrl(serviceUrl(url), options);
-  return { ...location, cluster: location.cluster ?? onlyCluster() };
+  return { ...location, cluster: location.cluster ?? target.onlyCluster() };
 }
 
 /** Fetches a decision proof. Coordinators and nodes serve it at the same path. */
 async function fetchProof(
   { url, cluster, round }: ReturnType<typeof locateProof>,
-  token?: string,
+  credentials: Credentials,
 ): Promise<Uint8Array> {
   if (round === undefined) throw new UsageError('--round <n> is required with this URL');
-  const bytes = await withProofServer(url, token, (node) => node.decision(cluster, round));
+  const bytes = await withProofServer(url, credentials, (node) => node.decision(cluster, round));
   if (bytes) return bytes;
   throw new SecaggError('not_found', `${parseServiceUrl(url).shown} has no decision on round ${round}`, { round });
 }
 
 /** @param outcome the outcome reported by the node that received the proof, or null if its observations are spent */
 function buildVerdict(
+  target: Target,
   { fleet, cluster, round, decision: { body }, decidedBy, verified }: DecidedRound,
   outcome?: string | null,
 ): Verdict<VerifiedDecision> {
@@ -58,7 +61,7 @@ function buildVerdict(
       ? `aborted, ${body.reason}`
       : `to be opened, ${contributions} contributions in ${pluralise(groups.length, 'group')}`;
   const lines = [
-    `VERIFIED round ${round} of cluster ${clusterName(cluster)} (fleet ${fleet}): ${what}`,
+    `VERIFIED round ${round} of cluster ${clusterName(cluster, target.fleet)} (fleet ${fleet}): ${what}`,
     `  decided by  ${decidedBy.join(', ')}, of ${verified.epoch.size} members`,
   ];
   if (outcome !== undefined)
@@ -83,19 +86,20 @@ function buildVerdict(
 
 /** @param where a file or a URL; defaults to standard input */
 export async function verifyDecision(
+  target: Target,
   where: string | undefined,
   { authority, out, send, tokenFile: token, ...options }: DecisionOptions,
   warn: (text: string) => void,
 ): Promise<Verdict<VerifiedDecision>> {
-  const findKey = createKeyFinder(authority, warn);
-  const served = where !== undefined && isUrl(where) ? locateProof(where, options) : undefined;
+  const findKey = target.createKeyFinder(authority, warn);
+  const served = where !== undefined && isUrl(where) ? locateProof(target, where, options) : undefined;
   const wanted = served ?? options;
-  const bytes = served ? await fetchProof(served, token) : readProof(where);
+  const bytes = served ? await fetchProof(served, { tokenFile: token, directory: target.fleet }) : readProof(where);
   const decided = verifyDecisionProof(findKey(decisionProofMessage.decode(bytes)), bytes);
   const { cluster, round } = decided;
   if ((wanted.cluster ?? cluster) !== cluster || (wanted.round ?? round) !== round)
     throw new SecaggError('wrong_config', 'the decision is for a different round', { round });
   if (out !== undefined) replaceFile(out, bytes);
   const shown = send === undefined ? undefined : await withRouterNode(send, token, (node) => node.sendDecision(bytes));
-  return buildVerdict(decided, shown?.outcome);
+  return buildVerdict(target, decided, shown?.outcome);
 }

@@ -8,12 +8,14 @@ import {
   verifyReceiptEvidence,
 } from '@secagg/protocol';
 import { decodeCanonical, SecaggError } from '@secagg/schema';
-import { clusterName, readTrustedKey } from '../authority/directory/fleet-lookup';
+import { clusterName } from '../authority/directory/fleet-lookup';
 import { CommandResult, UsageError } from '../output';
 import { serviceUrl } from '../parse';
-import { isUrl, readProof, splitUrl } from './proof-source';
-import { withCoordinator, withProofServer, type Credentials } from '../services';
+import { readProof, splitUrl } from './proof-source';
+import { withProofServer, type Credentials } from '../services';
+import { type Target } from '../target/target';
 import { type Verdict } from './verdict';
+import { isUrl } from '../base/parameter-roles';
 
 interface ProvedMisbehaviour extends Omit<Misbehaviour, 'publicKey'> {
   readonly against: string;
@@ -48,29 +50,33 @@ const descriptions: Record<Misbehaviour['kind'], string> = {
   'two-hand-overs': 'was handed over to two different keys and is therefore compromised',
 };
 
-function describeMisbehaviour({ kind, party, serial, cluster, round, epoch }: Omit<Misbehaviour, 'publicKey'>): string {
+function describeMisbehaviour(
+  target: Target,
+  { kind, party, serial, cluster, round, epoch }: Omit<Misbehaviour, 'publicKey'>,
+): string {
   if (kind === 'two-hand-overs') return `a key of the fleet's authority, which ${descriptions[kind]}: ${kind}`;
-  const where = cluster === undefined ? `epoch ${epoch}` : `round ${round} of cluster ${clusterName(cluster)}`;
+  const where =
+    cluster === undefined ? `epoch ${epoch}` : `round ${round} of cluster ${clusterName(cluster, target.fleet)}`;
   return `${party} (certificate ${serial}) ${descriptions[kind]}: ${kind}, ${where}`;
 }
 
 /** Verifies evidence of misbehaviour, and throws if it is invalid. */
-function misbehaviourVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict<ProvedEvidence> {
+function misbehaviourVerdict(target: Target, authorityKey: Uint8Array, bytes: Uint8Array): Verdict<ProvedEvidence> {
   const { publicKey, ...proven } = verifyEvidence(authorityKey, bytes);
   return {
-    text: `PROVED against ${describeMisbehaviour(proven)}`,
+    text: `PROVED against ${describeMisbehaviour(target, proven)}`,
     json: { ...proven, against: proven.party, public_key: hex(publicKey) },
   };
 }
 
 /** Verifies evidence that a coordinator did not honour a receipt, and throws if it is invalid. */
-function receiptVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict<ProvedEvidence> {
+function receiptVerdict(target: Target, authorityKey: Uint8Array, bytes: Uint8Array): Verdict<ProvedEvidence> {
   const { fleet, cluster, round, router, coordinator, how, decidedBy } = verifyReceiptEvidence(authorityKey, bytes);
   const what =
     how === 'absent' ? 'the contribution is missing from the list' : 'a different contribution replaces it in the list';
   return {
     text: [
-      `PROVED against ${coordinator}: it acknowledged a contribution of ${router} to round ${round} of cluster ${clusterName(cluster)} (fleet ${fleet}),`,
+      `PROVED against ${coordinator}: it acknowledged a contribution of ${router} to round ${round} of cluster ${clusterName(cluster, target.fleet)} (fleet ${fleet}),`,
       `  but ${what} on which the committee decided the round (${decidedBy.join(', ')})`,
     ].join('\n'),
     json: {
@@ -87,11 +93,12 @@ function receiptVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict<Pr
 }
 
 export const listEvidence = (
+  target: Target,
   url: string | undefined,
   credentials: Credentials,
   authorityKey: Uint8Array,
 ): Promise<CommandResult> =>
-  withCoordinator(url, credentials, async (client) => {
+  target.withCoordinator(url, credentials, async (client) => {
     const evidence: (Omit<Misbehaviour, 'publicKey'> & { id: string; at: string; excluded: boolean })[] = [];
     const listed = await client.evidenceList();
     // A former authority key is trusted only for evidence against itself.
@@ -106,7 +113,8 @@ export const listEvidence = (
       evidence.push({ id, at, excluded, ...proven });
     }
     const lines = evidence.map(
-      (entry) => `${entry.id}  ${entry.at}  ${describeMisbehaviour(entry)}${entry.excluded ? '  (excluded)' : ''}`,
+      (entry) =>
+        `${entry.id}  ${entry.at}  ${describeMisbehaviour(target, entry)}${entry.excluded ? '  (excluded)' : ''}`,
     );
     return new CommandResult({ evidence }, lines.join('\n'));
   });
@@ -132,20 +140,23 @@ function selectVerifier(bytes: Uint8Array): typeof receiptVerdict {
 }
 
 /** Fetches the raw evidence. Coordinators and nodes serve it in the same way. */
-async function fetchEvidence(where: string, token: string | undefined): Promise<Uint8Array> {
+async function fetchEvidence(where: string, credentials: Credentials): Promise<Uint8Array> {
   const { url, match } = splitUrl(where, /\/v1\/evidence\/.+$/);
   if (!match) throw new UsageError('invalid evidence URL: expected .../v1/evidence/...');
-  return withProofServer(url, token, (node) => node.evidenceAt(match[0]));
+  return withProofServer(url, credentials, (node) => node.evidenceAt(match[0]));
 }
 
 /** @param where a file or a URL; defaults to standard input */
 export async function checkEvidence(
+  target: Target,
   where?: string,
   authority?: string,
   token?: string,
 ): Promise<Verdict<ProvedEvidence>> {
-  const key = readTrustedKey(authority);
+  const key = target.readTrustedKey(authority);
   const isServed = where !== undefined && isUrl(where);
-  const bytes = isServed ? await fetchEvidence(serviceUrl(where), token) : readProof(where);
-  return selectVerifier(bytes)(key, bytes);
+  const bytes = isServed
+    ? await fetchEvidence(serviceUrl(where), { tokenFile: token, directory: target.fleet })
+    : readProof(where);
+  return selectVerifier(bytes)(target, key, bytes);
 }

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { parseServiceUrl } from '@secagg/client';
 import { type ClusterHash } from '@secagg/schema';
+import { isUrl, withRole } from '../base/parameter-roles';
 import { readBytes } from '../files';
 import { UsageError } from '../output';
-
-export const isUrl = (where: string): boolean => /^(https?:\/\/|unix:\/)/.test(where);
+import { parseText } from '../parse';
 
 /**
  * Splits a resource URL into the service's base URL and the API path.
@@ -37,6 +37,13 @@ export function parseRoundUrl(text: string, options: RoundSelector): RoundSelect
   if (!match) return { url, cluster: options.cluster, round: options.round };
   return { url, cluster: match[1] as ClusterHash, round: Number(match[2]) };
 }
+
+/** A URL selects the service that has the proof. Without an argument, the proof comes from a pipe. */
+export const proofSource = withRole(
+  (text) => ({ kind: isUrl(text) ? 'selector' : 'input' }),
+  parseText,
+  () => (isatty(0) ? undefined : '-'),
+);
 
 /** Reads a file, or standard input if the path is `-` or absent. */
 export function readProof(where = '-'): Uint8Array {

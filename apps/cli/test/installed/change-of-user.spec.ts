@@ -29,7 +29,7 @@ jest.setTimeout(120_000);
     expect(leftovers).toEqual([]);
   });
 
-  async function run(...args: string[]): Promise<{ status: number | undefined; out: string; err: string }> {
+  async function run(...args: string[]): Promise<{ status: unknown; out: string; err: string }> {
     const printed = { out: '', err: '' };
     const status = await dispatch(host, findShippedProgram('cli'), args, {
       out: (text) => void (printed.out += `${text}\n`),
@@ -63,6 +63,12 @@ jest.setTimeout(120_000);
       expect([statSync('signed.json').uid, statSync(host.at(`${FLEET}/authority-1.pub`)).uid]).toEqual([0, MAINTAINER]);
     });
 
+    it('rejects a device as --out before it replaces the key', async () => {
+      symlinkSync('/dev/null', 'device');
+      expect(await run('fleet', 'hand-over', '--out', 'device')).toMatchObject({ status: 2 });
+      expect(existsSync(host.at(`${FLEET}/authority-1.pub`))).toBe(false);
+    });
+
     it("cannot read root's file through a link, and advises no chown", async () => {
       host.makeDirectory('/srv', 0o755);
       plantLink(
@@ -78,6 +84,57 @@ jest.setTimeout(120_000);
     it("opens an argument in the service's directory as that user", async () => {
       plantLink(`${FLEET}/saved.backup`, host.write('/root/note'), MAINTAINER);
       expect((await run('restore', host.at(`${FLEET}/saved.backup`), 'scratch')).err).toContain('EACCES');
+    });
+  });
+
+  describe("on a node's machine", () => {
+    const NODE = '/var/lib/secagg-join';
+    beforeEach(() => {
+      host.install('join');
+      host.makeDirectory(NODE, 0o700, USERS.secagg);
+      host.write('/root/secret', 'not for the service');
+      plantLink(`${NODE}/link`, host.at('/root/secret'), USERS.secagg);
+    });
+
+    it.each([
+      'check-source --signals LINK',
+      `total https://parent.invalid --parent-key ${'ab'.repeat(32)} --authority acme=LINK`,
+      'compare LINK --out report --gateway https://gateway.invalid --default a --candidates b --judge a --max-usd 1',
+      '-- priors export LINK',
+    ])("follows no link of the node's user in %s", async (line) =>
+      expect((await run(...line.replace('LINK', host.at(`${NODE}/link`)).split(' '))).err).toContain('EACCES'),
+    );
+
+    it("does not give another node a price file of the node's user", async () =>
+      expect((await run('watch', 'm', '--dir', 'own', '--prices', host.at(`${NODE}/link`))).err).toContain(
+        'belongs to the user secagg',
+      ));
+
+    it("writes no hook through a link of the node's user", async () => {
+      plantLink(`${NODE}/hook`, host.makeDirectory('/srv', 0o755), USERS.secagg);
+      expect((await run('litellm', 'init', host.at(`${NODE}/hook`))).err).toContain('EACCES');
+      expect(readdirSync(host.at('/srv'))).toEqual([]);
+    });
+
+    it("uses root's own files from the node's directory", async () => {
+      const hook = host.at('/root/secagg_router.py');
+      process.chdir(host.at(NODE));
+      expect(await run('litellm', 'init', host.at('/root'))).toMatchObject({
+        status: 0,
+        out: expect.stringContaining(`Wrote ${hook}`),
+      });
+      expect([statSync(hook).uid, statSync(hook).mode & 0o777]).toEqual([0, 0o644]);
+      expect((await run('litellm', 'init', host.at('/root'))).out).toContain('already up to date');
+      expect((await run('check-source', '--signals', host.at('/root/secret'))).err).toMatch(/secret.* JSON/);
+    });
+
+    it('prints only JSON with --json and several roles', async () => {
+      host.install('coordinator');
+      host.makeDirectory(DATA, 0o700, USERS.secagg);
+      // Invalid settings stop the commands before they contact a port.
+      host.properties = 'Environment=SECAGG_PORT=invalid';
+      const lines = (await run('status', '--json')).err.trimEnd().split('\n');
+      expect(lines.map((line) => Object.keys(JSON.parse(line) as object))).toEqual([['notice'], ['notice']]);
     });
   });
 

@@ -1,11 +1,10 @@
 import { symlinkSync } from 'node:fs';
 import { needsLinux } from '@secagg/test-support/platform';
-import { CommandLine } from '../../src/installed/command-line';
-import { findTraits } from '../../src/installed/command-traits';
-import { findSelectedService, selectInstalled } from '../../src/installed/selection';
 import { listServices } from '../../src/installed/services';
 import { reportOnEach } from '../../src/installed/several-services';
 import { createProgram } from '../../src/program';
+import { CommandLine } from '../../src/target/command-line';
+import { type Resolution, resolveTargets } from '../../src/target/resolve';
 import { TestHost, USERS } from './test-host';
 
 const program = createProgram({ out: () => undefined, err: () => undefined });
@@ -16,11 +15,9 @@ needsLinux(describe, 'systemd')('on an installed machine', () => {
   beforeEach(() => void (host = new TestHost()));
   afterEach(() => host.close());
 
-  function select(text: string): string[] {
-    const line = parse(text);
-    const traits = findTraits(line);
-    return traits ? selectInstalled(host, listServices(host), line, traits).map(({ name }) => name) : [];
-  }
+  const resolve = (text: string): Resolution[] =>
+    resolveTargets({ line: parse(text), host, directory: process.cwd(), services: listServices(host) });
+  const select = (text: string): string[] => resolve(text).flatMap(({ selection }) => selection.installed?.role ?? []);
 
   it('ignores a service that is only prepared', () => {
     for (const unit of ['maintainer', 'coordinator', 'join'] as const) host.prepare(unit);
@@ -59,10 +56,13 @@ needsLinux(describe, 'systemd')('on an installed machine', () => {
       'audit transcript',
     ])('never runs %s on an installed service', (text) => expect(select(text)).toEqual([]));
 
-    it.each(['SECAGG_FLEET_DIR', 'SECAGG_CONFIG', 'SECAGG_DATA_DIR', 'SECAGG_ID'])('obeys a mistaken %s', (name) => {
-      host.variables[name] = 'missing';
-      expect([select('status'), select('routers revoke lima')]).toEqual([[], []]);
-    });
+    it.each(['SECAGG_FLEET_DIR', 'SECAGG_CONFIG', 'SECAGG_DATA_DIR', 'SECAGG_ID', 'SECAGG_COORDINATOR_URL'])(
+      'obeys a mistaken %s',
+      (name) => {
+        host.variables[name] = 'missing';
+        expect([select('status'), select('routers revoke lima')]).toEqual([[], []]);
+      },
+    );
 
     it.each(['fleet/other', 'fleet.json', 'secagg-node/other', 'router-node.json', 'lima/router-node.json'])(
       'obeys a working directory that has %s',
@@ -95,24 +95,23 @@ needsLinux(describe, 'systemd')('on an installed machine', () => {
     it('combines the reports in one JSON document, with the worst status', async () => {
       const printed: string[] = [];
       const output = { out: (text: string) => printed.push(text), err: () => undefined };
-      const status = await reportOnEach(listServices(host), true, output, async ({ name }, { out, err }) => {
+      const status = await reportOnEach(resolve('status'), true, output, async ({ selection }, { out, err }) => {
+        const name = selection.installed?.role;
+        err('{"notice":"using"}');
         if (name === 'node') err('{"code":"unavailable"}');
         else out('{"state":"degraded"}');
         return name === 'node' ? 1 : 2;
       });
       expect(status).toBe(1);
       expect(JSON.parse(printed.join('')).services.slice(1)).toEqual([
-        { role: 'coordinator', unit: 'secagg-coordinator.service', status: 2, report: { state: 'degraded' } },
         { role: 'node', unit: 'secagg-join.service', status: 1, error: { code: 'unavailable' } },
+        { role: 'coordinator', unit: 'secagg-coordinator.service', status: 2, report: { state: 'degraded' } },
       ]);
     });
   });
 
   describe("if root selects a service's directory", () => {
-    const findUser = (text: string): string | undefined => {
-      const line = parse(text);
-      return findSelectedService(host, listServices(host), line, findTraits(line) ?? { sources: [] })?.user;
-    };
+    const findUser = (text: string): string | undefined => resolve(text)[0].worker?.service?.user;
     beforeEach(() => {
       host.install('maintainer', 'join');
       symlinkSync(host.at('/root'), host.at('/var/lib/secagg-join/data'));
@@ -148,8 +147,16 @@ describe('a command line', () => {
     ['fleet roster --revoke a --revoke b', 'fleet roster --revoke=a --revoke=b'],
     ['fleet renew --no-publish', 'fleet renew --no-publish'],
     ['doctor --json -- secagg --json', 'doctor --json -- secagg --json'],
+    ['fleet -- publish https://a', 'fleet publish -- https://a'],
+    ['total https://a --authority a=1 b=2', 'total https://a --authority=a=1 --authority=b=2'],
     ['coordinator --check-config', 'coordinator --check-config'],
-  ])('retains the meaning of %s', (text, expected) => expect(parse(text).toArguments().join(' ')).toBe(expected));
+  ])('retains the meaning of %s', (text, expected) =>
+    expect(
+      parse(text)
+        .toArguments(({ text }) => text)
+        .join(' '),
+    ).toBe(expected),
+  );
 
   it.each(['status --help', 'routers', 'status --token-file'])('runs nothing for %s', (text) =>
     expect(parse(text)).toBeUndefined(),

@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/fixtures/processes';
@@ -9,13 +10,19 @@ import { NOBODY } from '../../src/installer/system/machine';
 import { CommandResult } from '../../src/output';
 import { SERVICE_FORMS } from '../../src/terminal/forms/service';
 import { formatSummary } from '../../src/terminal/summary';
-import { secagg } from '../support/secagg';
+import { findTarget, secagg } from '../support/secagg';
 import { type UnitProcess } from './systemd-double';
 import { createCertificate, createFleet, TestMachine } from './test-machine';
 
 const DIRECTORY = '/var/lib/secagg-join';
 const SETTINGS = `${DIRECTORY}/router-node.json`;
 const VARIABLES = '/etc/secagg/join.env';
+/** Terminates TLS in front of a port, and prints its own. */
+const TLS_SITE = `
+  const [cert, key] = process.argv.slice(1, 3).map((file) => fs.readFileSync(file));
+  const forward = (client) => stream.pipeline(client, net.connect(process.argv[3], '127.0.0.1'), client, () => {});
+  const site = tls.createServer({ cert, key }, forward).listen(0, 'localhost', () => console.log(String(site.address().port)));
+`;
 
 jest.setTimeout(120_000);
 
@@ -48,7 +55,7 @@ needsLinux(describe, 'systemd')('installing a node', () => {
   it('joins, and prints the guarantee and one next step', async () => {
     const machine = new TestMachine();
     const report = await machine.install('node', [url, `@${getFile('lagos')}`], { port: 8600 });
-    const invocation = { args: ['node'], options: { start: true } };
+    const invocation = { args: ['node'], options: { start: true }, target: findTarget() };
     const text = formatSummary(SERVICE_FORMS['service install'], new CommandResult(report), invocation, 120);
     expect(text).toMatch(/^The node lagos of the fleet acme runs as secagg-join[^]*^privacy .*\b[^]*epsilon/m);
     expect(text.match(/^Next, .*/gm)).toEqual(['Next, check the node:']);
@@ -59,9 +66,20 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     expect(machine.runs.map(({ user }) => user)).toEqual([String(NOBODY.uid), 'secagg']);
   });
 
-  it("joins as the service's user with a private authority too", async () => {
+  it("joins as the service's user through a site with a private authority", async () => {
     const machine = new TestMachine();
-    await machine.install('node', [url, getFile('quito')], { ca: createCertificate().cert });
+    const { cert, key } = createCertificate('localhost');
+    // The installer blocks this process while it joins, so the site needs a process of its own.
+    const site = spawn(process.execPath, ['--eval', TLS_SITE, cert, key, new URL(url).port]);
+    try {
+      const [port] = (await once(site.stdout, 'data')) as [Buffer];
+      const { node } = await machine.install('node', [`https://localhost:${Number(port)}`, getFile('quito')], {
+        ca: cert,
+      });
+      expect(node).toMatchObject({ id: 'quito', fleet: 'acme' });
+    } finally {
+      site.kill();
+    }
     expect(machine.runs.map(({ user }) => user)).toEqual([String(NOBODY.uid), 'secagg']);
     expect(machine.listAccess(DIRECTORY)).toMatchObject({
       'identity.key': 'secagg:secagg 600',

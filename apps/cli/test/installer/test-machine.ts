@@ -175,7 +175,7 @@ export class TestMachine implements Machine {
     }
     if (line === 'nginx -v') return { ...succeed(), stderr: `nginx version: nginx/${this.nginx.version}\n` };
     if (program === 'nginx') return succeed(this.nginx.dump());
-    if (args[0] === 'show') return succeed(this.show(args[1].replace('--property=', ''), args[3]));
+    if (args[0] === 'show') return succeed(this.showAll(args));
     this.commands.push(line);
     const error = this.change(program, args);
     return error === undefined ? succeed() : fail(error);
@@ -213,6 +213,12 @@ export class TestMachine implements Machine {
   private findAccount(user: string, group: string = user): Account | undefined {
     const [uid, gid] = [this.ids.passwd.get(user), this.ids.group.get(group)];
     return uid === undefined || gid === undefined ? undefined : { uid, gid };
+  }
+
+  private showAll([, option, ...rest]: readonly string[]): string {
+    const names = option.replace('--property=', '').split(',');
+    if (rest[0] === '--value') return this.show(names[0], rest[1]);
+    return names.map((name) => this.show(name, rest[0]).replace(/^/gm, `${name}=`)).join('\n');
   }
 
   private show(property: string, unit: string): string {

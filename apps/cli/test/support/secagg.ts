@@ -1,5 +1,9 @@
 /** Runs the CLI in this process. */
-import { runCli } from '../../src/program';
+import { getLocalHost } from '../../src/installed/services';
+import { createProgram, runCli } from '../../src/program';
+import { CommandLine } from '../../src/target/command-line';
+import { resolveTargets } from '../../src/target/resolve';
+import { Target } from '../../src/target/target';
 
 async function run(args: readonly string[], columns?: number): Promise<{ status: number; out: string; err: string }> {
   const lines = { out: [] as string[], err: [] as string[] };
@@ -22,3 +26,13 @@ export const json = async (...args: string[]) => {
   expect({ status, err }).toEqual({ status: 0, err: '' });
   return JSON.parse(out) as Record<string, unknown>;
 };
+
+/** Returns the target that a command would have in this process's directory and environment. */
+export function findTarget(...args: string[]): Target {
+  const line = CommandLine.parse(createProgram({ out: () => undefined, err: () => undefined }), [
+    'status',
+    ...args,
+  ]) as CommandLine;
+  const [{ selection }] = resolveTargets({ line, host: getLocalHost(), directory: process.cwd(), services: [] });
+  return new Target(selection, process.env);
+}

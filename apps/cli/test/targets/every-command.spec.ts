@@ -145,6 +145,9 @@ needsLinux(describe, 'systemd')('the targets', () => {
           const added = add(line);
           if (!added) continue;
           const traces = await machine.trace(situation, [...line.words, ...added]);
+          // A command that reads a fleet directory accepts --dir.
+          if (traces.some(({ records }) => records.size > 0))
+            expect([line.label, option('--dir', '')({ ...line, words: [] })]).toEqual([line.label, ['--dir', '']]);
           const outcome = traces.map(({ steps }) => steps.join(', ')).join('; ');
           outcomes.set(outcome, [...(outcomes.get(outcome) ?? []), line.label]);
         }

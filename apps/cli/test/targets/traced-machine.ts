@@ -7,15 +7,13 @@
 import childProcess from 'node:child_process';
 import fs from 'node:fs';
 import net from 'node:net';
-import { PassThrough } from 'node:stream';
 import { dirname, resolve } from 'node:path';
 import * as sqlite from '@secagg/journal/sqlite';
 // eslint-disable-next-line @nx/enforce-module-boundaries -- Every client sends its requests through this private class.
 import { Transport } from '../../../../libs/internal/coordinator-api/src/http/transport';
-import { takeHiddenNodeWarning } from '../../src/authority/directory/hidden-node';
 import { dispatch } from '../../src/installed/dispatch';
-import { becomeWorker } from '../../src/installed/target';
 import { runCli } from '../../src/program';
+import { type RunContext } from '../../src/run';
 import { TestHost, type Unit, USERS } from '../installed/test-host';
 import { json } from '../support/secagg';
 
@@ -38,7 +36,6 @@ export interface Trace {
   readonly steps: string[];
   /** The directories whose fleet.json the command has read. */
   readonly records: Set<string>;
-  readonly errors: string[];
 }
 
 class Stopped extends Error {}
@@ -128,11 +125,10 @@ export class TracedMachine {
     Object.assign(host, { uid: ACCOUNTS[user], variables: { TMPDIR: host.at('/var/tmp'), ...own } });
     process.chdir(host.at(directory));
     const traces: Trace[] = [];
-    const errors: string[] = [];
-    const output = { out: () => undefined, err: (text: string) => void errors.push(this.describe(text)) };
+    const output = { out: () => undefined, err: () => undefined };
     const runAs = async (uid: number, environment: NodeJS.ProcessEnv, run: () => Promise<number>): Promise<void> => {
       const name = Object.keys(ACCOUNTS).find((known) => ACCOUNTS[known] === uid);
-      const trace = { steps: [`as ${name}`], records: new Set<string>(), errors };
+      const trace = { steps: [`as ${name}`], records: new Set<string>() };
       traces.push(trace);
       if (!UNTRACED.includes(args[0])) return this.runTraced(uid, environment, trace, run);
       for (const path of [environment.SECAGG_CONFIG ?? []].flat()) trace.steps.push(`with ${this.describe(path)}`);
@@ -140,18 +136,16 @@ export class TracedMachine {
     try {
       this.simulateUser(host.uid);
       process.env = { ...host.variables };
-      // A real process inherits nothing from an earlier command.
-      takeHiddenNodeWarning();
-      this.enterContext('{"workingDirectory":"."}');
       this.replaceWorker((uid, environment, [context, ...rest]) =>
         runAs(uid ?? host.uid, environment, () => {
-          this.enterContext(context);
-          return runCli(rest, output);
+          const { selection } = JSON.parse(context) as Required<RunContext>;
+          process.chdir(selection.directory);
+          return runCli(rest, output, selection);
         }),
       );
       const status = await dispatch(host, process.execPath, args, output);
-      if (status === undefined) await runAs(host.uid, host.variables, () => runCli(args, output));
-      else if (traces.length === 0) traces.push({ steps: [`exits with ${status}`], records: new Set(), errors });
+      if (typeof status !== 'number') await runAs(host.uid, host.variables, () => runCli(args, output, status));
+      else if (traces.length === 0) traces.push({ steps: [`exits with ${status}`], records: new Set() });
       return traces;
     } finally {
       this.restore(0);
@@ -167,21 +161,6 @@ export class TracedMachine {
     const real = owner[name];
     this.restorers.push(() => void (owner[name] = real));
     owner[name] = create(real as never) as Owner[Name];
-  }
-
-  private enterContext(context: string): void {
-    const depth = this.restorers.length;
-    const socket: PassThrough = Object.assign(new PassThrough(), { unref: () => socket });
-    this.replace(
-      net,
-      'Socket',
-      () =>
-        function () {
-          return socket;
-        },
-    );
-    becomeWorker(context);
-    this.restore(depth);
   }
 
   private restore(depth: number): void {
@@ -217,8 +196,7 @@ export class TracedMachine {
       }
     });
     for (const name of ['getuid', 'geteuid'] as const) this.replace(process, name, () => () => uid);
-    for (const name of ['seteuid', 'setegid', 'setgroups', 'umask'] as const)
-      this.replace(process, name, () => () => 0);
+    for (const name of ['seteuid', 'setegid', 'setgroups'] as const) this.replace(process, name, () => () => 0);
   }
 
   private replaceWorker(run: (uid: number | undefined, variables: NodeJS.ProcessEnv, args: string[]) => Promise<void>) {

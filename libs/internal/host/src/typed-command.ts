@@ -29,10 +29,15 @@ type Parse<Value> = (text: string, before: Value) => Value;
 export type TypedOption<Added> = Option & { readonly adds?: Added };
 
 /**
- * @template Last the type of the parameter that an action receives after its arguments and options
+ * @template Last the types of the parameters that an action receives after its arguments and options
  * @template Returned the type that an action must return
  */
-export interface TypedCommand<Arguments extends unknown[] = [], Options = unknown, Last = Command, Returned = unknown> {
+export interface TypedCommand<
+  Arguments extends unknown[] = [],
+  Options = unknown,
+  Last extends unknown[] = [Command],
+  Returned = unknown,
+> {
   usage(text: string): this;
   addHelpText(position: 'after', text: string): this;
   configureOutput(to: OutputConfiguration): this;
@@ -69,7 +74,7 @@ export interface TypedCommand<Arguments extends unknown[] = [], Options = unknow
   getOptionValueSource(name: string): string | undefined;
   /** Prints the message and throws a CommanderError. */
   error(message: string): never;
-  action(run: (...given: [...Arguments, Options, Last]) => Returned): Command;
+  action(run: (...given: [...Arguments, Options, ...Last]) => Returned): Command;
 }
 export type OptionsOf<Make extends (...given: never[]) => unknown> =
   ReturnType<Make> extends TypedCommand<infer _Arguments, infer Options, infer _Last, infer _Returned>

@@ -4,15 +4,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../failure';
-import { flushFiles } from '../../installed/target';
+import { withRole } from '../../base/parameter-roles';
+import { parseText } from '../../parse';
 import { jsonText, readJson, withFileLock } from '../../files';
-import {
-  coordinatorOption,
-  coordinatorUrl,
-  fleetDir,
-  findOperatorDirectory,
-  operatorOption,
-} from '../directory/fleet-lookup';
+import { coordinatorUrl, findOperatorDirectory } from '../directory/fleet-lookup';
+import { coordinatorOption, fleetDir, operatorOption } from '../directory/fleet-options';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { getPlannedUnits } from '../directory/local-plan';
 import { CommandError, type Output, type Command } from '../../output';
@@ -33,11 +29,18 @@ export interface ConfiguredCluster extends Omit<ClusterChanges, 'trigger'>, Pick
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
 
+/** The suffix of the file that retains the configuration until the coordinator has confirmed a change. */
+const BEFORE = '.before';
+
 export const addConfigOptions = <Result, Arguments extends unknown[], Options>(
   command: Command<Result, Arguments, Options>,
 ) =>
   command
-    .option('--config <file>', "the coordinator's configuration file (default: the one in the fleet directory)")
+    .option(
+      '--config <file>',
+      "the coordinator's configuration file (default: the one in the fleet directory)",
+      withRole(() => ({ kind: 'edit', companion: BEFORE }), parseText),
+    )
     .option(...coordinatorOption)
     .option(...operatorOption)
     .addOption(fleetDir());
@@ -67,7 +70,7 @@ export async function apply(
     withFileLock(path, async () => {
       const request = await signRequest(findOperatorDirectory(operator, directory), { action: 'reload' });
       const before = readClusters(path).clusters;
-      const clusters = await changeAndReload(path, checkedChange, () => client.reload(request));
+      const clusters = await changeAndReload(path, checkedChange, output, () => client.reload(request));
       await checkServed(client, directory, path, clusters);
       const warnings = [
         ...warnAboutUnconfirmed(path, before, clusters),
@@ -114,9 +117,10 @@ function warnAboutSignedLimit(signed: ClusterPolicy, privacy: ConfiguredPlan['pr
 async function changeAndReload(
   path: string,
   change: Change,
+  output: Output,
   reload: () => Promise<unknown>,
 ): Promise<readonly ConfiguredCluster[]> {
-  const beforePath = `${path}.before`;
+  const beforePath = path + BEFORE;
   const configuration = readClusters(path);
   // The file exists only if the outcome of an earlier command is unknown.
   const earlierClusters = existsSync(beforePath) ? readClusters(beforePath).clusters : undefined;
@@ -127,7 +131,7 @@ async function changeAndReload(
     : new Uint8Array(readFileSync(path));
   replaceKeyFile(beforePath, before, path);
   replaceKeyFile(path, jsonText({ ...configuration, clusters }));
-  await flushFiles();
+  await output.flushFiles?.();
   await reload().catch((error: unknown) => {
     if (!isRejection(error)) throw unknownOutcome(path, error);
     replaceKeyFile(path, before);

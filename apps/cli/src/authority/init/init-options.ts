@@ -3,7 +3,6 @@ import { type OptionsOf } from '@secagg/host';
 import { DEFAULT_TASKS } from '@secagg/schema';
 import { type Command } from '../../output';
 import { parseNodeNames } from './node-defaults';
-import { fleetDir } from '../directory/fleet-lookup';
 import { maxScoresPerPairOption, ownersOption, quotasOption } from '../policy/owners/options';
 import { collect, nameList, groupedCount, serviceUrl } from '../../parse';
 import { addSignedTermOptions } from '../policy/signed-terms/options';
@@ -12,6 +11,8 @@ import { parseDecay } from '../policy/decay-option';
 import { addPolicyOptions } from '../policy/policy-options';
 import { addVectorOptions } from '../policy/vector-options';
 import { readersOption } from '../policy/signed-terms/readers';
+import { fleetDir } from '../directory/fleet-options';
+import { withRole } from '../../base/parameter-roles';
 
 export const addInitOptions = <Result>(base: Command<Result>) =>
   addPolicyOptions(
@@ -34,7 +35,7 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
         .option(
           '--coordinator <url>',
           'also create an operator and a configured coordinator for this URL, so that you can invite routers',
-          serviceUrl,
+          withRole('value', serviceUrl),
         )
         .option(
           '--models <names>',

@@ -13,7 +13,7 @@ export async function fetchRemainingSteps(directory: FleetDirectory, url: string
     const { due } = await withCoordinator(url, { directory }, (client) => client.overview({ attempts: 1 }));
     return due
       .filter(({ reason }) => REASONS.includes(reason))
-      .map(({ detail, action }) => withClusterNames(`${detail}; ${action}`));
+      .map(({ detail, action }) => withClusterNames(`${detail}; ${action}`, directory));
   } catch (error) {
     if (error instanceof SecaggError) return [];
     throw error;

@@ -1,11 +1,20 @@
 /** The `compare` command, which looks for a cheaper model on a file of prompts. */
 import { DEFAULT_RULES, GOALS, MAX_TOLERANCE, type Rules } from '@secagg/comparison';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
+import { checkOutputFile } from '../../files';
 import { command } from '../../command';
 import { parseColumns, dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
-import { nameList, oneOf } from '../../parse';
-import { compareModels } from '../compare/job';
+import { nameList, oneOf, parseText } from '../../parse';
+import { compareModels, locateReport } from '../compare/job';
 import { FEATURE_FORMS } from '../forms';
+import { inputFile, withRole } from '../../base/parameter-roles';
+
+/** The command works in this directory, because a copy would lose its record of paid calls in a crash. */
+const reportDirectory = withRole(
+  'place',
+  (text: string) => (text === '-' ? checkOutputFile(text) : parseText(text)),
+  ({ operands: [file] }) => file && locateReport(file),
+);
 
 export const compareCommand = () =>
   command(
@@ -13,13 +22,17 @@ export const compareCommand = () =>
     `find a cheaper model on a file of prompts; reads the gateway's key from ${KEY_VARIABLE}`,
     FEATURE_FORMS.compare,
   )
-    .argument('<file>', "LiteLLM's payloads, OpenAI's batch or fine-tuning JSON lines, or CSV with a prompt column")
+    .argument(
+      '<file>',
+      "LiteLLM's payloads, OpenAI's batch or fine-tuning JSON lines, or CSV with a prompt column",
+      inputFile,
+    )
     .requiredOption('--gateway <url>', 'URL of an OpenAI-compatible gateway', parseGatewayUrl)
     .requiredOption('--default <model>', 'the model that you use today')
     .requiredOption('--candidates <models>', 'the models to test, separated by commas', nameList)
     .requiredOption('--judge <model>', 'the model that compares two answers')
     .requiredOption('--max-usd <dollars>', 'spending limit, including earlier runs that this one resumes', dollars)
-    .option('--prices <file>', 'JSON file with the prices that the gateway does not report')
+    .option('--prices <file>', 'JSON file with the prices that the gateway does not report', inputFile)
     .option('--goal <goal>', 'cost or quality', oneOf(...GOALS), DEFAULT_RULES.goal as Rules['goal'])
     .option('--tolerance <share>', 'acceptable excess of losses over wins, such as 5%', shareUpTo(MAX_TOLERANCE), 0)
     .option(
@@ -33,5 +46,9 @@ export const compareCommand = () =>
       'the columns or fields that form the prompt, in order and separated by commas',
       parseColumns,
     )
-    .option('--out <directory>', 'directory for the report and the stored answers (default: <file>.comparison)')
+    .option(
+      '--out <directory>',
+      'directory for the report and the stored answers (default: <file>.comparison)',
+      reportDirectory,
+    )
     .action(compareModels);

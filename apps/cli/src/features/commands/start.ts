@@ -7,11 +7,12 @@ import { dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
 import { warnAboutDataOverride } from '../../node/data-override';
 import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../../node/node-directory';
 import { makeDirectory, withFileLock } from '../../files';
-import { nameList, listenPort, oneOf, parseText } from '../../parse';
+import { nameList, listenPort, oneOf } from '../../parse';
 import { runNode } from '../../programs';
 import { getServiceUrl } from '../../service-set-up';
 import { setUpStandalone } from '../standalone';
 import { FEATURE_FORMS } from '../forms';
+import { placePath, retainedFile } from '../../base/parameter-roles';
 
 export const startCommand = () =>
   command(
@@ -19,7 +20,7 @@ export const startCommand = () =>
     'set up a node that needs no fleet, unless the directory already has one, and run it',
     FEATURE_FORMS.start,
   )
-    .option('--dir <directory>', 'directory for keys, configuration and data', parseText, STANDALONE_DIRECTORY)
+    .option('--dir <directory>', 'directory for keys, configuration and data', placePath, STANDALONE_DIRECTORY)
     .option('--port <n>', 'loopback port to listen on (default: the configured port, or 8500)', listenPort)
     .option('--gateway <url>', `compare models through this gateway, with the key in ${KEY_VARIABLE}`, parseGatewayUrl)
     .option('--judge <model>', 'the model that compares two answers')
@@ -28,7 +29,7 @@ export const startCommand = () =>
     .option('--max-usd <dollars>', `cap on the cost of all tests (default: ${DEFAULT_LIMITS.maxUsd})`, dollars)
     .option('--goal <goal>', 'cost (the default) or quality', oneOf(...GOALS))
     .option('--tolerance <share>', 'acceptable excess of losses over wins, such as 5%', shareUpTo(MAX_TOLERANCE))
-    .option('--prices <file>', 'JSON file with the prices that the gateway does not report')
+    .option('--prices <file>', 'JSON file with the prices that the gateway does not report', retainedFile)
     .action(async ({ dir: directory, port, json: _json, ...comparisons }, output) => {
       const config = getConfigPath(directory);
       makeDirectory(directory);

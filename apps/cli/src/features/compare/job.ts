@@ -17,7 +17,7 @@ import { PaidCalls } from './paid-calls';
 import { describeColumns, describeIgnoredText } from './prompt-columns';
 import { describeSampling, type PromptFile, readPromptFile } from './prompt-file';
 import { Replay } from './replay';
-import { makeDirectory, replaceSecret } from '../../files';
+import { isStreamPath, makeDirectory, replaceSecret } from '../../files';
 import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError, pluralise } from '../../output';
 
 const PROGRESS_INTERVAL_MS = 3000;
@@ -164,6 +164,15 @@ function publish(job: Job, replay: Replay, calls: PaidCalls): CommandResult {
   );
 }
 
+const createStreamError = (file: string): UsageError =>
+  new UsageError(`cannot write the report next to ${file}, which is a stream; name a directory with --out`);
+
+/** Returns the default directory for the report and the stored answers. */
+export function locateReport(file: string): string {
+  if (isStreamPath(file)) throw createStreamError(file);
+  return `${file}.comparison`;
+}
+
 export async function compareModels(file: string, options: CompareOptions, output: Output): Promise<CommandResult> {
   const { default: baseline, judge, goal, tolerance, maxContradictions, maxUsd } = options;
   const candidates = options.candidates.filter((model) => model !== baseline);
@@ -173,8 +182,7 @@ export async function compareModels(file: string, options: CompareOptions, outpu
   const { prompts, skipped } = content;
   if (prompts.length === 0)
     throw new CommandError([`${file} has no usable prompts.`, ...describeSkips(skipped)].join(' '));
-  if (options.out === undefined && (!statSync(file).isFile() || /^\/dev\/(stdin$|fd\/)/.test(file)))
-    throw new UsageError(`cannot write the report next to ${file}, which is a stream; name a directory with --out`);
+  if (options.out === undefined && !statSync(file).isFile()) throw createStreamError(file);
   const prices =
     options.prices === undefined ? undefined : readPriceFile(options.prices, [baseline, judge, ...candidates]);
   const rules = { candidates, judge, goal, tolerance, maxContradictions };
@@ -183,7 +191,7 @@ export async function compareModels(file: string, options: CompareOptions, outpu
     baseline,
     rules,
     maxUsd,
-    directory: resolve(options.out ?? `${file}.comparison`),
+    directory: resolve(options.out ?? locateReport(file)),
   };
   const gateway = new GatewayClient({ url: options.gateway, key, prices });
   try {

@@ -2,6 +2,7 @@
 import { gatewayUrl } from '@secagg/gateway-client';
 import { UsageError } from '../../output';
 import { parseText, positive, rejectValue } from '../../parse';
+import { withRole } from '../../base/parameter-roles';
 
 export const dollars = (text: string): number => positive(text.replace(/^\s*\$/, ''));
 
@@ -16,8 +17,8 @@ export const shareUpTo = (max: number) => (text: string) => {
 };
 
 /** Avoids Commander's error type, which would print the URL and any password in it. */
-export function parseGatewayUrl(text: string): string {
+export const parseGatewayUrl = withRole('destination', (text: string): string => {
   const { data, error } = gatewayUrl.safeParse(text.trim());
   if (error) throw new UsageError(`invalid gateway URL: ${error.issues[0].message}`);
   return parseText(data);
-}
+});

@@ -21,10 +21,10 @@ import {
   auditTranscript,
 } from '@secagg/protocol';
 import { recomputePriors } from '@secagg/priors/internal';
-import { clusterName, createKeyFinder, type KeyFinder } from '../../authority/directory/fleet-lookup';
+import { clusterName, type KeyFinder } from '../../authority/directory/fleet-lookup';
 import { type Verdict } from '../../verification/verdict';
 import { readTree } from '../../files';
-import { withCoordinator } from '../../services';
+import { type Target } from '../../target/target';
 import { readPack } from './pack-export';
 import { pluralise } from '../../output';
 
@@ -93,14 +93,19 @@ async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
     });
 }
 
-function buildVerdict(pack: PriorsPack, isRoundsOnly: boolean, latest: LatestRound | undefined): Verdict {
+function buildVerdict(
+  target: Target,
+  pack: PriorsPack,
+  isRoundsOnly: boolean,
+  latest: LatestRound | undefined,
+): Verdict {
   const { kind, fleet, cluster, rounds, priors, options, made_at, expires_at } = pack;
   const first = Math.min(...rounds.map(({ round }) => round));
   const last = Math.max(...rounds.map(({ round }) => round));
   const missing = missingRounds(rounds, Math.max(last, latest?.round ?? 0));
   return {
     text: [
-      `${isRoundsOnly ? 'ROUNDS VERIFIED, NUMBERS NOT CHECKED:' : 'VERIFIED'} ${kind} priors of cluster ${clusterName(cluster)} (fleet ${fleet})`,
+      `${isRoundsOnly ? 'ROUNDS VERIFIED, NUMBERS NOT CHECKED:' : 'VERIFIED'} ${kind} priors of cluster ${clusterName(cluster, target.fleet)} (fleet ${fleet})`,
       `  rounds   ${rounds.length}, ${first} to ${last}, each decided by a quorum of its committee`,
       `  missing  ${missing.length === 0 ? 'none' : formatRanges(missing)}: aborted, not kept, or left out`,
       ...(latest ? [`  latest   ${latest.round} (${latest.phase}), according to the coordinator`] : []),
@@ -138,6 +143,7 @@ function formatRanges(numbers: readonly number[]): string {
 
 /** Returns a function that loads and audits a round's transcript from the selected source. */
 function createAuditor(
+  target: Target,
   findKey: KeyFinder,
   { kind, cluster }: PriorsPack,
   { coordinator, transcripts, ...credentials }: VerifyOptions,
@@ -148,7 +154,7 @@ function createAuditor(
     );
   if (coordinator !== undefined)
     return (round) =>
-      withCoordinator(coordinator, credentials, async (client) => {
+      target.withCoordinator(coordinator, credentials, async (client) => {
         const transcript = await client.transcript(cluster, round);
         return auditTranscript(findKey(transcript, round), transcript);
       });
@@ -171,16 +177,21 @@ function createAuditor(
   };
 }
 
-export async function verifyPack(file: string, options: VerifyOptions, warn: (text: string) => void): Promise<Verdict> {
+export async function verifyPack(
+  target: Target,
+  file: string,
+  options: VerifyOptions,
+  warn: (text: string) => void,
+): Promise<Verdict> {
   const pack = readPack(file);
-  const findKey = createKeyFinder(options.authority, warn);
+  const findKey = target.createKeyFinder(options.authority, warn);
   checkPack(pack, Date.now(), options.anyOptions);
   for (const round of pack.rounds) checkDecision(findKey, pack, round);
-  if (!options.roundsOnly) await recompute(pack, createAuditor(findKey, pack, options));
+  if (!options.roundsOnly) await recompute(pack, createAuditor(target, findKey, pack, options));
   const { coordinator } = options;
   const latest =
     coordinator === undefined
       ? undefined
-      : await withCoordinator(coordinator, options, (client) => client.latestRound(pack.cluster));
-  return buildVerdict(pack, options.roundsOnly ?? false, latest);
+      : await target.withCoordinator(coordinator, options, (client) => client.latestRound(pack.cluster));
+  return buildVerdict(target, pack, options.roundsOnly ?? false, latest);
 }

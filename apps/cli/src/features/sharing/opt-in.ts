@@ -19,11 +19,12 @@ import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { readJson, replaceSecret } from '../../files';
 import { CommandError, UsageError, type Command } from '../../output';
 import { type NodeChanges, type NodeSettingName } from '../../service-settings';
+import { retainedFile } from '../../base/parameter-roles';
 
 const KEY_FILE = 'shared-gateway.key';
 
-export const addSharingOptions = <Result, Arguments extends unknown[], Options>(
-  command: Command<Result, Arguments, Options>,
+export const addSharingOptions = <Result, Arguments extends unknown[], Options, Target>(
+  command: Command<Result, Arguments, Options, Target>,
 ) =>
   command
     .option('--gateway <url>', `compare models through this gateway, with the key in ${KEY_VARIABLE}`, parseGatewayUrl)
@@ -36,7 +37,7 @@ export const addSharingOptions = <Result, Arguments extends unknown[], Options>(
     )
     .option('--daily-comparisons <n>', 'comparisons a day at that traffic (initially 50)', groupedCount)
     .option('--max-comparison-usd <dollars>', 'cap on the cost of one comparison (initially 0.50)', dollars)
-    .option('--prices <file>', 'JSON file with the prices that the gateway does not report');
+    .option('--prices <file>', 'JSON file with the prices that the gateway does not report', retainedFile);
 export type SharingOptions = OptionsOf<typeof addSharingOptions> & { readonly watch?: readonly string[] };
 
 const SETTING_BY_OPTION = {

@@ -38,10 +38,12 @@ export function setVariables(text: string, changes: Readonly<Record<string, stri
   return edited + separator + added.map(([name, value]) => `${formatAssignment(name, value)}\n`).join('');
 }
 
-/** Parses the property `Environment` of `systemctl show`, whose assignments are separated by spaces. */
+/** Splits a property of `systemctl show`, whose words are separated by spaces. */
+export const splitWords = (text: string): string[] =>
+  (text.match(new RegExp(`${QUOTED}|\\S+`, 'g')) ?? []).map((word) => (/^["']/.test(word) ? unquote(word) : word));
+
+/** Parses the property `Environment`. */
 export const parseVariableList = (text: string): Record<string, string> =>
   Object.fromEntries(
-    (text.match(new RegExp(`${QUOTED}|\\S+`, 'g')) ?? [])
-      .map((word) => (/^["']/.test(word) ? unquote(word) : word))
-      .map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)]),
+    splitWords(text).map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)]),
   );

@@ -1,8 +1,14 @@
 /** Queries the state of units. */
-import { existsSync, readFileSync } from 'node:fs';
 import { CommandError } from '../../output';
-import { parseVariableList, parseVariables } from './environment-file';
 import { type Machine, runOrFail } from './machine';
+import {
+  computeVariables,
+  type Open,
+  type Properties,
+  readVariableFiles,
+  showUnit,
+  VARIABLE_PROPERTIES,
+} from './unit-variables';
 
 const POLL_MS = 250;
 const START_TIMEOUT_MS = 90_000;
@@ -26,18 +32,19 @@ export const isEnabled = (machine: Machine, unit: string): boolean =>
  * Returns the variables that an installed unit and its drop-ins give the service.
  * @param ignoredFile an `EnvironmentFile` to skip
  */
-export function readUnitVariables(machine: Machine, unit: string, ignoredFile?: string): Record<string, string> {
-  const variables = parseVariableList(readProperty(machine, unit, 'Environment'));
-  for (const file of listEnvironmentFiles(machine, unit))
-    if (file !== ignoredFile) Object.assign(variables, readVariableFile(machine, file));
-  return variables;
+export const readUnitVariables = (machine: Machine, unit: string, ignoredFile?: string): Record<string, string> =>
+  computeVariables(showVariables(machine, unit), openOn(machine), ignoredFile);
+
+function showVariables(machine: Machine, unit: string): Properties {
+  const properties = showUnit(machine, unit, VARIABLE_PROPERTIES);
+  if (properties) return properties;
+  throw new CommandError(`cannot read the settings of ${unit}, because systemctl show failed`);
 }
 
-const listEnvironmentFiles = (machine: Machine, unit: string): string[] =>
-  readProperty(machine, unit, 'EnvironmentFiles').match(/^.+(?= \(ignore_errors=)/gm) ?? [];
-
-const readVariableFile = (machine: Machine, file: string): Record<string, string> =>
-  existsSync(machine.at(file)) ? parseVariables(readFileSync(machine.at(file), 'utf8')) : {};
+const openOn =
+  (machine: Machine): Open =>
+  (path, act) =>
+    act(machine.at(path));
 
 /** The maintainer has no port, and neither does a node that waits to join, so their first log line shows that they run. */
 export type StartSign = 'port' | 'log';
@@ -71,7 +78,8 @@ function adviseOnSetting(machine: Machine, unit: string, cause: string): string 
   const variables = readUnitVariables(machine, unit);
   const name = [...cause.matchAll(/\((SECAGG_\w+)\)/g)].map(([, found]) => found).find((found) => variables[found]);
   if (name === undefined) return undefined;
-  const file = listEnvironmentFiles(machine, unit).findLast((path) => name in readVariableFile(machine, path));
+  const files = readVariableFiles(showVariables(machine, unit), openOn(machine));
+  const file = files.findLast(([, assigned]) => name in assigned)?.[0];
   if (file !== undefined) return `${file} sets ${name}, which overrides the configuration file, so change it there`;
   const example = name.endsWith('_PORT') ? Number(variables[name]) + 1 : 'VALUE';
   return (

@@ -22,6 +22,7 @@ import {
 import { formatHours, formatReport, type Rejection, type SignalCheck } from './report';
 import { summariseTraffic } from './round-traffic';
 import { findTypicalPeriod, measureSpan } from './sample-periods';
+import { type FleetDirectory } from '../../authority/directory/fleet-directory';
 
 const PRIVATE_NOTICE = "Do not share this report: it contains exact values of your router's private traffic.";
 const BOUND_EXCEEDED = 'signal_bound_exceeded';
@@ -37,6 +38,7 @@ const LOST_MEASURES = ['signal_mean_nan', 'signal_fields_withheld'];
 export async function checkSignals(
   paths: readonly string[],
   choices: FleetChoices,
+  defaultFleet: FleetDirectory,
   showProgress: (text: string) => void,
 ): Promise<CommandResult<SignalCheck>> {
   const sample = await readSample(paths);
@@ -74,7 +76,7 @@ export async function checkSignals(
   const period = findTypicalPeriod(timeline, traffic.average, proposal.rounds);
   const trialPaths = [...new Set(paths.map((path) => (isRereadable(path) ? path : STANDARD_INPUT)))];
   const formatCommands = (executable: string): Pick<SignalCheck, 'commands' | 'trial_commands'> => ({
-    commands: formatFleetCommands(proposal, executable),
+    commands: formatFleetCommands(proposal, executable, defaultFleet),
     trial_commands: formatTrialCommands(proposal, trialPaths, period, executable),
   });
   const check: SignalCheck = {

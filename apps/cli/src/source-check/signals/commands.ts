@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { recommendQuorum } from '@secagg/protocol/internal';
-import { getDefaultFleet } from '../../authority/directory/fleet-lookup';
+import { type FleetDirectory } from '../../authority/directory/fleet-directory';
 import { INVITATION_FILE, locateOwnInvitation } from '../../invitation-format/invitation-file';
 import { locateExample } from '../../programs';
 import { FLEET_NAME, type Proposal } from './propose-fleet';
@@ -20,9 +20,12 @@ export type FleetCommands = Readonly<Record<'init' | 'coordinator' | 'maintain' 
 export type TrialCommands = Readonly<Record<'up' | 'send' | 'round', string>>;
 
 /** @param executable the command that runs the CLI on this machine. The server and the members use `secagg`. */
-export function formatFleetCommands({ options, declarations }: Proposal, executable: string): FleetCommands {
+export function formatFleetCommands(
+  { options, declarations }: Proposal,
+  executable: string,
+  defaultFleet: FleetDirectory,
+): FleetCommands {
   const { owners, coordinator, nodes } = options;
-  const defaultFleet = getDefaultFleet();
   const hasOtherFleet = (defaultFleet.findRecord()?.fleet ?? FLEET_NAME) !== FLEET_NAME;
   const dir = hasOtherFleet || defaultFleet.belongsToParty() ? FLEET_NAME : undefined;
   const path = dir ?? defaultFleet.path;

@@ -14,7 +14,7 @@ function chooseFleetStep({ clusters, due }: Overview, invocation: Invocation): S
     return due.some(({ reason }) => reason === 'ready_for_round')
       ? ['report traffic to the nodes, and run `secagg round start --wait`']
       : ['check again after the next round', suggestForService(invocation, 'status')];
-  const name = clusterName(published.cluster);
+  const name = clusterName(published.cluster, invocation.target.fleet);
   if (name === published.cluster) return ["read the result with `secagg round result` and the fleet's authority.pub"];
   const selection = clusters.length > 1 ? ['--cluster', name] : [];
   return ['see the latest result', suggestForService(invocation, 'round result', ...selection)];

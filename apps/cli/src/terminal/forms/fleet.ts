@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { type ChangedWatch } from '../../authority/clusters/changes';
 import { type FleetDirectory } from '../../authority/directory/fleet-directory';
-import { clusterName, getDefaultFleet } from '../../authority/directory/fleet-lookup';
+import { clusterName } from '../../authority/directory/fleet-lookup';
 import { LOOPBACK_HOSTS } from '../../authority/init/first-coordinator';
 import { type InitialisedFleet } from '../../authority/init/init-fleet';
 import { type OfflineApproval, type PublishedApproval } from '../../authority/membership/approval-steps';
@@ -13,16 +13,13 @@ import { type RouterList } from '../../authority/membership/router-list';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { type Publication } from '../../authority/publishing/publish';
 import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
-import { canInstallServices } from '../../installed/advice';
+import { canInstallServices } from '../../installer/requirements';
 import { EXECUTABLE } from '../../installer/layout';
 import { repeatLocation, suggest, suggestElsewhere, suggestService } from '../suggestions';
 
 /** The result of any command that changes the fleet. The form shows all other fields as they are. */
 type FleetChange = object &
   Partial<Publication> & { readonly cluster?: string; readonly statement?: unknown; readonly next?: string };
-
-const getDirectory = ({ options: { dir } }: Invocation): FleetDirectory =>
-  typeof dir === 'object' ? dir : getDefaultFleet();
 
 /** A directory with only the online key can neither record a URL nor read a private fleet's status. */
 const hasOnlyOnlineKey = (directory: FleetDirectory): boolean =>
@@ -33,15 +30,15 @@ const RENEW_REGULARLY: Step = [
 ];
 
 function checkFleet(invocation: Invocation): Step {
-  if (hasOnlyOnlineKey(getDirectory(invocation))) return RENEW_REGULARLY;
+  if (hasOnlyOnlineKey(invocation.target.fleet)) return RENEW_REGULARLY;
   const url = repeatLocation(invocation.options.coordinator);
-  return url.length > 0 || getDirectory(invocation).findRecord()?.coordinator
+  return url.length > 0 || invocation.target.fleet.findRecord()?.coordinator
     ? ['check the running fleet', suggest(invocation, 'status', ...url)]
     : ["record the coordinator's URL with `secagg fleet coordinator`"];
 }
 
 function publishDocuments(invocation: Invocation): Step {
-  const directory = getDirectory(invocation);
+  const directory = invocation.target.fleet;
   if (hasOnlyOnlineKey(directory)) return RENEW_REGULARLY;
   if (!directory.document('roster'))
     return ['sign the roster once every party has a certificate', suggest(invocation, 'fleet roster')];
@@ -73,7 +70,7 @@ const changed =
             ...hide<FleetChange>('statement', 'next'),
             ...describePublication(result),
             ...(result.cluster !== undefined && {
-              cluster: clusterName(result.cluster, getDirectory(invocation)),
+              cluster: clusterName(result.cluster, invocation.target.fleet),
             }),
           },
           next: result.published ? checkFleet(invocation) : chooseNext(invocation),
@@ -86,7 +83,7 @@ const publishFile = (invocation: Invocation): Step => [
 
 /** Only an https URL implies a proxy. Without a proxy, trusting one would let clients forge their addresses. */
 function suggestServerCommand(config: string, invocation: Invocation, { isCopied = false } = {}): string {
-  const { protocol, hostname } = new URL(String(getDirectory(invocation).record().coordinator));
+  const { protocol, hostname } = new URL(String(invocation.target.fleet.record().coordinator));
   const hasProxy = protocol === 'https:';
   const isLocal = !hasProxy && LOOPBACK_HOSTS.includes(hostname);
   const variables = {
@@ -96,7 +93,7 @@ function suggestServerCommand(config: string, invocation: Invocation, { isCopied
   return Object.entries(variables).reduceRight(
     (command, [name, value]) => formatWithVariable(name, value, command),
     isLocal && !isCopied
-      ? suggestService('coordinator', config)
+      ? suggestService(invocation, 'coordinator', config)
       : formatWithVariable('SECAGG_CONFIG', config, 'secagg coordinator'),
   );
 }
@@ -108,7 +105,7 @@ function startFleet({ invitations, coordinator }: InitialisedFleet, invocation: 
     return [
       'install the maintainer, and then the coordinator on its server (docs/guide/run-a-fleet.md). For a rehearsal, ' +
         'follow docs/guide/rehearse.md instead',
-      `${EXECUTABLE} service install maintainer ${shellQuote(resolve(getDirectory(invocation).path))}`,
+      `${EXECUTABLE} service install maintainer ${shellQuote(resolve(invocation.target.fleet.path))}`,
     ];
   if (invitations && coordinator)
     return [
@@ -124,7 +121,7 @@ const created: TerminalForm<InitialisedFleet> = (result, invocation) =>
   invocation.options.dryRun
     ? dryRun(result, invocation)
     : {
-        title: `Created the fleet ${String(invocation.args[0])} in the directory ${getDirectory(invocation).path}.`,
+        title: `Created the fleet ${String(invocation.args[0])} in the directory ${invocation.target.fleet.path}.`,
         fields: hide<InitialisedFleet>('file', 'version', 'cluster', 'statement', 'colluders'),
         verbatim: 'To see all terms, repeat the command with --dry-run.',
         next: startFleet(result, invocation),

@@ -22,7 +22,7 @@ const shortenGuarantee = ({ privacySummary = [], signals = [] }: Joined): Fields
   signals: omitIfEmpty(signals.filter((line) => line !== ROUTED_TERMS)),
 });
 
-const joined: TerminalForm<JoinResult> = (result, { options }) => {
+const joined: TerminalForm<JoinResult> = (result, invocation) => {
   const { id, fleet, folder: directory } = result;
   return {
     title: `Set up the node ${id}${fleet ? ` of the fleet ${fleet}` : ''} in the directory ${directory}.`,
@@ -36,7 +36,9 @@ const joined: TerminalForm<JoinResult> = (result, { options }) => {
       ...(result.connect_gateway ? suggestReading('To connect your gateway', locateGatewayLines(directory)) : []),
       ...(result.litellm ? ['', ...result.litellm] : []),
     ].join('\n'),
-    next: options.start ? undefined : ['start the node', suggestService('router-node', result.config)],
+    next: invocation.options.start
+      ? undefined
+      : ['start the node', suggestService(invocation, 'router-node', result.config)],
   };
 };
 

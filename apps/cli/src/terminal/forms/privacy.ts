@@ -113,7 +113,7 @@ export const PRIVACY_FORMS = {
       ...hide<BudgetHistory>('protects', 'next_before'),
       entries: entries.map((entry) => ({
         ...entry,
-        cluster: formatCluster(entry.cluster),
+        cluster: formatCluster(invocation.target, entry.cluster),
       })),
     },
     next: before

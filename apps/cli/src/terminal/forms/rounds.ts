@@ -4,14 +4,15 @@ import { type RoundProgress, type StartedRound } from '../../rounds/round-progre
 import { type ShownResult } from '../../rounds/show-result';
 import { type VerifiedDecision } from '../../verification/decision';
 import { type ProvedEvidence } from '../../verification/evidence';
-import { isUrl, parseRoundUrl } from '../../verification/proof-source';
+import { isUrl } from '../../base/parameter-roles';
+import { parseRoundUrl } from '../../verification/proof-source';
 import { hide, type Invocation, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { repeatOptions, suggestForService } from '../suggestions';
 
 const SPARE_WAIT_S = 120;
 
-const nameRound = ({ round, cluster }: StartedRound | RoundProgress): string =>
-  `round ${round} of the cluster ${clusterName(cluster)}`;
+const nameRound = ({ round, cluster }: StartedRound | RoundProgress, { target }: Invocation): string =>
+  `round ${round} of the cluster ${clusterName(cluster, target.fleet)}`;
 
 const checkFleet = (invocation: Invocation): Step => ['check the fleet', suggestForService(invocation, 'status')];
 
@@ -62,12 +63,12 @@ export const ROUND_FORMS = {
     'signal' in result
       ? verified(result, invocation)
       : {
-          title: `Started ${nameRound(result)}.`,
+          title: `Started ${nameRound(result, invocation)}.`,
           fields: { ...hide<StartedRound>('cluster', 'round', 'keys'), pairs: result.keys || undefined },
           next: awaitResult(result, invocation),
         },
   'round status': (result: RoundProgress, invocation) => ({
-    title: `The status of ${nameRound(result)}:`,
+    title: `The status of ${nameRound(result, invocation)}:`,
     fields: { ...hide<RoundProgress>('cluster', 'round', 'next'), next_round: result.next },
     next: followRound(result, invocation),
   }),

@@ -1,12 +1,20 @@
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listen } from '@secagg/test-support/ports';
-import { secagg } from '../../../test/support/secagg';
-import { formatFleetCommands } from '../../source-check/signals/commands';
-import { type Proposal } from '../../source-check/signals/propose-fleet';
-import { authorityFile, coordinatorUrl, getDefaultFleet, onlyCluster } from './fleet-lookup';
+import { findTarget, secagg } from '../../test/support/secagg';
+import { formatFleetCommands } from '../source-check/signals/commands';
+import { type Proposal } from '../source-check/signals/propose-fleet';
 
 const WARNING = 'used the fleet trial in the directory fleet, but the node berlin belongs to another fleet';
 const CLUSTER = 'ab'.repeat(32);
@@ -65,17 +73,39 @@ describe('if a local node belongs to another fleet', () => {
     ['next to another node', () => addNode('accra', 'fleet')],
     ['next to a standalone node', addStandaloneNode],
     ['in SECAGG_CONFIG', () => void (process.env.SECAGG_CONFIG = 'berlin/router-node.json')],
-  ])('advises variables that select a node %s', async (_, prepare) => {
+  ])('advises an option that selects a node %s', async (_, prepare) => {
     prepare();
-    const advice = await readErrors('round result');
-    for (const [, name, value] of advice.matchAll(/(SECAGG_\w+)=([\w./-]+)/g)) process.env[name] = value;
-    expect([coordinatorUrl(undefined), onlyCluster(), authorityFile(undefined)]).toEqual([
+    renameSync('other', 'berlin/elsewhere');
+    const option = (await readErrors('round result')).match(/to select the node, pass (--dir [\w.]+)/)?.[1] ?? '';
+    const target = findTarget(...option.split(' '));
+    const warnings = await readErrors(`round result ${option}`);
+    renameSync('berlin/elsewhere', 'other');
+    expect([target.coordinatorUrl(), target.onlyCluster(), target.readTrustedKey()]).toEqual([
       `${url}/berlin`,
       CLUSTER,
-      join(root, 'berlin', 'authority.pub'),
+      findTarget('--dir', 'other').readTrustedKey(),
     ]);
-    expect(await readErrors('round result')).not.toContain(WARNING);
+    expect(warnings).not.toContain(WARNING);
   });
+
+  it.each(['round start', 'round result'])("advises the other fleet's directory for %s", async (line) =>
+    expect(await readErrors(line)).toContain('to select that fleet, pass --dir other'),
+  );
+
+  it("never advises the node's directory to an operator", async () => {
+    renameSync('other', 'berlin/elsewhere');
+    const errors = await readErrors('round start');
+    renameSync('berlin/elsewhere', 'other');
+    expect(errors).toContain('to select that fleet, pass its directory with --dir');
+  });
+
+  it('does not fall back on the node if --dir is missing', async () =>
+    expect(await readErrors('round result --dir missing')).toContain('missing contains neither a fleet nor a node'));
+
+  it('repeats the selection of a node in the commands that it suggests', () =>
+    expect(findTarget('--dir', 'berlin').select('secagg audit')).toMatch(
+      /SECAGG_FLEET_DIR.*berlin.* SECAGG_CONFIG|\$env:|^set /,
+    ));
 
   it("still warns if another node's configuration is damaged", async () => {
     addNode('accra', 'fleet');
@@ -119,15 +149,15 @@ describe("if SECAGG_FLEET_DIR selects a node's directory", () => {
 
   it('proposes another directory for a new fleet', () => {
     const proposal = { options: { coordinator: url, nodes: ['accra'] } } as unknown as Proposal;
-    expect(formatFleetCommands(proposal, 'secagg').init).toContain('--dir');
+    expect(formatFleetCommands(proposal, 'secagg', findTarget().fleet).init).toContain('--dir');
   });
 });
 
 describe('after two hand-overs', () => {
   beforeAll(() => {
     process.env = { ...env };
-    getDefaultFleet().handOver();
-    getDefaultFleet().handOver();
+    findTarget().fleet.handOver();
+    findTarget().fleet.handOver();
   });
 
   it.each(['authority-1.pub', 'authority-2.pub', 'authority.pub'])(

@@ -1,14 +1,12 @@
-import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
-import { secagg } from '../../test/support/secagg';
-import { authorityFile, coordinatorUrl, onlyCluster } from '../authority/directory/fleet-lookup';
-import { findLocalNode } from './local-node';
-import { readLocalSetUp } from './node-directory';
+import { findTarget, secagg } from '../../test/support/secagg';
 
 const CLUSTER = 'ab'.repeat(32);
+const NODE_KEY = '3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29';
 const { env } = process;
 let nodeCoordinatorUrl: string;
 let root: string;
@@ -19,8 +17,11 @@ function addNode(directory: string, settings: object = {}): string {
   const member = { id: directory, cluster: CLUSTER, coordinatorUrl: nodeCoordinatorUrl, authorityKeyFile: 'a.pub' };
   mkdirSync(join(root, directory));
   writeFileSync(file, JSON.stringify({ ...member, ...settings }), { mode: 0o600 });
+  writeFileSync(join(root, directory, 'a.pub'), NODE_KEY);
   return file;
 }
+
+const readKey = (): string => Buffer.from(findTarget().readTrustedKey()).toString('hex');
 
 beforeAll(async () => {
   nodeCoordinatorUrl = await claimUnreachableUrl();
@@ -41,26 +42,26 @@ describe('where one node has joined', () => {
 
   it.each(['.', 'berlin'])("uses the node's URL, cluster and key in %s", (directory) => {
     cwd.mockReturnValue(join(root, directory));
-    expect([coordinatorUrl(undefined), onlyCluster(), authorityFile(undefined)]).toEqual([
+    expect([findTarget().coordinatorUrl(), findTarget().onlyCluster(), readKey()]).toEqual([
       nodeCoordinatorUrl,
       CLUSTER,
-      join(root, 'berlin/a.pub'),
+      NODE_KEY,
     ]);
   });
 
   it('prefers the fleet directory', async () => {
     const fleetCoordinatorUrl = await claimUnreachableUrl();
     await secagg('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--coordinator', fleetCoordinatorUrl);
-    expect([coordinatorUrl(undefined), authorityFile(undefined)]).toEqual([
+    expect([findTarget().coordinatorUrl(), readKey()]).toEqual([
       fleetCoordinatorUrl,
-      join(root, 'fleet/authority.pub'),
+      readFileSync(join(root, 'fleet/authority.pub'), 'utf8').trim(),
     ]);
-    expect(onlyCluster()).not.toBe(CLUSTER);
+    expect(findTarget().onlyCluster()).not.toBe(CLUSTER);
   });
 
   it('prefers the configured service', () => {
     process.env.SECAGG_CONFIG = addNode('lima');
-    expect(findLocalNode()?.id).toBe('lima');
+    expect(findTarget().findNode()?.id).toBe('lima');
   });
 });
 
@@ -70,11 +71,11 @@ describe("when SECAGG_DATA_DIR is in a node's directory", () => {
     process.env.SECAGG_DATA_DIR = join(root, 'lima/data');
   });
 
-  it('finds that node', () => expect(findLocalNode()?.id).toBe('lima'));
+  it('finds that node', () => expect(findTarget().findNode()?.id).toBe('lima'));
 
   it('ignores that node if the environment configures another service', () => {
     process.env.SECAGG_IDENTITY_KEY_FILE = join(root, 'identity.key');
-    expect(findLocalNode()).toBeUndefined();
+    expect(findTarget().findNode()).toBeUndefined();
   });
 });
 
@@ -86,19 +87,19 @@ describe("when SECAGG_DATA_DIR is outside the node's directory", () => {
 
   it.each(['.', 'lima'])('finds the node and its real data directory in %s', (directory) => {
     cwd.mockReturnValue(join(root, directory));
-    expect(findLocalNode()).toMatchObject({ id: 'lima', dataDir: join(root, 'volume') });
+    expect(findTarget().findNode()).toMatchObject({ id: 'lima', dataDir: join(root, 'volume') });
   });
 
   it.each(['.', 'lima'])('finds the node from elsewhere if the variable names %s', (directory) => {
     cwd.mockReturnValue(join(root, 'elsewhere'));
     process.env.SECAGG_DATA_DIR = join(root, directory);
-    expect(readLocalSetUp().id).toBe('lima');
+    expect(findTarget().readService().id).toBe('lima');
   });
 
   it('does not choose between several nodes', () => {
     addNode('berlin');
     process.env.SECAGG_DATA_DIR = root;
-    expect(findLocalNode).toThrow('several nodes (berlin, lima)');
+    expect(() => findTarget().findNode()).toThrow('several nodes (berlin, lima)');
   });
 
   const repeatJoin = async (): Promise<string> => {
@@ -141,16 +142,16 @@ it.each(['status', 'doctor'])("reports in %s that a container's node has not joi
 
 it('lets SECAGG_ID select one of several nodes', () => {
   for (const name of ['berlin', 'lima']) addNode(name);
-  expect(findLocalNode).toThrow('several nodes (berlin, lima)');
+  expect(() => findTarget().findNode()).toThrow('several nodes (berlin, lima)');
   process.env.SECAGG_ID = 'lima';
-  expect(findLocalNode()?.authorityKeyFile).toBe(join(root, 'lima/a.pub'));
+  expect(findTarget().findNode()?.authorityKeyFile).toBe(join(root, 'lima/a.pub'));
 });
 
 (process.getuid?.() === 0 ? it : it.skip)("ignores another user's node", () => {
   chownSync(addNode('berlin'), 1234, 1234);
-  expect(findLocalNode()).toBeUndefined();
+  expect(findTarget().findNode()).toBeUndefined();
   process.env.SECAGG_DATA_DIR = join(root, 'berlin/data');
-  expect(findLocalNode()).toBeUndefined();
+  expect(findTarget().findNode()).toBeUndefined();
 });
 
 (process.getuid?.() === 0 ? describe : describe.skip)("in the directory of another user's node", () => {
@@ -164,7 +165,7 @@ it('lets SECAGG_ID select one of several nodes', () => {
       expect(out + err).toContain('as the user with the id 54321');
       expect(out + err).not.toContain('where you ran');
       process.env.SECAGG_CONFIG = /SECAGG_CONFIG=(\S+) .*secagg.* status/.exec(out + err)?.[1];
-      expect(findLocalNode()?.id).toBe('berlin');
+      expect(findTarget().findNode()?.id).toBe('berlin');
     },
   );
 });
