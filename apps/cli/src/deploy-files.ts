@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
 
 /**
- * The directory `deploy` of a checkout or an installed package. This source file and its bundle in dist/tools/cli are
- * both three directories below the package root, so the same relative path works for either.
+ * The directory `deploy` of a checkout or an installed package. The bundle in dist/tools/cli is three directories below
+ * the package root, and this source file can be deeper.
  */
-export const DEPLOY_URL = new URL('../../../deploy/', import.meta.url);
+export const DEPLOY_URL = new URL('../../../deploy/', import.meta.url.replace(/(?<=\/src\/)\w+\/(?=[\w-]+\.ts$)/, ''));
 
 /** The manual's directory, which messages cite as `docs`. The container images omit it. */
 export const MANUAL_PATH = fileURLToPath(new URL('../docs', DEPLOY_URL));

@@ -5,14 +5,12 @@ import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { type InitOptions } from '../authority/init/init-options';
 import { type NodeDeclarations } from '../joining/signal-declarations';
-import { NEW_NODE_SETTINGS } from '../node/node-directory';
+import { NEW_NODE_SETTINGS, ROWS_PER_LOCAL_NODE } from '../node/node-directory';
 import { UsageError } from '../output';
 import { type NodeChanges } from '../service-settings';
 
 const DEFAULT_NODES = Array.from({ length: 6 }, (_, index) => partyId.parse(`router-${index}`));
 const MAX_PORT = 65_535;
-/** A node's send time depends on this limit and never on its traffic, so a lower limit shortens every round. */
-export const ROWS_PER_LOCAL_NODE = 10_000;
 /** The capacity of the store also delays the send time, by two seconds at this size. */
 const LOCAL_NODE_LIMITS = { maxRequestsPerRound: ROWS_PER_LOCAL_NODE, maxObservations: 40_000 };
 /** With quotas, the limits grow with the pairs, so that each counts at least this many requests. */

@@ -8,7 +8,8 @@ import { createLoginLink } from '../authority/signing/login-link';
 import { getExecutable } from '../executable';
 import { alignColumns } from '../output';
 import { locateExample } from '../programs';
-import { chooseLocalLimits, formatLocalUrl, type LocalLayout, ROWS_PER_LOCAL_NODE } from './options';
+import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
+import { chooseLocalLimits, formatLocalUrl, type LocalLayout } from './options';
 
 /** The defaults of examples/traffic.mjs. */
 const EXAMPLE = { models: 'large,reasoning,small', nodes: 6 };

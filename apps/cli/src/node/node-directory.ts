@@ -32,6 +32,9 @@ export const NEW_NODE_SETTINGS = {
   storeKeyFile: 'store.key',
 } satisfies NodeChanges;
 
+/** The limit of a node of `fleet up --local`. Its send time depends on it, so a lower limit shortens every round. */
+export const ROWS_PER_LOCAL_NODE = 10_000;
+
 /** The contents of a node's file. The owner may have edited it, and only the node validates the values. */
 export type NodeSettings = { readonly [Name in NodeSettingName]?: unknown };
 

@@ -18,7 +18,7 @@ import {
   SPEED_NOTE,
   WEIGHT_NOTE,
 } from '@secagg/schema/internal';
-import { ROWS_PER_LOCAL_NODE } from '../local-fleet/options';
+import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
 import { alignColumns } from '../output';
 import { readCell, RESULT_COLUMNS } from './result-columns';
 

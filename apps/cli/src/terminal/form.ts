@@ -1,7 +1,6 @@
 /** Defines how a command presents its result on a terminal. */
 import { type Target } from '../target/target';
-
-export type Fields = Readonly<Record<string, unknown>>;
+import { type Fields } from './layout';
 
 /** A command's parsed arguments and options, and its target. */
 export interface Invocation {

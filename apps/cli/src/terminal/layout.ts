@@ -1,6 +1,7 @@
 /** Lays out JSON values as labelled lines and tables. */
 import { alignColumns } from '../output';
-import { type Fields } from './form';
+
+export type Fields = Readonly<Record<string, unknown>>;
 
 const DIGITS = 6;
 const MIN_TEXT_WIDTH = 30;

@@ -12,9 +12,10 @@ import { STATE_LABELS } from '../../authority/membership/overview';
 import { type RouterList } from '../../authority/membership/router-list';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { type Publication } from '../../authority/publishing/publish';
-import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
+import { hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { canInstallServices } from '../../installer/requirements';
 import { EXECUTABLE } from '../../installer/layout';
+import { type Fields } from '../layout';
 import { repeatLocation, suggest, suggestElsewhere, suggestService } from '../suggestions';
 
 /** The result of any command that changes the fleet. The form shows all other fields as they are. */

@@ -5,7 +5,8 @@ import { formatPrintFile, locateGuarantee } from '@secagg/host';
 import { locateGatewayLines } from '../../joining/gateway-lines';
 import { type Joined } from '../../joining/join';
 import { ROUTED_TERMS } from '../../joining/signal-declarations';
-import { hide, ownText, type TerminalForm, type TerminalForms, type Fields } from '../form';
+import { hide, ownText, type TerminalForm, type TerminalForms } from '../form';
+import { type Fields } from '../layout';
 import { suggestForService, suggestService } from '../suggestions';
 
 type JoinResult = Joined & { readonly start?: string };

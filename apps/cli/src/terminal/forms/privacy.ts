@@ -2,7 +2,8 @@
 import { type BudgetHistory, type BudgetReport } from '../../privacy/budget-report';
 import { type planPrivacy } from '../../privacy/plan';
 import { roundUpCost } from '../../privacy/round-up';
-import { type Fields, hide, type TerminalForm, type TerminalForms } from '../form';
+import { hide, type TerminalForm, type TerminalForms } from '../form';
+import { type Fields } from '../layout';
 import { repeatOptions, suggest, suggestForService } from '../suggestions';
 import { formatCluster } from '../../problems';
 
