@@ -318,7 +318,7 @@ export default tseslint.config(
   },
   {
     // The command needs the types of the settings that it writes.
-    files: ['apps/cli/src/service-settings.ts'],
+    files: ['apps/cli/src/base/configuration-types.ts'],
     rules: {
       '@nx/enforce-module-boundaries': moduleBoundaries(boundaries, ['(coordinator|router-node)/src/config$']),
     },

@@ -6,7 +6,7 @@ import { type Due } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { type Finding } from '../../apps/cli/src/doctor/finding';
-import { withCoordinator } from '../../apps/cli/src/services';
+import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { type Fleet } from '../support/fleet';
 

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { readJson } from '../../apps/cli/src/files';
+import { readJson } from '../../apps/cli/src/base/files';
 import { Fleet } from '../support/fleet';
 import { type Environment } from '../support/services';
 import { listDue, type Scenario } from './advice-case';

@@ -13,7 +13,7 @@ import {
 import { computeBudgetOutlook } from '@secagg/dp-noise/internal';
 import { needsProgram } from '@secagg/test-support/platform';
 import { eventually } from '@secagg/test-support/wait';
-import { readJson } from '../../apps/cli/src/files';
+import { readJson } from '../../apps/cli/src/base/files';
 import { MonitoredFleet } from './support/monitored-fleet';
 
 jest.setTimeout(600_000);

@@ -3,7 +3,7 @@
  * apply to one fleet in order. coverage.spec.ts fails if an option is missing here.
  */
 import { writeFileSync } from 'node:fs';
-import { readJson } from '../../apps/cli/src/files';
+import { readJson } from '../../apps/cli/src/base/files';
 import { type Fleet } from '../support/fleet';
 import { type PolicyChoice } from '../support/policies';
 import { type Environment } from '../support/services';

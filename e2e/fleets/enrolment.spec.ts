@@ -15,7 +15,7 @@ import {
   type PartyId,
 } from '@secagg/schema';
 import { listen } from '@secagg/test-support/ports';
-import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 let folder: string;

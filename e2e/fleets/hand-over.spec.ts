@@ -4,7 +4,7 @@ import { CoordinatorClient } from '@secagg/client';
 import { hex } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
-import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { Fleet } from '../support/fleet';
 import {
   admit,

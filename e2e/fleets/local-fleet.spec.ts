@@ -10,7 +10,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_ROUND_OPTIONS, sendContributions, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { onTerminal } from '../../apps/cli/test/support/secagg';
-import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { planLayout } from '../../apps/cli/src/local-fleet/options';
 import { runLocalFleet } from '../../apps/cli/src/local-fleet/run-fleet';
 

@@ -26,7 +26,7 @@ import {
 } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
-import { readSecret } from '../../apps/cli/src/files';
+import { readSecret } from '../../apps/cli/src/base/files';
 import { Fleet } from '../support/fleet';
 import { initFleet, maintain } from '../support/membership';
 

@@ -9,7 +9,7 @@ import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
-import { withCoordinator } from '../../apps/cli/src/services';
+import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { findChromium, launchBrowser, openWindow } from '../dashboard/support/browser';
 import { Services } from '../support/services';

@@ -6,7 +6,7 @@ import { unitsToRho } from '@secagg/dp-noise';
 import { eventually } from '@secagg/test-support/wait';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/invitation-format/short-invitation';
-import { withRouterNode } from '../../apps/cli/src/services';
+import { withRouterNode } from '../../apps/cli/src/requests/clients';
 import { Fleet } from '../support/fleet';
 import { admit, deployCoordinator, findInvitationFile, initFleet, joinFleet, maintain } from '../support/membership';
 

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { eventually } from '@secagg/test-support/wait';
 import { type PartyId } from '@secagg/schema';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
-import { withRouterNode } from '../../apps/cli/src/services';
+import { withRouterNode } from '../../apps/cli/src/requests/clients';
 import { Fleet } from '../support/fleet';
 import {
   admit,

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
 import { deployCoordinator, initFleet, listMembers, replaceDirectory } from '../support/membership';

@@ -5,7 +5,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type ClusterPolicy, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
-import { readJson } from '../../apps/cli/src/files';
+import { readJson } from '../../apps/cli/src/base/files';
 import { Fleet } from '../support/fleet';
 import {
   admit,

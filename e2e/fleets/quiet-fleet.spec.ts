@@ -1,7 +1,7 @@
 /** Simulates weeks of rounds with the policy and the plan that `fleet init` writes for six nodes. */
 import { coordinatorRole, emptyCoordinator, evolveCoordinator, pastRounds, resumeFromBackup } from '@secagg/protocol';
 import { decodeCanonical, encodeCanonical, type FleetPolicy } from '@secagg/schema';
-import { readJson } from '../../apps/cli/src/files';
+import { readJson } from '../../apps/cli/src/base/files';
 import { type Period, type Rates, SimulatedSchedule } from '../../apps/coordinator/test/support/simulated-schedule';
 import { Fleet } from '../support/fleet';
 

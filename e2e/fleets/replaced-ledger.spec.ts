@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
 import { setUpStandalone } from '../../apps/cli/src/features/standalone';
-import { withRouterNode } from '../../apps/cli/src/services';
+import { withRouterNode } from '../../apps/cli/src/requests/clients';
 import { Services } from '../support/services';
 import { Fleet } from '../support/fleet';
 import { admit, deployCoordinator, findInvitationFile, initFleet, joinFleet, maintain } from '../support/membership';

@@ -12,8 +12,8 @@ import { accumulate, type RewardObservation } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { canRunNginx } from '@secagg/testbed/nginx';
-import { findReaderKeys } from '../../apps/cli/src/reader-keys';
-import { withCoordinator } from '../../apps/cli/src/services';
+import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
+import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { Fleet } from '../support/fleet';
 import { addNodes, deployBehindNginx } from '../support/production-layout';
 

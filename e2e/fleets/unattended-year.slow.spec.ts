@@ -9,7 +9,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, type RoundNode, sendContributions } from '@secagg/testbed/held-round';
-import { readJson } from '../../apps/cli/src/files';
+import { readJson } from '../../apps/cli/src/base/files';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
 

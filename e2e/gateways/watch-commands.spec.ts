@@ -6,10 +6,10 @@ import { freePort } from '@secagg/test-support/ports';
 import { parseWatchKeys } from '@secagg/schema/internal';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
-import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { describeComparisons, setUpComparisons } from '../../apps/cli/src/features/compare/node-set-up';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
-import { withCoordinator } from '../../apps/cli/src/services';
+import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { Services } from '../support/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 

@@ -16,8 +16,8 @@ import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { splitKey } from '@secagg/schema/internal';
-import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
-import { withCoordinator } from '../../apps/cli/src/services';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
+import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { secagg } from '../../apps/cli/test/support/secagg';
 
 const root = resolve(__dirname, '../..');

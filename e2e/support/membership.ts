@@ -2,7 +2,7 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { type FleetView, verifyFleet } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
-import { withCoordinator } from '../../apps/cli/src/services';
+import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { type Fleet } from './fleet';
 import { type Running } from './services';

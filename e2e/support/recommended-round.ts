@@ -21,8 +21,8 @@ import {
 } from '@secagg/protocol';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
-import { findReaderKeys } from '../../apps/cli/src/reader-keys';
-import { withCoordinator } from '../../apps/cli/src/services';
+import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
+import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from './fleet';
 import { createRequests, MODEL_NAMES, SHARED_MODELS, summarise } from './uneven-traffic';

@@ -17,7 +17,7 @@ import {
   SERVE_FOR_PARENT,
   SET_UP_FOR_PARENT,
   STOP_MESSAGE,
-} from './programs';
+} from './base/executables';
 import type { RunContext } from './run';
 
 const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
@@ -26,17 +26,17 @@ const LONG_RUNNING: readonly string[] = [...SERVICES, 'fleet', 'compare', 'demo'
 /** These commands remove their temporary files after a signal, so a container must not exit before them. */
 const SELF_CLEANING: readonly string[] = ['backup', 'restore'];
 const CONTAINER_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
-/** The units and directories of installed/services.ts, which a service must not load. */
+/** The units and directories of system/installed-services.ts, which a service must not load. */
 const UNITS = ['maintainer', 'coordinator', 'join', 'router-node'].map((name) => `secagg-${name}`);
 
 export async function launch(args: readonly string[]): Promise<void> {
   if (args[0] === RUN_AS_WORKER) {
-    const context = (await import('./installed/worker-process')).becomeWorker(args[1]);
+    const context = (await import('./change-of-user/worker-process')).becomeWorker(args[1]);
     process.argv.splice(2, 2);
     return launchHere(args.slice(2), context);
   }
   if (!mayConcernInstalledService(args)) return launchHere(args, {});
-  const outcome = await (await import('./installed/dispatch')).dispatchFromProcess(args);
+  const outcome = await (await import('./change-of-user/dispatch')).dispatchFromProcess(args);
   if (typeof outcome === 'number') process.exitCode = outcome;
   else await launchHere(args, { selection: outcome });
 }

@@ -7,7 +7,7 @@ import { signDocument, verifyFleet } from '@secagg/protocol';
 import { policyMessage, signedMessage } from '@secagg/schema';
 import { claimUnreachableUrl, listen, getPort } from '@secagg/test-support/ports';
 import { json, secagg } from '../test/support/secagg';
-import { FleetDirectory } from './authority/directory/fleet-directory';
+import { FleetDirectory } from './fleet-directory/fleet-directory';
 
 let folder: string;
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'))));

@@ -1,5 +1,5 @@
 import { ignoreBrokenPipe } from '@secagg/host';
-import { type Output } from './output';
+import { type Output } from './base/output';
 import { runCli } from './program';
 import { type Selection } from './target/selection';
 

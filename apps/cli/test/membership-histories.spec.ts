@@ -11,7 +11,7 @@ import { identityPublicKey } from '@secagg/crypto';
 import { askToEnrol, type FleetView, hex, parseInvitation, updateFleet, verifyFleet } from '@secagg/protocol';
 import { enrolmentRequestMessage, SecaggError } from '@secagg/schema';
 import { random, UnsafeDraw } from '@secagg/test-support/random';
-import { FleetDirectory } from '../src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
 import { json, secagg } from './support/secagg';
 
 const SEQUENCES = 4;

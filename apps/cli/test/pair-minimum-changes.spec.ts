@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { FleetDirectory } from '../src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
 import { json, secagg } from './support/secagg';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-minimum-changes-'));

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { FleetDirectory } from '../src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
 import { json, onTerminal, secagg } from './support/secagg';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-minimum-'));

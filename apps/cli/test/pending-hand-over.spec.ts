@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
 import { type FleetDocuments, type FleetView, updateFleet, verifyFleet } from '@secagg/protocol';
 import { type PartyId, SecaggError } from '@secagg/schema';
-import { FleetDirectory } from '../src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
 import { json, secagg } from './support/secagg';
 
 const INIT = 'fleet init acme --owners several --nodes a,b,c,d,e,f --models m --coordinator https://secagg.example';

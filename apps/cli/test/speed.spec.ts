@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { FleetDirectory } from '../src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
 import { describeGuarantee, summariseGuarantee } from '../src/joining/privacy-consent';
 import { json, secagg } from './support/secagg';
 

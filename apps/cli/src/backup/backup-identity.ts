@@ -1,7 +1,7 @@
 /** Reads the identity of a coordinator's database from a backup, because the database can change at any moment. */
 import { spawnSync } from 'node:child_process';
 import { type DatabaseIdentity, IDENTITY_ROW } from '@secagg/host';
-import { CommandError } from '../output';
+import { CommandError } from '../base/output';
 import { detectBackupFormat, selectColumn, withDatabase } from './data-directory';
 
 const MAX_TABLE_BYTES = 2 ** 28;

@@ -5,8 +5,8 @@ import { dirname } from 'node:path';
 import { pause } from '@secagg/client';
 import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host';
 import * as z from 'zod';
-import { describeFailure } from '../failure';
-import { CommandError } from '../output';
+import { describeFailure } from '../base/failure';
+import { CommandError } from '../base/output';
 import { readBackupIdentity } from './backup-identity';
 import { addBackup } from './backup-series';
 

@@ -9,8 +9,8 @@ import { chmodSync, copyFileSync, existsSync, statSync, truncateSync } from 'nod
 import { join } from 'node:path';
 import { nextIdentityFile, shellQuote } from '@secagg/host';
 import { openSqlite } from '@secagg/journal/sqlite';
-import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../files';
-import { addWarnings, CommandError, UsageError } from '../output';
+import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../base/files';
+import { addWarnings, CommandError, UsageError } from '../base/output';
 import { appendDigest, type BackupFormat, readRange, verifyDigest } from './digest';
 
 type SqliteDatabase = ReturnType<typeof openSqlite>;

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { appendFileSync, closeSync, openSync, readSync, statSync } from 'node:fs';
-import { CommandError } from '../output';
+import { CommandError } from '../base/output';
 
 export type BackupFormat = 'sqlite' | 'postgres';
 

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CommandError } from '../output';
+import { CommandError } from '../base/output';
 import { runPostgres } from './postgres-tools';
 import { type PostgresUrl } from './postgres-url';
 

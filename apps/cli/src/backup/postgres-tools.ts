@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CommandError } from '../output';
-import { deferStopSignals } from '../stop-signals';
+import { CommandError } from '../base/output';
+import { deferStopSignals } from '../base/stop-signals';
 import { type PostgresUrl } from './postgres-url';
 
 type Program = 'pg_dump' | 'pg_restore' | 'psql';

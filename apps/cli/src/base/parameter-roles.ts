@@ -2,8 +2,8 @@
  * Each argument or option that takes a path or a URL declares its role through its parser. Root reads the roles to
  * choose a command's user and to pass it files, but never runs the parsers, because some of them read files.
  */
-import { checkOutputFile } from '../files';
-import { parseText, serviceUrl } from '../parse';
+import { checkOutputFile } from './files';
+import { parseText, serviceUrl } from './parse';
 
 export interface Role {
   /**

@@ -2,13 +2,13 @@
  * Verifies a finished round from its published transcript, read from a directory or a coordinator
  * (docs/design/protocol.md, "Publishing and auditing").
  */
-import { command } from '../command';
-import { positiveCount } from '../parse';
-import { tokenFile } from '../services';
+import { command } from './command';
+import { positiveCount } from '../base/parse';
+import { tokenFile } from '../requests/clients';
 import { runVerification } from '../verification/verdict';
 import { audit } from '../verification/audit';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
-import { cluster, FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
+import { cluster, FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
 import { inputFile, selectingFile } from '../base/parameter-roles';
 import { READER } from '../target/scope';
 

@@ -2,14 +2,14 @@
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { InvalidArgumentError } from 'commander';
 import { makeBackup, restoreBackup } from '../backup/data-directory';
-import { command } from '../command';
-import { UsageError } from '../output';
-import { count, nonNegative, parseText } from '../parse';
-import { deferStopSignals } from '../stop-signals';
+import { command } from './command';
+import { UsageError } from '../base/output';
+import { count, nonNegative, parseText } from '../base/parse';
+import { deferStopSignals } from '../base/stop-signals';
 import { OPERATION_FORMS } from '../terminal/forms/operations';
 import { several, withRole } from '../base/parameter-roles';
 import { NO_TARGET } from '../target/scope';
-import { checkOutputFile } from '../files';
+import { checkOutputFile } from '../base/files';
 
 /** Loads the driver on demand, because it would slow down the start of every other command. */
 const loadPostgres = () => import('../backup/postgres');

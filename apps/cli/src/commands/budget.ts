@@ -1,11 +1,11 @@
 /** The `budget` commands, which read the privacy spending from the ledger of a node or a coordinator. */
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { command, group } from '../command';
-import { delta, positiveCount } from '../parse';
-import { nodeArgument, tokenFile } from '../services';
+import { command, group } from './command';
+import { delta, positiveCount } from '../base/parse';
+import { nodeArgument, tokenFile } from '../requests/clients';
 import { fetchBudget, fetchBudgetHistory } from '../privacy/budget-report';
 import { PRIVACY_FORMS } from '../terminal/forms/privacy';
-import { cluster, FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
+import { cluster, FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
 import { targetUrl } from '../base/parameter-roles';
 import { NODE_READER } from '../target/scope';
 

@@ -1,15 +1,15 @@
 /** The `check-source` command, which shows how a node would count the owner's own spans or signals. */
 import { type Command as Commander } from 'commander';
-import { command } from '../command';
-import { UsageError } from '../output';
-import { collect, oneOf, parseText, positive, positiveCount, rejectValue } from '../parse';
+import { command } from './command';
+import { UsageError } from '../base/output';
+import { collect, oneOf, parseText, positive, positiveCount, rejectValue } from '../base/parse';
 import { checkSource } from '../source-check/check-source';
 import { checkSignals } from '../source-check/signals/check-signals';
 import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
 import { withRole } from '../base/parameter-roles';
 import { FLEET_RUNNER, NO_TARGET } from '../target/scope';
-import { fleetDir } from '../authority/directory/fleet-options';
-import { checkFilePath, checkOutputFile } from '../files';
+import { fleetDir } from '../fleet-directory/fleet-options';
+import { checkFilePath, checkOutputFile } from '../base/files';
 
 const DEFAULT_TIMEOUT_S = 60;
 const MAX_TIMEOUT_S = 3600;

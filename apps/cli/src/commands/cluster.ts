@@ -2,9 +2,9 @@
  * The `cluster` commands, which reconfigure a running coordinator. They edit its configuration file, so they must run
  * on the same machine. If the policy signs the models and tasks, their commands publish a policy instead.
  */
-import { command, group } from '../command';
-import { clusterName, parseCluster } from '../authority/directory/fleet-lookup';
-import { count, parseNameArguments } from '../parse';
+import { command, group } from './command';
+import { clusterName, parseCluster } from '../fleet-directory/fleet-lookup';
+import { count, parseNameArguments } from '../base/parse';
 import { fleetJudgeOption } from '../authority/policy/fleet-watch';
 import { addNames, type NameKind, removeNames, warnAboutNames } from '../authority/policy/catalogue-names';
 import { addVectorOptions } from '../authority/policy/vector-options';
@@ -19,7 +19,7 @@ import {
 } from '../authority/clusters/changes';
 import { type TerminalForm } from '../terminal/form';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { cluster } from '../authority/directory/fleet-options';
+import { cluster } from '../fleet-directory/fleet-options';
 import { inputFile } from '../base/parameter-roles';
 
 const createChangeCommand = <Result extends object>(name: string, what: string, form: TerminalForm<Result>) =>

@@ -1,8 +1,8 @@
 /** Generates bash and zsh completion from the command definitions. */
 import { type Command } from 'commander';
-import { command } from '../command';
-import { CommandResult } from '../output';
-import { oneOf } from '../parse';
+import { command } from './command';
+import { CommandResult } from '../base/output';
+import { oneOf } from '../base/parse';
 import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 export const completionCommand = (program: Command) =>

@@ -2,13 +2,13 @@
  * The `decision` command, which verifies a round's decision proof from an untrusted source and can deliver it to a node
  * that missed it.
  */
-import { command } from '../command';
-import { positiveCount } from '../parse';
-import { tokenFile } from '../services';
+import { command } from './command';
+import { positiveCount } from '../base/parse';
+import { tokenFile } from '../requests/clients';
 import { runVerification } from '../verification/verdict';
 import { verifyDecision } from '../verification/decision';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
-import { authorityOption, cluster, FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
+import { authorityOption, cluster, FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
 import { destinationUrl, outputFile } from '../base/parameter-roles';
 import { READER } from '../target/scope';
 import { proofSource } from '../verification/proof-source';

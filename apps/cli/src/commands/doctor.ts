@@ -1,17 +1,17 @@
 /** The `doctor` command, which diagnoses a service's setup from its environment and the coordinator's responses. */
 import { loadSqlite } from '@secagg/journal/sqlite';
-import { command } from '../command';
+import { command } from './command';
 import { buildReport } from '../doctor/finding';
 import { checkLitellm } from '../doctor/litellm';
 import { MAX_OUTPUT_TOKENS, parseProxyUrl, readProxyKey } from '../doctor/litellm-proxy';
-import { UsageError } from '../output';
-import { parseText, positiveCount } from '../parse';
-import { tokenFile } from '../services';
+import { UsageError } from '../base/output';
+import { parseText, positiveCount } from '../base/parse';
+import { tokenFile } from '../requests/clients';
 import { DEFAULT_NODE_URL, examine, findNode } from '../doctor/service';
 import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
 import { destinationUrl, inputFile, several, targetUrl, withRole } from '../base/parameter-roles';
 import { READER } from '../target/scope';
-import { FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
+import { FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
 
 /** The hook waits up to 10 seconds between attempts to deliver a report. */
 const REPORT_WAIT_S = 15;

@@ -1,6 +1,6 @@
-import { command, group } from '../command';
-import { positiveCount } from '../parse';
-import { tokenFile } from '../services';
+import { command, group } from './command';
+import { positiveCount } from '../base/parse';
+import { tokenFile } from '../requests/clients';
 import { fetchCurrentEpoch, startEpoch } from '../rounds/epochs';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
 import {
@@ -9,9 +9,9 @@ import {
   operatorOption,
   urlArgument,
   WITH_OR_WITHOUT_KEY,
-} from '../authority/directory/fleet-options';
+} from '../fleet-directory/fleet-options';
 import { OPERATOR, READER } from '../target/scope';
-import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
+import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
 
 export const epochCommand = () =>
   group(

@@ -1,6 +1,6 @@
 /** The `evidence` commands, which let anyone verify evidence of misbehaviour. */
-import { command, group } from '../command';
-import { tokenFile } from '../services';
+import { command, group } from './command';
+import { tokenFile } from '../requests/clients';
 import { runVerification } from '../verification/verdict';
 import { listEvidence, checkEvidence } from '../verification/evidence';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
@@ -10,7 +10,7 @@ import {
   FLEET_OR_NODE,
   fleetDir,
   urlArgument,
-} from '../authority/directory/fleet-options';
+} from '../fleet-directory/fleet-options';
 import { inputFile } from '../base/parameter-roles';
 import { READER } from '../target/scope';
 import { proofSource } from '../verification/proof-source';

@@ -2,10 +2,10 @@
  * The `fleet hand-over` command, which rotates the authority's key and re-signs all documents so that the old key can
  * be destroyed.
  */
-import { command } from '../command';
+import { command } from './command';
 import { handOver } from '../authority/publishing/hand-over';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { coordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { coordinatorOption, fleetDir } from '../fleet-directory/fleet-options';
 import { outputFile } from '../base/parameter-roles';
 
 export const fleetHandOverCommand = () =>

@@ -1,15 +1,15 @@
 /** The `fleet maintain` command, which admits preapproved nodes and renews the fleet's documents. */
 import { SecaggError } from '@secagg/schema';
-import { checkAuthority } from '../authority/directory/authority-key';
-import { command } from '../command';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
-import { coordinatorUrl } from '../authority/directory/fleet-lookup';
+import { checkAuthority } from '../fleet-directory/authority-key';
+import { command } from './command';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
+import { coordinatorUrl } from '../fleet-directory/fleet-lookup';
 import { runPass } from '../authority/maintainer/pass';
-import { CommandResult, ExitWithStatus, type CommandOutput } from '../output';
-import { withCoordinator } from '../services';
+import { CommandResult, ExitWithStatus, type CommandOutput } from '../base/output';
+import { withCoordinator } from '../requests/clients';
 import { EXPIRY_WARNING, createEventOutput, maintainForever } from '../authority/maintainer/loop';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { createCoordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { createCoordinatorOption, fleetDir } from '../fleet-directory/fleet-options';
 import { FLEET_RUNNER } from '../target/scope';
 
 export const fleetMaintainCommand = () =>

@@ -1,15 +1,15 @@
 /** The `fleet policy` command. */
-import { command } from '../command';
-import { clusterName } from '../authority/directory/fleet-lookup';
-import { addWarnings } from '../output';
-import { collect, nameList, positiveCount } from '../parse';
+import { command } from './command';
+import { clusterName } from '../fleet-directory/fleet-lookup';
+import { addWarnings } from '../base/output';
+import { collect, nameList, positiveCount } from '../base/parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
 import { applyPolicyOptions } from '../authority/policy-change/change-policy';
 import { maxScoresPerPairOption, quotasOption } from '../authority/policy/owners/options';
 import { checkReleaseReadiness } from '../authority/policy-change/release-readiness';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { fleetDir } from '../authority/directory/fleet-options';
+import { fleetDir } from '../fleet-directory/fleet-options';
 
 export const fleetPolicyCommand = () =>
   addPolicyOptions(

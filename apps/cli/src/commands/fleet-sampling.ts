@@ -1,13 +1,13 @@
 /** The options and the command that enable sampled rounds (docs/reference/without-owners.md, "Sampled rounds"). */
 import { type PolicyTerms } from '@secagg/protocol';
 import { changePolicy, refreshStatement } from '../authority/signing/documents';
-import { command } from '../command';
-import { oneOf } from '../parse';
+import { command } from './command';
+import { oneOf } from '../base/parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { warnAboutConflicts } from '../authority/policy/signed-terms/conflicts';
 import { chooseVersions, describeSampledRounds, findDrawnLimit } from '../authority/policy/sampling';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { coordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { coordinatorOption, fleetDir } from '../fleet-directory/fleet-options';
 
 function warnAboutConsent(terms: PolicyTerms): string {
   const limit = Math.max(...terms.clusters.flatMap((cluster) => findDrawnLimit(terms, cluster) ?? []));

@@ -1,12 +1,12 @@
 /** The `fleet upgrade` command, which gives a running cluster a signed layout, signed pairs, periods or other readers. */
-import { command } from '../command';
+import { command } from './command';
 import { ownersOption } from '../authority/policy/owners/options';
-import { oneOf } from '../parse';
+import { oneOf } from '../base/parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { readersOption } from '../authority/policy/signed-terms/readers';
 import { upgradeFleet } from '../authority/policy-change/fleet-upgrade';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { coordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { coordinatorOption, fleetDir } from '../fleet-directory/fleet-options';
 
 export const fleetUpgradeCommand = () =>
   addSignedTermOptions(

@@ -5,14 +5,14 @@
 import { parseServiceUrl } from '@secagg/client';
 import { type Role } from '@secagg/schema';
 import { signNextRoster } from '../authority/signing/documents';
-import { command, group } from '../command';
+import { command, group } from './command';
 import { signRequests } from '../authority/membership/approval-steps';
 import { warnAboutMembership } from '../authority/membership/membership';
-import { coordinatorUrl } from '../authority/directory/fleet-lookup';
-import { addWarnings, UsageError } from '../output';
-import { choiceList, collect, parseText, positiveCount, publicKey, serviceUrl, wordList } from '../parse';
+import { coordinatorUrl } from '../fleet-directory/fleet-lookup';
+import { addWarnings, UsageError } from '../base/output';
+import { choiceList, collect, parseText, positiveCount, publicKey, serviceUrl, wordList } from '../base/parse';
 import { signAndPublish } from '../authority/publishing/publish';
-import { tokenFile } from '../services';
+import { tokenFile } from '../requests/clients';
 import { fleetHandOverCommand } from './fleet-hand-over';
 import { fleetInitCommand } from './fleet-init';
 import { fleetMaintainCommand } from './fleet-maintain';
@@ -25,7 +25,7 @@ import { freshnessCommand } from './freshness';
 import { signRenewals, certifyParty } from '../authority/membership/certificates';
 import { checkAndPublish } from '../authority/publishing/checked-publication';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { coordinatorOption, fleetDir } from '../authority/directory/fleet-options';
+import { coordinatorOption, fleetDir } from '../fleet-directory/fleet-options';
 import { inputFile, outputFile, several, withRole } from '../base/parameter-roles';
 
 export const fleetCommand = () =>

@@ -3,13 +3,13 @@
  * by the authority or by an online key that the authority has delegated to.
  */
 import { describeStatement, getStatementLifetime, signStatement } from '../authority/signing/documents';
-import { command, group } from '../command';
-import { parseText, positive, positiveCount, publicKey, serviceUrl } from '../parse';
-import { tokenFile } from '../services';
+import { command, group } from './command';
+import { parseText, positive, positiveCount, publicKey, serviceUrl } from '../base/parse';
+import { tokenFile } from '../requests/clients';
 import { describeKey, lend } from '../authority/signing/online-key';
 import { renewAndPublish, revokeOnlineKey } from '../authority/publishing/freshness';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
-import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-options';
+import { coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../fleet-directory/fleet-options';
 import { inputFile, several, withRole } from '../base/parameter-roles';
 import { AUTHORITY, FLEET_RUNNER } from '../target/scope';
 

@@ -1,5 +1,5 @@
 /** The `identity` commands. A party that generates its own key never has to reveal it, even to the authority. */
-import { command, group } from '../command';
+import { command, group } from './command';
 import {
   createIdentity,
   createNextIdentity,
@@ -10,7 +10,7 @@ import {
 import { OPERATION_FORMS } from '../terminal/forms/operations';
 import { destinationUrl, inputFile, parseOutputFile, placePath, withRole } from '../base/parameter-roles';
 import { NO_TARGET } from '../target/scope';
-import { fleetDir } from '../authority/directory/fleet-options';
+import { fleetDir } from '../fleet-directory/fleet-options';
 
 const STORE_KEY_OPTION = '--store-key <file>';
 const keyFile = withRole('place', parseOutputFile);

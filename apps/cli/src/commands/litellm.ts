@@ -2,16 +2,16 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { ConfigError, formatSetVariable } from '@secagg/host';
-import { command, group } from '../command';
-import { replaceFile } from '../files';
-import { HOOK_PATH } from '../deploy-files';
-import { CommandResult, CommandError } from '../output';
-import { getServiceUrl, type SetUp } from '../service-set-up';
-import { getExecutable } from '../executable';
+import { command, group } from './command';
+import { replaceFile } from '../base/files';
+import { HOOK_PATH } from '../base/deploy-files';
+import { CommandResult, CommandError } from '../base/output';
+import { getServiceUrl, type SetUp } from '../node/local-set-up';
+import { getExecutable } from '../base/own-command';
 import { NODE_FORMS } from '../terminal/forms/node';
 import { withRole } from '../base/parameter-roles';
 import { type Target } from '../target/target';
-import { parseText } from '../parse';
+import { parseText } from '../base/parse';
 
 const REPORTING_CONFIG = `litellm_settings:
   callbacks: ["secagg_router.secagg_router"]`;

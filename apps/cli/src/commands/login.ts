@@ -1,14 +1,14 @@
 /** The `login` commands, which manage dashboard logins in a coordinator's `loginsFile`. */
 import { parseServiceUrl } from '@secagg/client';
 import { type LoginRole, loginRoles } from '@secagg/host';
-import { command, group } from '../command';
-import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
-import { CommandError } from '../output';
-import { oneOf } from '../parse';
+import { command, group } from './command';
+import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
+import { CommandError } from '../base/output';
+import { oneOf } from '../base/parse';
 import { createLoginLink } from '../authority/signing/login-link';
 import { addLogin, removeLogin } from '../credentials/logins';
 import { OPERATION_FORMS } from '../terminal/forms/operations';
-import { fleetDir, operatorOption, urlArgument, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-options';
+import { fleetDir, operatorOption, urlArgument, WITH_OR_WITHOUT_KEY } from '../fleet-directory/fleet-options';
 import { parseOutputFile, withRole } from '../base/parameter-roles';
 import { OPERATOR } from '../target/scope';
 

@@ -3,15 +3,15 @@
  * aliases.
  */
 import { type Aliases } from '@secagg/client';
-import { command } from '../command';
-import { readJson } from '../files';
-import { CommandResult } from '../output';
-import { nodeArgument, tokenFile } from '../services';
+import { command } from './command';
+import { readJson } from '../base/files';
+import { CommandResult } from '../base/output';
+import { nodeArgument, tokenFile } from '../requests/clients';
 import { formatReport } from '../status/name-report';
 import { NODE_FORMS } from '../terminal/forms/node';
 import { inputFile } from '../base/parameter-roles';
 import { NODE_READER } from '../target/scope';
-import { FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
+import { FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
 
 export const namesCommand = () =>
   command(

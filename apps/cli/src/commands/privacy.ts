@@ -5,9 +5,9 @@
 import { DpNoiseError, epsilonToRho, privacyOfSum, rhoToEpsilon } from '@secagg/dp-noise';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { parseRoutersPerPair } from '../authority/policy/owners/options';
-import { command, group } from '../command';
-import { type CommandOutput, ErrorReport } from '../output';
-import { wordList, count, delta, number, oneOf, positive, positiveCount } from '../parse';
+import { command, group } from './command';
+import { type CommandOutput, ErrorReport } from '../base/output';
+import { wordList, count, delta, number, oneOf, positive, positiveCount } from '../base/parse';
 import { planPrivacy } from '../privacy/plan';
 import { PRIVACY_FORMS } from '../terminal/forms/privacy';
 

@@ -2,11 +2,11 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { getVectorShape, roundConfigMessage, voteBodyMessage } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
-import { command, group } from '../command';
-import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
-import { CommandError } from '../output';
-import { delta, positive, positiveCount } from '../parse';
-import { tokenFile } from '../services';
+import { command, group } from './command';
+import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
+import { CommandError } from '../base/output';
+import { delta, positive, positiveCount } from '../base/parse';
+import { tokenFile } from '../requests/clients';
 import { signRequest } from '../authority/signing/operator';
 import { followRound, startWhenReady } from '../rounds/follow-round';
 import { type ResultSource } from '../rounds/verified-results';
@@ -20,7 +20,7 @@ import {
   operatorOption,
   urlArgument,
   WITH_OR_WITHOUT_KEY,
-} from '../authority/directory/fleet-options';
+} from '../fleet-directory/fleet-options';
 import { inputFile } from '../base/parameter-roles';
 import { OPERATOR, READER } from '../target/scope';
 

@@ -2,17 +2,17 @@
 import { basename } from 'node:path';
 import { shellQuote } from '@secagg/host';
 import { type InvitationToken } from '@secagg/schema';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { signNextRoster } from '../authority/signing/documents';
-import { EXECUTABLE } from '../installer/layout';
-import { command, group } from '../command';
+import { EXECUTABLE } from '../system/layout';
+import { command, group } from './command';
 import { approve } from '../authority/membership/approval-steps';
 import { getInvitedId, INVITATION_FILE } from '../invitation-format/invitation-file';
 import { DEFAULT_INVITATION_HOURS, locateInvitations } from '../authority/membership/invitations';
 import { warnAboutMembership } from '../authority/membership/membership';
 import { formatShortInvitation } from '../invitation-format/short-invitation';
-import { addWarnings, CommandResult } from '../output';
-import { choiceList, positive, positiveCount } from '../parse';
+import { addWarnings, CommandResult } from '../base/output';
+import { choiceList, positive, positiveCount } from '../base/parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { repeatLocation, suggest } from '../terminal/suggestions';
 import { listRouters } from '../authority/membership/router-list';
@@ -25,7 +25,7 @@ import {
   fleetDir,
   parseOperator,
   WITH_OR_WITHOUT_KEY,
-} from '../authority/directory/fleet-options';
+} from '../fleet-directory/fleet-options';
 import { outputFile } from '../base/parameter-roles';
 
 export const routersCommand = () =>

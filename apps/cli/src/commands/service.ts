@@ -1,12 +1,12 @@
 /** The `service` commands, which install, upgrade and remove the systemd services. */
 import { type Command } from 'commander';
-import { command, group } from '../command';
+import { command, group } from './command';
 import { install, remove } from '../installer/install';
-import { ROLE_NAMES } from '../installer/layout';
+import { ROLE_NAMES } from '../system/layout';
 import { addInstallOptions, dryRunOption, groupInstallOptions } from '../installer/options';
 import { parseRequest } from '../installer/request';
-import { getLocalMachine } from '../installer/system/local-machine';
-import { oneOf } from '../parse';
+import { getLocalMachine } from '../system/local-machine';
+import { oneOf } from '../base/parse';
 import { SERVICE_FORMS } from '../terminal/forms/service';
 import { withRole } from '../base/parameter-roles';
 import { type Scope } from '../target/scope';

@@ -1,7 +1,7 @@
 /** Lists the CLI's own environment variables. Services list theirs with `--settings`. */
 import { settingRows } from '@secagg/host';
-import { command } from '../command';
-import { cliSchema, cliVariables } from '../settings';
+import { command } from './command';
+import { cliSchema, cliVariables } from '../base/cli-settings';
 import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 export const settingsCommand = () =>

@@ -1,10 +1,10 @@
-import { command } from '../command';
-import { tokenFile } from '../services';
+import { command } from './command';
+import { tokenFile } from '../requests/clients';
 import { fetchStatus } from '../status/service-status';
 import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
 import { targetUrl } from '../base/parameter-roles';
 import { READER } from '../target/scope';
-import { FLEET_OR_NODE, fleetDir } from '../authority/directory/fleet-options';
+import { FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
 
 export const statusCommand = () =>
   command(

@@ -3,12 +3,12 @@
  * sums.
  */
 import { type SuspicionReport } from '@secagg/schema';
-import { command } from '../command';
-import { clusterName } from '../authority/directory/fleet-lookup';
-import { alignColumns, CommandResult, pluralise } from '../output';
-import { tokenFile } from '../services';
+import { command } from './command';
+import { clusterName } from '../fleet-directory/fleet-lookup';
+import { alignColumns, CommandResult, pluralise } from '../base/output';
+import { tokenFile } from '../requests/clients';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
-import { clusterOption, FLEET_OR_NODE, fleetDir, urlArgument } from '../authority/directory/fleet-options';
+import { clusterOption, FLEET_OR_NODE, fleetDir, urlArgument } from '../fleet-directory/fleet-options';
 import { READER } from '../target/scope';
 
 export const suspicionCommand = () =>

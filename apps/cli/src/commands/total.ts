@@ -1,10 +1,10 @@
 /** The `total` command, which verifies a parent's totals by recomputing them from each round's proof. */
 import { ParentClient } from '@secagg/client';
 import { InvalidArgumentError } from 'commander';
-import { command } from '../command';
-import { readAuthorityKey } from '../authority/directory/fleet-directory';
-import { publicKey, time, parseText } from '../parse';
-import { readToken, tokenFile, withClient } from '../services';
+import { command } from './command';
+import { readAuthorityKey } from '../fleet-directory/fleet-directory';
+import { publicKey, time, parseText } from '../base/parse';
+import { readToken, tokenFile, withClient } from '../requests/clients';
 import { runVerification } from '../verification/verdict';
 import { verifyTotals } from '../verification/totals';
 import { ROUND_FORMS } from '../terminal/forms/rounds';

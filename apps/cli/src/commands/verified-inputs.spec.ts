@@ -1,5 +1,5 @@
 import { createClusterHash } from '@secagg/schema';
-import { inputLimits } from '../parse';
+import { inputLimits } from '../base/parse';
 import { buildPolicyTerms } from '../authority/policy/policy-terms';
 import { type PolicyOptions } from '../authority/policy/policy-options';
 

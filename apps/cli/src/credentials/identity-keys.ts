@@ -22,8 +22,8 @@ import {
 } from '@secagg/host';
 import { hex, sameBytes } from '@secagg/protocol';
 import { type PartyId, partyId } from '@secagg/schema';
-import { readSecret, writeSecret, checkFilePath, withFileLock } from '../files';
-import { CommandError, UsageError } from '../output';
+import { readSecret, writeSecret, checkFilePath, withFileLock } from '../base/files';
+import { CommandError, UsageError } from '../base/output';
 import { checkOldKeyUnused } from './key-promotion';
 import { type Target } from '../target/target';
 

@@ -11,12 +11,12 @@ import { type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
 import { signRead } from '@secagg/protocol/internal';
 import { type PartyId, partyId, SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
-import { FleetDirectory, readAuthorityKey, readCertificate } from '../authority/directory/fleet-directory';
-import { CommandError } from '../output';
-import { findReaderKeys } from '../reader-keys';
-import { getServiceUrl, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
-import { withRightsOfConfiguration } from '../installed/configuration-rights';
-import { withClient } from '../services';
+import { FleetDirectory, readAuthorityKey, readCertificate } from '../fleet-directory/fleet-directory';
+import { CommandError } from '../base/output';
+import { findReaderKeys } from '../requests/reader-keys';
+import { getServiceUrl, isNode, readServiceSetUp, type SetUp } from '../node/local-set-up';
+import { withRightsOfConfiguration } from '../system/configuration-rights';
+import { withClient } from '../requests/clients';
 import { type Target } from '../target/target';
 
 interface KeyPair {

@@ -10,8 +10,8 @@ import {
   readLogins,
   systemRandom,
 } from '@secagg/host';
-import { makeDirectory, readText, replaceFile, withFileLock } from '../files';
-import { CommandError } from '../output';
+import { makeDirectory, readText, replaceFile, withFileLock } from '../base/files';
+import { CommandError } from '../base/output';
 
 const TOKEN_BYTES = 32;
 

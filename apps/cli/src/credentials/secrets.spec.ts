@@ -8,15 +8,15 @@ import { isWiped } from '@secagg/test-support/memory';
 import { withSeededPlatform } from '@secagg/test-support/platform-random';
 import { random } from '@secagg/test-support/random';
 import { findTarget, json } from '../../test/support/secagg';
-import { checkAuthority } from '../authority/directory/authority-key';
-import { FleetDirectory } from '../authority/directory/fleet-directory';
+import { checkAuthority } from '../fleet-directory/authority-key';
+import { FleetDirectory } from '../fleet-directory/fleet-directory';
 import { lend, renewStatement } from '../authority/signing/online-key';
 import { signRequest } from '../authority/signing/operator';
-import { readSecret, writeSecret } from '../files';
+import { readSecret, writeSecret } from '../base/files';
 import { locateOwnInvitation, readInvitationFile } from '../invitation-format/invitation-file';
 import { createMonitorToken } from '../joining/monitor-token';
 import { partyKey } from '../node/party-key';
-import { withCoordinator } from '../services';
+import { withCoordinator } from '../requests/clients';
 import { createIdentity, createNextIdentity, rotateStoreKey, sealIdentity, showIdentity } from './identity-keys';
 import { checkOldKeyUnused } from './key-promotion';
 import { addLogin } from './logins';
@@ -37,7 +37,7 @@ function mockKeySources(module: string, ...names: string[]): object {
 }
 jest.mock('@secagg/crypto', () => mockKeySources('@secagg/crypto', 'generateIdentityKey', 'openIdentityKey'));
 jest.mock('@secagg/host', () => mockKeySources('@secagg/host', 'readStoreKey', 'takeStoreKey', 'readIdentityFile'));
-jest.mock('../files', () => mockKeySources('../files', 'readSecret'));
+jest.mock('../base/files', () => mockKeySources('../base/files', 'readSecret'));
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
 const original = join(root, 'fleet');

@@ -1,10 +1,10 @@
 /** Checks the coordinator's daily backup, if its timer is installed. */
 import { existsSync } from 'node:fs';
 import { backupOverdue, getErrorMessage, isBackupTimerEnabled, readBackupTimer } from '@secagg/host';
-import { BACKUP_SERVICE, BACKUP_TIMER, UNIT_DIRECTORY } from '../installer/layout';
-import { getLocalMachine } from '../installer/system/local-machine';
-import { type Machine } from '../installer/system/machine';
-import { readProperty } from '../installer/system/systemd';
+import { BACKUP_SERVICE, BACKUP_TIMER, UNIT_DIRECTORY } from '../system/layout';
+import { getLocalMachine } from '../system/local-machine';
+import { type Machine } from '../system/machine';
+import { readProperty } from '../system/systemd';
 import { checkBackupUnits, type UnitStates } from '../status/local-units';
 import { backupUnchecked } from './conditions';
 import { type Finding, ok, report } from './finding';

@@ -23,10 +23,10 @@ import {
 import { SecaggError } from '@secagg/schema';
 import { signRead } from '@secagg/protocol/internal';
 import { isReadDenied } from '@secagg/schema/internal';
-import { listFleetProblems, listFleetRoles } from '../problems';
-import { findReaderKeys } from '../reader-keys';
-import { type SetUp as ServiceSetUp } from '../service-set-up';
-import { withClient } from '../services';
+import { listFleetProblems, listFleetRoles } from '../status/problems';
+import { findReaderKeys } from '../requests/reader-keys';
+import { type SetUp as ServiceSetUp } from '../node/local-set-up';
+import { withClient } from '../requests/clients';
 import { type Target } from '../target/target';
 import { clockOff, noSpareRouter, type Owner, scheduleDoesNotFit } from './conditions';
 import { type Finding, ok, report, toOwnFinding, toReportedFindings } from './finding';

@@ -9,8 +9,8 @@ import {
   type Verdict,
 } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
-import { CommandResult, ExitWithStatus } from '../output';
-import { OWNERS, withExecutable } from '../problems';
+import { CommandResult, ExitWithStatus } from '../base/output';
+import { OWNERS, withExecutable } from '../status/problems';
 import { type Target } from '../target/target';
 
 /** The result of one check, as it appears in the JSON output. */

@@ -6,8 +6,8 @@ import { ConnectionPool } from '@secagg/coordinator-api';
 import { readKeyFile } from '@secagg/host';
 import { decodeKeyText } from '@secagg/schema/internal';
 import { SecaggError } from '@secagg/schema';
-import { UsageError } from '../output';
-import { serviceUrl } from '../parse';
+import { UsageError } from '../base/output';
+import { serviceUrl } from '../base/parse';
 import { type Finding, ok, report } from './finding';
 import { callFailed, hookMissing, KEY_ADVICE, keyRejected, notAProxy, proxyUnreachable } from './litellm-conditions';
 

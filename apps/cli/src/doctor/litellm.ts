@@ -1,8 +1,8 @@
 /** Follows one call through a LiteLLM proxy and its node, by comparing the node's counters before and after the call. */
 import { parseServiceUrl, pause, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
-import { listNodeProblems } from '../problems';
-import { type NodeAddress, withClient } from '../services';
+import { listNodeProblems } from '../status/problems';
+import { type NodeAddress, withClient } from '../requests/clients';
 import { type Target } from '../target/target';
 import { type Finding, ok, report, toReportedFindings } from './finding';
 import {

@@ -21,9 +21,9 @@ import {
 } from './conditions';
 import { type Finding, ok, report, toReportedFindings } from './finding';
 import { isStandaloneStopped } from '../node/node-directory';
-import { describeFailure } from '../failure';
-import { serviceUrl } from '../parse';
-import { listNodeProblems } from '../problems';
+import { describeFailure } from '../base/failure';
+import { serviceUrl } from '../base/parse';
+import { listNodeProblems } from '../status/problems';
 import {
   getServiceUrl,
   isConfigured,
@@ -32,8 +32,8 @@ import {
   readServiceSetUp,
   type SetUp,
   setUpSchema,
-} from '../service-set-up';
-import { listSelection, type NodeAddress, readToken, withClient } from '../services';
+} from '../node/local-set-up';
+import { listSelection, type NodeAddress, readToken, withClient } from '../requests/clients';
 import { adviseOnMissingNode, hasOnlyDataDirectory } from '../target/local-service';
 import { type Target } from '../target/target';
 import { checkOwnSite, omitRepeatedTls } from './tls';

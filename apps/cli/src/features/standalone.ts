@@ -13,9 +13,9 @@ import {
   writeNodeSettings,
 } from '../node/node-directory';
 import { partyKey } from '../node/party-key';
-import { ignoreSecretsInGit } from '../files';
-import { CommandError } from '../output';
-import { type NodeChanges } from '../service-settings';
+import { ignoreSecretsInGit } from '../base/files';
+import { CommandError } from '../base/output';
+import { type NodeChanges } from '../base/configuration-types';
 
 export async function setUpStandalone(
   directory: string,

@@ -1,9 +1,9 @@
 /** Creates a service's user and directory, and works there as that user, whose links root must never follow. */
 import { existsSync, mkdirSync, statSync } from 'node:fs';
-import { CommandError } from '../output';
-import { type Role } from './layout';
+import { CommandError } from '../base/output';
+import { type Role } from '../system/layout';
 import { type Plan } from './plan';
-import { type Account, findId, getAccount, type Machine } from './system/machine';
+import { type Account, findId, getAccount, type Machine } from '../system/machine';
 
 export function planAccount(plan: Plan, role: Role): void {
   const { machine } = plan;

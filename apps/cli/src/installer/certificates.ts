@@ -4,9 +4,9 @@ import { statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { INSTALLED_CA, listDefaultAuthorities, parseCertificates, readAuthorities } from '@secagg/host';
 import { decodeKeyText } from '@secagg/schema/internal';
-import { readBytes } from '../files';
-import { CommandError } from '../output';
-import { type Machine } from './system/machine';
+import { readBytes } from '../base/files';
+import { CommandError } from '../base/output';
+import { type Machine } from '../system/machine';
 
 /** A system's whole bundle of authorities has about 200 kB. */
 const MAX_BYTES = 2 ** 22;

@@ -1,10 +1,10 @@
 /** Builds the plan of `secagg service install` or `remove`, and applies it. */
 import { mkdirSync } from 'node:fs';
-import { withFileLock } from '../files';
+import { withFileLock } from '../base/files';
 import { type Joined } from '../joining/join';
-import { addWarnings, type WithWarnings } from '../output';
+import { addWarnings, type WithWarnings } from '../base/output';
 import { type CoordinatorRequest, planCoordinator } from './coordinator/coordinator';
-import { type RoleName, ROLES } from './layout';
+import { type RoleName, ROLES } from '../system/layout';
 import { type MaintainerRequest, planMaintainer } from './maintainer/maintainer';
 import { type NodeRequest, planNode } from './node/node';
 import { type NextStep, Plan } from './plan';
@@ -13,8 +13,8 @@ import { planProfileCleanup } from './private-ca';
 import { planRemoval } from './removal';
 import { checkLocation, checkSystem } from './requirements';
 import { warnOfSharedUser } from './shared-user';
-import { type Machine } from './system/machine';
-import { isStarted } from './system/systemd';
+import { type Machine } from '../system/machine';
+import { isStarted } from '../system/systemd';
 import { reportTls } from './tls-report';
 import { planUpgrade } from './upgrade';
 

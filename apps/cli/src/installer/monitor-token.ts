@@ -1,12 +1,12 @@
 /** Provides the token that the units name, with which a remote Prometheus reads results. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isWritten, readBytes } from '../files';
+import { isWritten, readBytes } from '../base/files';
 import { generateMonitorToken } from '../joining/monitor-token';
 import { inspectDirectory } from './accounts';
-import { MONITOR_TOKEN, ROLES } from './layout';
+import { MONITOR_TOKEN, ROLES } from '../system/layout';
 import { type Plan } from './plan';
-import { findAccount } from './system/machine';
+import { findAccount } from '../system/machine';
 
 const { user: USER } = ROLES.node;
 

@@ -3,9 +3,9 @@ import { type OptionsOf } from '@secagg/host';
 import { type Command as Commander } from 'commander';
 import { type JoinOptions } from '../joining/join';
 import { addJoinOptions } from '../joining/join-options';
-import { type Command, UsageError } from '../output';
-import { toFlag } from '../parse';
-import { type RoleName } from './layout';
+import { type Command, UsageError } from '../base/output';
+import { toFlag } from '../base/parse';
+import { type RoleName } from '../system/layout';
 import { inputFile } from '../base/parameter-roles';
 
 export const dryRunOption = ['--dry-run', 'list the files and commands, and change nothing'] as const;

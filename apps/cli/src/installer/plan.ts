@@ -3,11 +3,11 @@
  * lists exactly the steps that would run. A plan follows from the machine's state, so a repetition completes it.
  */
 import { existsSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs';
-import { readText } from '../files';
+import { readText } from '../base/files';
 import { type Joined } from '../joining/join';
-import { CommandError } from '../output';
-import { formatCommand, getAccount, type Machine, runOrFail } from './system/machine';
-import { writeSystemFile } from './system/system-files';
+import { CommandError } from '../base/output';
+import { formatCommand, getAccount, type Machine, runOrFail } from '../system/machine';
+import { writeSystemFile } from '../system/system-files';
 
 interface Change {
   /** Names the files and commands. It must contain no secret. */

@@ -2,12 +2,12 @@
 import { accessSync, constants, existsSync, lstatSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { planAccount } from './accounts';
-import { EXECUTABLE, LINK, listUnits, type Role, SETTINGS_DIRECTORY, SYSTEM_LINK } from './layout';
+import { EXECUTABLE, LINK, listUnits, type Role, SETTINGS_DIRECTORY, SYSTEM_LINK } from '../system/layout';
 import { type Plan } from './plan';
 import { CA_FILE, planPrivateCa } from './private-ca';
 import { checkAccess } from './requirements';
-import { makePublicDirectory } from './system/system-files';
-import { readUnitVariables } from './system/systemd';
+import { makePublicDirectory } from '../system/system-files';
+import { readUnitVariables } from '../system/systemd';
 import { planUnits } from './units';
 
 export interface CommonRequest {

@@ -1,8 +1,8 @@
 /** Installs the private certificate authority (CA) that the services and the commands trust for a coordinator. */
 import { statSync } from 'node:fs';
 import { INSTALLED_CA } from '@secagg/host';
-import { CommandError } from '../output';
-import { UNIT_DIRECTORY } from './layout';
+import { CommandError } from '../base/output';
+import { UNIT_DIRECTORY } from '../system/layout';
 import { type Plan } from './plan';
 
 export const CA_FILE = INSTALLED_CA;

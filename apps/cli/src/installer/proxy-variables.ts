@@ -1,9 +1,9 @@
 /** Gives a service the proxy of the shell that installs it. Only root can read the file, because it may have a password. */
 import { type Environment } from '@secagg/host';
-import { CommandError } from '../output';
-import { type Role, SETTINGS_DIRECTORY } from './layout';
+import { CommandError } from '../base/output';
+import { type Role, SETTINGS_DIRECTORY } from '../system/layout';
 import { type Plan } from './plan';
-import { parseVariables, setVariables } from './system/environment-file';
+import { parseVariables, setVariables } from '../system/environment-file';
 
 const NAMES = ['HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY'];
 

@@ -1,10 +1,18 @@
 /** `secagg service remove`, which deletes only what an installation can recreate. */
 import { planSiteRemoval } from './coordinator/nginx-site';
 import { TLS_DIRECTORY } from './coordinator/tls-files';
-import { BACKUP_DIRECTORY, LINK, listUnits, PREFIX, type Role, type RoleName, SETTINGS_DIRECTORY } from './layout';
+import {
+  BACKUP_DIRECTORY,
+  LINK,
+  listUnits,
+  PREFIX,
+  type Role,
+  type RoleName,
+  SETTINGS_DIRECTORY,
+} from '../system/layout';
 import { type Plan } from './plan';
 import { CA_FILE } from './private-ca';
-import { readProperty } from './system/systemd';
+import { readProperty } from '../system/systemd';
 import { isInstalled, locateUnit, planSavedEdits } from './units';
 
 const OTHER_FILES: Readonly<Record<RoleName, Readonly<Record<string, string>>>> = {

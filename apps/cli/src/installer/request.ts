@@ -1,9 +1,9 @@
 /** Turns the arguments of `secagg service install` into the request of one role. */
-import { UsageError } from '../output';
-import { parseText, serviceUrl } from '../parse';
+import { UsageError } from '../base/output';
+import { parseText, serviceUrl } from '../base/parse';
 import { readCertificateChain, readServerIdentity, type ServerIdentity, toPem } from './certificates';
 import { type InstallRequest } from './install';
-import { type RoleName } from './layout';
+import { type RoleName } from '../system/layout';
 import { checkRoles, type InstallOptions, pickJoinOptions } from './options';
 
 /** The name becomes a part of nginx's configuration and of two paths. */

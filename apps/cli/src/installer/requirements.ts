@@ -1,10 +1,10 @@
 /** Checks that the machine can run the units. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { CommandError } from '../output';
-import { EXECUTABLE, isHiddenFromServices, PREFIX, type Role, SETTINGS_DIRECTORY } from './layout';
-import { findAccount, type Machine, NOBODY, SYSTEM_PATH, toOneLine } from './system/machine';
-import { readUnitVariables } from './system/systemd';
+import { CommandError } from '../base/output';
+import { EXECUTABLE, isHiddenFromServices, PREFIX, type Role, SETTINGS_DIRECTORY } from '../system/layout';
+import { findAccount, type Machine, NOBODY, SYSTEM_PATH, toOneLine } from '../system/machine';
+import { readUnitVariables } from '../system/systemd';
 
 const INSTALL_PACKAGE = `npm install --global --prefix ${PREFIX} ./secagg-VERSION.tgz`;
 

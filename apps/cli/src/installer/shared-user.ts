@@ -1,5 +1,5 @@
 /** The node and the coordinator run as the same user, so one machine does not separate them. */
-import { COORDINATOR_SETTINGS, JOIN_VARIABLES, type RoleName, ROLES, SETTINGS_DIRECTORY } from './layout';
+import { COORDINATOR_SETTINGS, JOIN_VARIABLES, type RoleName, ROLES, SETTINGS_DIRECTORY } from '../system/layout';
 import { type Plan } from './plan';
 import { isInstalled } from './units';
 

@@ -13,7 +13,7 @@ import {
   tlsUnchecked,
 } from '@secagg/host';
 import { listTrusted, type ServerIdentity } from './certificates';
-import { type RoleName } from './layout';
+import { type RoleName } from '../system/layout';
 import { type Plan } from './plan';
 
 interface Request {

@@ -1,5 +1,5 @@
 /** Expresses an operator's additions, changes and deletions in an installed unit as a drop-in for the shipped unit. */
-import { readShipped } from './layout';
+import { readShipped } from '../system/layout';
 import { FORMER_LINES, isAddedLater } from './unit-history';
 
 /** A drop-in adds to these lists, unless it first resets them. */

@@ -3,8 +3,8 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { invitationText } from '@secagg/protocol';
 import { invitationMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
-import { readBytes, replaceSecret } from '../files';
-import { CommandError } from '../output';
+import { readBytes, replaceSecret } from '../base/files';
+import { CommandError } from '../base/output';
 import { parseAnyInvitation } from './short-invitation';
 
 export const INVITATION_FILE = 'invitations.txt';

@@ -5,7 +5,7 @@ import { type CoordinatorClient } from '@secagg/client';
 import { askToEnrol, hex } from '@secagg/protocol';
 import { enrolmentMessage, type EnrolmentRequest, enrolmentRequestMessage } from '@secagg/schema';
 import { isCertified } from '../authority/membership/approve';
-import { ignoreSecretsInGit, makeDirectory, replaceFile } from '../files';
+import { ignoreSecretsInGit, makeDirectory, replaceFile } from '../base/files';
 import { isStandalone, readStandaloneKey } from '../node/node-directory';
 import { type JoinPlan } from './join-plan';
 import { hasUsed } from './join-source';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { detectShell, formatSetVariable } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
-import { replaceFile } from '../files';
+import { replaceFile } from '../base/files';
 import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
 
 export type GatewayLines = Record<string, string[]>;

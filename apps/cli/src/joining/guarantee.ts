@@ -12,7 +12,7 @@ import {
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { describePeriods } from '../authority/policy/signed-terms/describe';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
-import { jsonText, replaceFile } from '../files';
+import { jsonText, replaceFile } from '../base/files';
 import { type NodeSettings } from '../node/node-directory';
 import { type JoinPlan } from './join-plan';
 import { describeGuarantee, summariseGuarantee } from './privacy-consent';

@@ -1,7 +1,7 @@
 /** The options that `join` and `service install node` share. */
 import { addSharingOptions } from '../features/sharing/opt-in';
-import { type Command } from '../output';
-import { collect, listenPort, nameList, oneOf } from '../parse';
+import { type Command } from '../base/output';
+import { collect, listenPort, nameList, oneOf } from '../base/parse';
 import { assumeSpentOption } from './lost-ledger';
 import { maxDrawnEpsilonOption } from './privacy-consent';
 import {

@@ -11,7 +11,7 @@ import {
   SecaggError,
 } from '@secagg/schema';
 import { type SignalDeclarations } from '@secagg/schema/internal';
-import { readAuthorityKey } from '../authority/directory/fleet-directory';
+import { readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { DirectoryConflict } from '../node/directory-conflict';
 import {
   isNodeRunning,
@@ -20,9 +20,9 @@ import {
   readLocalSetUp,
   readNodeSettings,
 } from '../node/node-directory';
-import { CommandError } from '../output';
+import { CommandError } from '../base/output';
 import { declareMeasures } from './signal-declarations';
-import { type NodeChanges } from '../service-settings';
+import { type NodeChanges } from '../base/configuration-types';
 
 export interface MemberOptions extends SignalDeclarations {
   readonly dir?: string;

@@ -7,7 +7,7 @@ import { expandHome } from '@secagg/host';
 import { sameDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
 import { formatShortList } from '@secagg/schema/internal';
-import { CommandError, UsageError } from '../output';
+import { CommandError, UsageError } from '../base/output';
 import {
   getInvitedId,
   INVITATION_FILE,

@@ -5,7 +5,7 @@ import { type CoordinatorClient, pause } from '@secagg/client';
 import { hex } from '@secagg/protocol';
 import { type InvitationToken, SecaggError } from '@secagg/schema';
 import { parseWatchKeys, type WatchList } from '@secagg/schema/internal';
-import { isOutcomeUnknown } from '../failure';
+import { isOutcomeUnknown } from '../base/failure';
 import { describeSharing } from '../features/sharing/describe-sharing';
 import {
   listChangedSharingOptions,
@@ -14,7 +14,7 @@ import {
   planOptIn,
   type SharingOptions,
 } from '../features/sharing/opt-in';
-import { withFileLock } from '../files';
+import { withFileLock } from '../base/files';
 import { TakenNameError } from './rejoin';
 import { getInvitedId } from '../invitation-format/invitation-file';
 import {
@@ -26,8 +26,8 @@ import {
   STANDALONE_DIRECTORY,
   writeNodeSettings,
 } from '../node/node-directory';
-import { addWarnings, type WithWarnings } from '../output';
-import { withCoordinator } from '../services';
+import { addWarnings, type WithWarnings } from '../base/output';
+import { withCoordinator } from '../requests/clients';
 import { warnAboutDataOverride } from '../node/data-override';
 import { enrol, type EnrolledNode } from './enrol';
 import { type GatewayLines, locateGatewayLines, recordGatewayLines, saveGatewayLines } from './gateway-lines';

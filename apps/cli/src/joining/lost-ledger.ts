@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
 import { type Predecessor } from '@secagg/schema/internal';
-import { copyOwner } from '../files';
-import { nonNegative } from '../parse';
+import { copyOwner } from '../base/files';
+import { nonNegative } from '../base/parse';
 import { DirectoryConflict } from '../node/directory-conflict';
 import { NEW_NODE_SETTINGS, readLocalSetUp, readNodeSettings } from '../node/node-directory';
 

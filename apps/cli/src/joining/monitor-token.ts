@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { systemRandom } from '@secagg/host';
 import { type FleetView, hex } from '@secagg/protocol';
-import { isWritten, writeSecret } from '../files';
+import { isWritten, writeSecret } from '../base/files';
 import { type NodeSettings } from '../node/node-directory';
-import { type NodeChanges } from '../service-settings';
+import { type NodeChanges } from '../base/configuration-types';
 
 /** The extension makes Git ignore the file. */
 const TOKEN_FILE = 'monitor.key';

@@ -2,7 +2,7 @@
 import { type ClusterPolicy } from '@secagg/schema';
 import { findPairQuota, type OwnLimits, ROWS_PER_NODE } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';
-import { type NodeChanges } from '../service-settings';
+import { type NodeChanges } from '../base/configuration-types';
 
 const toLimit = (value: unknown): number | undefined => (Number(value) > 0 ? Number(value) : undefined);
 

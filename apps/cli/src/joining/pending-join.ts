@@ -3,7 +3,7 @@
  * once it has succeeded. Options in join.env would instead apply at every start, and undo the owner's later changes.
  */
 import { existsSync, rmSync } from 'node:fs';
-import { jsonText, readJson, replaceSecret } from '../files';
+import { jsonText, readJson, replaceSecret } from '../base/files';
 import { parseAnyInvitation } from '../invitation-format/short-invitation';
 import { locatePendingJoin } from '../node/node-directory';
 import { type Joined, type JoinOptions, joinToStart } from './join';

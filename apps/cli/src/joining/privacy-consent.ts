@@ -6,13 +6,13 @@ import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/inte
 import { type ClusterPolicy } from '@secagg/schema';
 import { getLimitFactor, MAX_CHANGED_FACTOR, type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';
-import { positive } from '../parse';
+import { positive } from '../base/parse';
 import { describeExposure, hasSpeed } from '../authority/policy/signed-terms/describe';
 import { type NodeSettings } from '../node/node-directory';
-import { pluralise } from '../output';
+import { pluralise } from '../base/output';
 import { roundUpCost } from '../privacy/round-up';
 import { describeOwnLimits } from './own-limits';
-import { type NodeChanges, type NodeSettingName } from '../service-settings';
+import { type NodeChanges, type NodeSettingName } from '../base/configuration-types';
 
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 

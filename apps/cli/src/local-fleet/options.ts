@@ -1,13 +1,13 @@
 /** Derives the options, nodes and ports of a local fleet. */
 import { partyId } from '@secagg/schema';
 import { chooseOwnLimits, type SignedPairs } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { type InitOptions } from '../authority/init/init-options';
 import { type NodeDeclarations } from '../joining/signal-declarations';
 import { NEW_NODE_SETTINGS, ROWS_PER_LOCAL_NODE } from '../node/node-directory';
-import { UsageError } from '../output';
-import { type NodeChanges } from '../service-settings';
+import { UsageError } from '../base/output';
+import { type NodeChanges } from '../base/configuration-types';
 
 const DEFAULT_NODES = Array.from({ length: 6 }, (_, index) => partyId.parse(`router-${index}`));
 const MAX_PORT = 65_535;

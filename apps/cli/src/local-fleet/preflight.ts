@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { exitCodes, HostFault } from '@secagg/host';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
-import { isLocked } from '../files';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
+import { isLocked } from '../base/files';
 import { type LocalLayout } from './options';
 
 export const describeRunningFleet = (directory: FleetDirectory): string =>

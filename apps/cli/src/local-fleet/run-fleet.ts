@@ -5,16 +5,16 @@
  * for the nodes. An existing fleet cannot become local, because that would use the invitations of other owners.
  */
 import { resolve as resolvePath } from 'node:path';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { maintainUntil } from '../authority/maintainer/loop';
 import { runPass } from '../authority/maintainer/pass';
 import { locateInvitations } from '../authority/membership/invitations';
-import { makeDirectory, withFileLock } from '../files';
+import { makeDirectory, withFileLock } from '../base/files';
 import { readInvitationFile } from '../invitation-format/invitation-file';
 import { joinOnce } from '../joining/join';
 import { getConfigPath, readNodeSettings } from '../node/node-directory';
-import { CommandError, type Output } from '../output';
-import { withCoordinator } from '../services';
+import { CommandError, type Output } from '../base/output';
+import { withCoordinator } from '../requests/clients';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout, type LocalParty } from './options';
 import { describeRunningFleet } from './preflight';
 import { hasDeclarations } from './signal-options';

@@ -1,7 +1,7 @@
 /** The declarations of `fleet up --local`, which it passes to `join` for each of its nodes. */
 import { isDeepStrictEqual } from 'node:util';
 import { DEFAULT_MEASURES } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { type InitOptions } from '../authority/init/init-options';
 import {
   checkDeclarations,
@@ -10,7 +10,7 @@ import {
   warnAboutSignals,
 } from '../joining/signal-declarations';
 import { type NodeSettings, readNodeSettings } from '../node/node-directory';
-import { UsageError } from '../output';
+import { UsageError } from '../base/output';
 import { type LocalLayout } from './options';
 
 /** Separates the nodes' declarations from the options that define the fleet, because a restart may change the former. */

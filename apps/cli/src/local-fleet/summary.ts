@@ -1,13 +1,13 @@
 /** Describes a running local fleet, and the commands to try next. */
 import { detectShell, formatWithVariable, shellQuote } from '@secagg/host';
 import { findPairQuota } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
-import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
+import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { createLoginLink } from '../authority/signing/login-link';
-import { getExecutable } from '../executable';
-import { alignColumns } from '../output';
-import { locateExample } from '../programs';
+import { getExecutable } from '../base/own-command';
+import { alignColumns } from '../base/output';
+import { locateExample } from '../base/executables';
 import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout } from './options';
 

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { pause } from '@secagg/client';
-import { CommandError } from '../output';
-import { type ProgramName, SERVE_FOR_PARENT, STOP_MESSAGE } from '../programs';
+import { CommandError } from '../base/output';
+import { type ProgramName, SERVE_FOR_PARENT, STOP_MESSAGE } from '../base/executables';
 
 const RESTART_DELAY_MS = 1000;
 

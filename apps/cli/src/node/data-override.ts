@@ -1,7 +1,7 @@
 /** Reports that SECAGG_DATA_DIR moves a node's data, which the owner could otherwise omit from a volume or a backup. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readServiceSetUp } from '../service-set-up';
+import { readServiceSetUp } from './local-set-up';
 import { getConfigPath } from './node-directory';
 
 const LEDGER_FILE = 'router.db';

@@ -1,5 +1,5 @@
 /** The error for a directory that another node occupies. */
-import { CommandError } from '../output';
+import { CommandError } from '../base/output';
 
 /** `join` advises another `--dir`. The installer's directory is fixed, so it supplies its own remedy. */
 export class DirectoryConflict extends CommandError {

@@ -12,10 +12,10 @@ import {
 } from '@secagg/host';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { type PartyId, partyId, withoutNulls } from '@secagg/schema';
-import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../files';
-import { CommandError } from '../output';
-import { isConfigured, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
-import { type NodeChanges, type NodeSettingName } from '../service-settings';
+import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../base/files';
+import { CommandError } from '../base/output';
+import { isConfigured, isNode, readServiceSetUp, type SetUp } from './local-set-up';
+import { type NodeChanges, type NodeSettingName } from '../base/configuration-types';
 import { DirectoryConflict } from './directory-conflict';
 
 /** The default directory of `secagg start`. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { generateIdentityKey, sealIdentityKey } from '@secagg/crypto';
 import { readIdentityFile, readStoreKey, systemRandom } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
-import { isWritten, writeSecret } from '../files';
+import { isWritten, writeSecret } from '../base/files';
 
 export async function partyKey(directory: string, id: PartyId): Promise<Uint8Array> {
   const [identityFile, storeKeyFile] = ['identity.key', 'store.key'].map((name) => join(directory, name));

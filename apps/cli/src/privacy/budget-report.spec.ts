@@ -1,10 +1,13 @@
 import { type RouterNodeStatus } from '@secagg/client';
 import { findTarget } from '../../test/support/secagg';
 import { PRIVACY_FORMS } from '../terminal/forms/privacy';
-import { withRouterNode } from '../services';
+import { withRouterNode } from '../requests/clients';
 import { type BudgetReport, fetchBudget } from './budget-report';
 
-jest.mock('../services', () => ({ ...jest.requireActual<object>('../services'), withRouterNode: jest.fn() }));
+jest.mock('../requests/clients', () => ({
+  ...jest.requireActual<object>('../requests/clients'),
+  withRouterNode: jest.fn(),
+}));
 
 const ROUND_RHO = 0.0066415;
 const PRIVACY = {

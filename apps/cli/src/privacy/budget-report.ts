@@ -3,8 +3,8 @@ import { type CoordinatorClient, type RouterNodeClient, type RouterNodeStatus } 
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { sampledWindowEpsilon } from '@secagg/dp-noise/internal';
 import { SecaggError } from '@secagg/schema';
-import { clusterName } from '../authority/directory/fleet-lookup';
-import { CommandError, UsageError } from '../output';
+import { clusterName } from '../fleet-directory/fleet-lookup';
+import { CommandError, UsageError } from '../base/output';
 import { type Target } from '../target/target';
 import { type Bound, type Spending, summariseSpending } from './budget-summary';
 

@@ -1,6 +1,6 @@
 /** Explains a privacy budget to a reader who does not know how epsilons combine. */
 import { type RouterPrivacy } from '@secagg/client';
-import { pluralise } from '../output';
+import { pluralise } from '../base/output';
 import { roundUpCost } from './round-up';
 
 /** The part of a node's privacy status that a coordinator's ledger also has. */

@@ -4,7 +4,7 @@
  */
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { DEFAULT_BUDGET_EPSILON } from '../authority/policy/policy-terms';
-import { pluralise } from '../output';
+import { pluralise } from '../base/output';
 import { roundUpCost } from './round-up';
 
 interface LimitOptions {

@@ -32,7 +32,7 @@ import {
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';
-import { UsageError, pluralise } from '../output';
+import { UsageError, pluralise } from '../base/output';
 import { summariseLimit, type WindowCost } from './limit-cost';
 
 /** The options of `privacy plan`, whose help describes them. */

@@ -1,7 +1,7 @@
 /** Reads the committee's active epoch, and starts the next one. */
 import { type CallOptions, type CoordinatorClient, pause } from '@secagg/client';
 import { epochMessage } from '@secagg/schema';
-import { CommandError } from '../output';
+import { CommandError } from '../base/output';
 import { signRequest } from '../authority/signing/operator';
 import { PollRetries } from './poll-retries';
 

@@ -2,7 +2,7 @@
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { type RoundConfig, SecaggError, voteBodyMessage } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
-import { CommandError, pluralise } from '../output';
+import { CommandError, pluralise } from '../base/output';
 import { PollRetries } from './poll-retries';
 
 const POLL_INTERVAL_MS = 500;

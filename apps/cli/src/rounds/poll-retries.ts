@@ -3,7 +3,7 @@ import { backoffDelay, type CallOptions, pause, waitAfter } from '@secagg/client
 import { limitWait } from '@secagg/coordinator-api';
 import { isTlsCode } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
-import { isOutcomeUnknown } from '../failure';
+import { isOutcomeUnknown } from '../base/failure';
 
 const BACKOFF = { firstMs: 500, mostMs: 5000 };
 /** The client's own retries would ignore the end of the wait. */

@@ -19,7 +19,7 @@ import {
   WEIGHT_NOTE,
 } from '@secagg/schema/internal';
 import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
-import { alignColumns } from '../output';
+import { alignColumns } from '../base/output';
 import { readCell, RESULT_COLUMNS } from './result-columns';
 
 type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy'>;

@@ -1,6 +1,6 @@
 /** Fetches verified results in the requested format. */
 import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
-import { CommandResult, UsageError } from '../output';
+import { CommandResult, UsageError } from '../base/output';
 import { describeInvalidInput } from './invalid-inputs';
 import { describeMissingLatency } from './missing-latency';
 import { formatResultCsv } from './result-csv';

@@ -4,7 +4,7 @@ import { serveSignal } from '@secagg/coordinator-api';
 import { auditTranscript, type PublishedResult, publishedResult, roundEvidence } from '@secagg/protocol';
 import { type ClusterHash, type RoundLayout, SecaggError, type Transcript } from '@secagg/schema';
 import { addBounds, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';
-import { CommandError, UsageError } from '../output';
+import { CommandError, UsageError } from '../base/output';
 import { describeImplausible } from './implausible';
 import { describeInvalidInput, type EvidenceClient, fetchInvalidInputs, type InvalidInput } from './invalid-inputs';
 

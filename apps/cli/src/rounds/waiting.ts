@@ -2,7 +2,7 @@
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { type ClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
-import { CommandError } from '../output';
+import { CommandError } from '../base/output';
 import { PollRetries } from './poll-retries';
 
 const POLL_INTERVAL_MS = 1000;

@@ -1,7 +1,7 @@
 /** Runs the owner's command once for each case, and reports how a node would count its spans. */
 import { writeFileSync } from 'node:fs';
 import { version } from '../../package.json';
-import { CommandError, type CommandOutput, type CommandResult } from '../output';
+import { CommandError, type CommandOutput, type CommandResult } from '../base/output';
 import { ANSWER, CASES } from './cases';
 import { judgeCase, RAISE_TIME_LIMIT } from './judge-case';
 import { SDK_BYPASSED } from './remedies';

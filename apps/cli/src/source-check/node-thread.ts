@@ -5,8 +5,8 @@ import { Worker } from 'node:worker_threads';
 import { type SignalReplay, type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
 import { type SpanCount, type SpanCountRequest } from '@secagg/gateway-formats/span-count';
 import { loadSqlite } from '@secagg/journal/sqlite';
-import { requireProgram } from '../programs';
-import { deferStopSignals } from '../stop-signals';
+import { requireProgram } from '../base/executables';
+import { deferStopSignals } from '../base/stop-signals';
 
 type ProgressListener = (signals: number) => void;
 

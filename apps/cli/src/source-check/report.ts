@@ -1,6 +1,6 @@
 /** Formats the result of `check-source` as a table and as JSON. */
-import { addWarnings, alignColumns, CommandResult, ExitWithStatus, type WithWarnings } from '../output';
-import { wrap } from '../terminal/layout';
+import { addWarnings, alignColumns, CommandResult, ExitWithStatus, type WithWarnings } from '../base/output';
+import { wrap } from '../base/text-layout';
 import { CANCELLATION, type Case, TIMEOUT } from './cases';
 import { type Check } from './judge-case';
 import { chooseGeneralRemedy } from './remedies';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { needsPosix, needsProgram } from '@secagg/test-support/platform';
 import { getPort, listen } from '@secagg/test-support/ports';
-import { ExitWithStatus } from '../output';
+import { ExitWithStatus } from '../base/output';
 import { runCommand } from './run-command';
 
 const LIMIT_MS = 600_000;

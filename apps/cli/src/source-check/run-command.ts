@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { finished } from 'node:stream/promises';
 import { stripVTControlCharacters } from 'node:util';
-import { CommandError, ExitWithStatus } from '../output';
-import { STOP_SIGNALS } from '../stop-signals';
+import { CommandError, ExitWithStatus } from '../base/output';
+import { STOP_SIGNALS } from '../base/stop-signals';
 
 export interface CommandRun {
   readonly hasTimedOut: boolean;

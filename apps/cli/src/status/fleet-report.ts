@@ -8,8 +8,8 @@ import {
   listExpiredInvitees,
   listInvited,
 } from '../authority/membership/contacts';
-import { type CommandResult, pluralise } from '../output';
-import { formatCluster, listFleetProblems, listFleetRoles } from '../problems';
+import { type CommandResult, pluralise } from '../base/output';
+import { formatCluster, listFleetProblems, listFleetRoles } from './problems';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { type Target } from '../target/target';
 import { buildReport, formatProblems, formatRegressions } from './report';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { needsLinux, removeDirectory } from '@secagg/test-support/platform';
 import { recordPass } from '../authority/maintainer/pass-record';
-import { readShipped } from '../installer/layout';
+import { readShipped } from '../system/layout';
 import { checkMaintainer } from './local-units';
 
 const UNIT = 'secagg-maintainer.service';

@@ -5,7 +5,7 @@ import { type Overview } from '@secagg/client';
 import { type Condition, renderCondition } from '@secagg/conditions';
 import { backupFailed, isBackupTimerEnabled, shellQuote } from '@secagg/host';
 import { readPassRecord, RUNTIME_DIRECTORY } from '../authority/maintainer/pass-record';
-import { BACKUP_SERVICE, BACKUP_TIMER, ROLES, UNIT_DIRECTORY } from '../installer/layout';
+import { BACKUP_SERVICE, BACKUP_TIMER, ROLES, UNIT_DIRECTORY } from '../system/layout';
 import { type InstalledTarget } from '../target/selection';
 import { type Target } from '../target/target';
 import { maintainerFailing, maintainerStopped } from './conditions';

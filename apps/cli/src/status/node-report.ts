@@ -11,10 +11,10 @@ import { arrangeProblems, listAccountLines } from '@secagg/conditions';
 import { describeRoundJump } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { isStandaloneStopped } from '../node/node-directory';
-import { type CommandResult, pluralise } from '../output';
-import { listNodeProblems } from '../problems';
-import { getServiceUrl, readOwnToken, type SetUp } from '../service-set-up';
-import { listSelection, type NodeAddress, readToken, withClient } from '../services';
+import { type CommandResult, pluralise } from '../base/output';
+import { listNodeProblems } from './problems';
+import { getServiceUrl, readOwnToken, type SetUp } from '../node/local-set-up';
+import { listSelection, type NodeAddress, readToken, withClient } from '../requests/clients';
 import { type Target } from '../target/target';
 import { buildReport, formatProblems, formatRegressions } from './report';
 

@@ -1,8 +1,8 @@
 /** The parts that the status reports of all services share. */
 import { type Due, type Overview } from '@secagg/client';
 import { formatAction, getVerdict } from '@secagg/conditions';
-import { CommandResult, ExitWithStatus } from '../output';
-import { withExecutable } from '../problems';
+import { CommandResult, ExitWithStatus } from '../base/output';
+import { withExecutable } from './problems';
 import { type Target } from '../target/target';
 
 const DEGRADED = 2;

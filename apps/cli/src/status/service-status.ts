@@ -2,8 +2,8 @@
 import { type Overview, ParentClient, type ParentCohorts, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { SecaggError } from '@secagg/schema';
-import { type CommandResult, ExitWithStatus, type Output } from '../output';
-import { listSelection, readToken, withClient } from '../services';
+import { type CommandResult, ExitWithStatus, type Output } from '../base/output';
+import { listSelection, readToken, withClient } from '../requests/clients';
 import { type Target } from '../target/target';
 import { addConditions, checkLocalUnits } from './local-units';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';

@@ -1,10 +1,10 @@
 /** Detects that the default fleet directory, such as that of a trial, hides a local node of another fleet. */
 import { dirname, join, relative } from 'node:path';
 import { shellQuote } from '@secagg/host';
-import { FleetDirectory, readAuthorityKey } from '../authority/directory/fleet-directory';
-import { hasAuthority } from '../authority/directory/fleet-lookup';
+import { FleetDirectory, readAuthorityKey } from '../fleet-directory/fleet-directory';
+import { hasAuthority } from '../fleet-directory/fleet-lookup';
 import { readLocalSetUp } from '../node/node-directory';
-import { isConfigured, type SetUp } from '../service-set-up';
+import { isConfigured, type SetUp } from '../node/local-set-up';
 import {
   hasOnlyDataDirectory,
   isOwnFile,

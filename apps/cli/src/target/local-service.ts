@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type Environment, formatWithVariable } from '@secagg/host';
-import { getExecutable } from '../executable';
+import { getExecutable } from '../base/own-command';
 import {
   getConfigPath,
   isStandalone,
@@ -13,8 +13,8 @@ import {
   readNodeSettings,
   STANDALONE_DIRECTORY,
 } from '../node/node-directory';
-import { UsageError } from '../output';
-import { isConfigured, isNode, type SetUp } from '../service-set-up';
+import { UsageError } from '../base/output';
+import { isConfigured, isNode, type SetUp } from '../node/local-set-up';
 
 export interface Surroundings {
   readonly directory: string;

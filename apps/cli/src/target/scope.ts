@@ -1,6 +1,6 @@
 /** A command's scope states where the resolver looks for a target if no argument selects one. */
 import { type Words } from '../base/parameter-roles';
-import { type RoleName } from '../installer/layout';
+import { type RoleName } from '../system/layout';
 
 export type Source = 'fleet' | 'service';
 

@@ -1,6 +1,6 @@
 /** The resolver's result. Root passes it to a worker as an argument, so it is JSON, and it contains no secret. */
-import { type RoleName } from '../installer/layout';
-import { type Account } from '../installer/system/machine';
+import { type RoleName } from '../system/layout';
+import { type Account } from '../system/machine';
 
 export interface InstalledTarget {
   readonly role: RoleName;

@@ -1,6 +1,6 @@
 /** Defines how a command presents its result on a terminal. */
 import { type Target } from '../target/target';
-import { type Fields } from './layout';
+import { type Fields } from '../base/text-layout';
 
 /** A command's parsed arguments and options, and its target. */
 export interface Invocation {

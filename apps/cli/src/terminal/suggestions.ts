@@ -1,9 +1,9 @@
 /** Builds commands that the user can paste into a shell. */
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
-import { clusterName } from '../authority/directory/fleet-lookup';
-import { getExecutable } from '../executable';
-import { toFlag } from '../parse';
+import { clusterName } from '../fleet-directory/fleet-lookup';
+import { getExecutable } from '../base/own-command';
+import { toFlag } from '../base/parse';
 import { type Invocation } from './form';
 
 /** Formats a command for the current shell. */

@@ -1,7 +1,7 @@
 /** Formats a command's result for a terminal. */
-import { type CommandResult, type WithWarnings } from '../output';
+import { type CommandResult, type WithWarnings } from '../base/output';
 import { type Invocation, type Step, type TerminalForm } from './form';
-import { formatFields, wrap } from './layout';
+import { formatFields, wrap } from '../base/text-layout';
 import { nameClusterOptions } from './suggestions';
 
 const MAX_WIDTH = 120;

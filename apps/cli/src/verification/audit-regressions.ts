@@ -11,8 +11,8 @@ import {
 } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../authority/directory/fleet-directory';
-import { clusterName, type KeyFinder } from '../authority/directory/fleet-lookup';
+import { type FleetDirectory } from '../fleet-directory/fleet-directory';
+import { clusterName, type KeyFinder } from '../fleet-directory/fleet-lookup';
 import { type Verdict } from './verdict';
 
 type Client = Pick<CoordinatorClient, 'regressions' | 'transcript'>;

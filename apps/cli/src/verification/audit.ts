@@ -11,13 +11,13 @@ import {
   publishedResult,
 } from '@secagg/protocol';
 import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } from '@secagg/schema';
-import { readTree } from '../files';
-import { readAuthorityKey } from '../authority/directory/fleet-directory';
-import { clusterName, type KeyFinder } from '../authority/directory/fleet-lookup';
+import { readTree } from '../base/files';
+import { readAuthorityKey } from '../fleet-directory/fleet-directory';
+import { clusterName, type KeyFinder } from '../fleet-directory/fleet-lookup';
 import { isUrl } from '../base/parameter-roles';
-import { UsageError, pluralise } from '../output';
+import { UsageError, pluralise } from '../base/output';
 import { parseRoundUrl } from './proof-source';
-import { type Credentials } from '../services';
+import { type Credentials } from '../requests/clients';
 import { type Target } from '../target/target';
 import { describeImplausible } from '../rounds/implausible';
 import { resolveRound } from '../rounds/waiting';

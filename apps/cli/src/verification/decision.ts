@@ -2,13 +2,13 @@
 import { parseServiceUrl } from '@secagg/client';
 import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
 import { type ClusterHash, decisionProofMessage, SecaggError } from '@secagg/schema';
-import { replaceFile } from '../files';
-import { clusterName } from '../authority/directory/fleet-lookup';
+import { replaceFile } from '../base/files';
+import { clusterName } from '../fleet-directory/fleet-lookup';
 import { isUrl } from '../base/parameter-roles';
-import { UsageError, pluralise } from '../output';
-import { serviceUrl } from '../parse';
+import { UsageError, pluralise } from '../base/output';
+import { serviceUrl } from '../base/parse';
 import { readProof, parseRoundUrl } from './proof-source';
-import { type Credentials, withProofServer, withRouterNode } from '../services';
+import { type Credentials, withProofServer, withRouterNode } from '../requests/clients';
 import { type Target } from '../target/target';
 import { type Verdict } from './verdict';
 

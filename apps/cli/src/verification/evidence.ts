@@ -8,11 +8,11 @@ import {
   verifyReceiptEvidence,
 } from '@secagg/protocol';
 import { decodeCanonical, SecaggError } from '@secagg/schema';
-import { clusterName } from '../authority/directory/fleet-lookup';
-import { CommandResult, UsageError } from '../output';
-import { serviceUrl } from '../parse';
+import { clusterName } from '../fleet-directory/fleet-lookup';
+import { CommandResult, UsageError } from '../base/output';
+import { serviceUrl } from '../base/parse';
 import { readProof, splitUrl } from './proof-source';
-import { withProofServer, type Credentials } from '../services';
+import { withProofServer, type Credentials } from '../requests/clients';
 import { type Target } from '../target/target';
 import { type Verdict } from './verdict';
 import { isUrl } from '../base/parameter-roles';

@@ -4,9 +4,9 @@ import { isatty } from 'node:tty';
 import { parseServiceUrl } from '@secagg/client';
 import { type ClusterHash } from '@secagg/schema';
 import { isUrl, withRole } from '../base/parameter-roles';
-import { readBytes } from '../files';
-import { UsageError } from '../output';
-import { parseText } from '../parse';
+import { readBytes } from '../base/files';
+import { UsageError } from '../base/output';
+import { parseText } from '../base/parse';
 
 /**
  * Splits a resource URL into the service's base URL and the API path.

@@ -2,7 +2,7 @@
 import { type ParentClient } from '@secagg/client';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
-import { pluralise } from '../output';
+import { pluralise } from '../base/output';
 import { type Verdict } from './verdict';
 
 interface TotalOptions {

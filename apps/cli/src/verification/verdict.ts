@@ -1,6 +1,6 @@
 /** The result of a successful verification. A failed verification exits with status 1 instead. */
 import { SecaggError } from '@secagg/schema';
-import { CommandResult, ErrorReport } from '../output';
+import { CommandResult, ErrorReport } from '../base/output';
 
 export interface Verdict<Json = object> {
   /** The output for `--json`. */

@@ -8,7 +8,7 @@ import { findShippedProgram } from '@secagg/fixtures/programs';
 import { listBackups } from '@secagg/host';
 import { needsLinux } from '@secagg/test-support/platform';
 import { checkBackupTimer } from '../../src/doctor/backup-timer';
-import { readShipped } from '../../src/installer/layout';
+import { readShipped } from '../../src/system/layout';
 import { secagg } from '../support/secagg';
 import { createDirectory, createFleet, TestMachine, UNITS } from './test-machine';
 

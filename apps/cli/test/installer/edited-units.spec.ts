@@ -1,6 +1,6 @@
 /** Checks that an upgrade retains the effect of the operator's edits, or changes nothing. */
 import { needsLinux } from '@secagg/test-support/platform';
-import { readShipped } from '../../src/installer/layout';
+import { readShipped } from '../../src/system/layout';
 import { type UnitProcess } from './systemd-double';
 import { readReleased, TestMachine, UNITS } from './test-machine';
 

@@ -1,6 +1,6 @@
 import { readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { needsLinux } from '@secagg/test-support/platform';
-import { readShipped, ROLE_NAMES, ROLES } from '../../src/installer/layout';
+import { readShipped, ROLE_NAMES, ROLES } from '../../src/system/layout';
 import { createCertificate, createFleet, readReleased, SITE, TestMachine, UNITS } from './test-machine';
 
 const onLinux = needsLinux(describe, 'systemd');

@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { parseUneditedSite, renderSite } from '../../src/installer/coordinator/site-template';
-import { readShipped } from '../../src/installer/layout';
-import { parseVariableList, parseVariables, setVariables } from '../../src/installer/system/environment-file';
+import { readShipped } from '../../src/system/layout';
+import { parseVariableList, parseVariables, setVariables } from '../../src/system/environment-file';
 import { extractEdits } from '../../src/installer/unit-edits';
 import { readReleased, RELEASED_UNITS } from './test-machine';
 

@@ -4,7 +4,7 @@
  */
 import fs, { type Stats } from 'node:fs';
 import { join } from 'node:path';
-import { type Account } from '../../src/installer/system/machine';
+import { type Account } from '../../src/system/machine';
 
 export const ROOT: Account = { uid: 0, gid: 0 };
 /** Linux's flag for a descriptor that only identifies a file. */

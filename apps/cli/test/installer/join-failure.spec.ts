@@ -7,7 +7,7 @@ import { SecaggError } from '@secagg/schema';
 import { TakenNameError } from '../../src/joining/rejoin';
 import { toJoinFailure } from '../../src/installer/node/join-failure';
 import { DirectoryConflict } from '../../src/node/directory-conflict';
-import { withCoordinator } from '../../src/services';
+import { withCoordinator } from '../../src/requests/clients';
 import { createCertificate } from './test-machine';
 
 needsLinux(describe, 'systemd')('when TLS fails', () => {

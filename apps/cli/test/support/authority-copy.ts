@@ -6,8 +6,8 @@ import { identityPublicKey } from '@secagg/crypto';
 import { askToEnrol, type FleetDocuments, hex, verifyFleet } from '@secagg/protocol';
 import { type EnrolmentRequest, type PartyId, rosterMessage } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
-import { FleetDirectory } from '../../src/authority/directory/fleet-directory';
-import { readOnlineKeySerial, revokeOnlineSerial } from '../../src/authority/directory/revocations';
+import { FleetDirectory } from '../../src/fleet-directory/fleet-directory';
+import { readOnlineKeySerial, revokeOnlineSerial } from '../../src/fleet-directory/revocations';
 import { runPass } from '../../src/authority/maintainer/pass';
 import { classifyRequests, issueAll } from '../../src/authority/membership/approve';
 import { signRenewals } from '../../src/authority/membership/certificates';
@@ -17,7 +17,7 @@ import { mergePublished } from '../../src/authority/publishing/published-fleet';
 import { signNextRoster } from '../../src/authority/signing/documents';
 import { lend } from '../../src/authority/signing/online-key';
 import { completeRoster } from '../../src/authority/signing/renewals';
-import { readSecret } from '../../src/files';
+import { readSecret } from '../../src/base/files';
 import { json } from './secagg';
 
 export interface Applicant {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
-import { FleetDirectory } from '../../src/authority/directory/fleet-directory';
+import { FleetDirectory } from '../../src/fleet-directory/fleet-directory';
 import { json, secagg } from './secagg';
 
 export function useOfflineFleets() {

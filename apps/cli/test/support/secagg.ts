@@ -1,5 +1,5 @@
 /** Runs the CLI in this process. */
-import { getLocalHost } from '../../src/installed/services';
+import { getLocalHost } from '../../src/system/installed-services';
 import { createProgram, runCli } from '../../src/program';
 import { CommandLine } from '../../src/target/command-line';
 import { resolveTargets } from '../../src/target/resolve';

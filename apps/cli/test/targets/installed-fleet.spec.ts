@@ -4,12 +4,12 @@ import { createServer } from 'node:http';
 import { fleetDocumentsMessage } from '@secagg/schema';
 import { needsLinux } from '@secagg/test-support/platform';
 import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
-import { FleetDirectory } from '../../src/authority/directory/fleet-directory';
-import { listServices } from '../../src/installed/services';
+import { FleetDirectory } from '../../src/fleet-directory/fleet-directory';
+import { listServices } from '../../src/system/installed-services';
 import { createProgram, runCli } from '../../src/program';
 import { CommandLine } from '../../src/target/command-line';
 import { resolveTargets } from '../../src/target/resolve';
-import { TestHost } from '../installed/test-host';
+import { TestHost } from './test-host';
 import { json } from '../support/secagg';
 
 const COPY_WARNING = 'is a copy of the installed fleet, so secagg-maintainer.service will not see this change';

@@ -11,10 +11,10 @@ import { dirname, resolve } from 'node:path';
 import * as sqlite from '@secagg/journal/sqlite';
 // eslint-disable-next-line @nx/enforce-module-boundaries -- Every client sends its requests through this private class.
 import { Transport } from '../../../../libs/internal/coordinator-api/src/http/transport';
-import { dispatch } from '../../src/installed/dispatch';
+import { dispatch } from '../../src/change-of-user/dispatch';
 import { runCli } from '../../src/program';
 import { type RunContext } from '../../src/run';
-import { TestHost, type Unit, USERS } from '../installed/test-host';
+import { TestHost, type Unit, USERS } from './test-host';
 import { json } from '../support/secagg';
 
 const ACCOUNTS: Readonly<Record<string, number>> = { ...USERS, root: 0, alice: 1000 };

@@ -1,10 +1,10 @@
 /** Changes one cluster's catalogue, measures, vector or schedule. */
 import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, type ClusterHash } from '@secagg/schema';
 import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
-import { checkAuthority } from '../directory/authority-key';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { clusterName, onlyCluster } from '../directory/fleet-lookup';
-import { CommandError, type CommandResult, type Output, UsageError, type WithWarnings } from '../../output';
+import { checkAuthority } from '../../fleet-directory/authority-key';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { clusterName, onlyCluster } from '../../fleet-directory/fleet-lookup';
+import { CommandError, type CommandResult, type Output, UsageError, type WithWarnings } from '../../base/output';
 import { type CatalogueNames, type ChangedNames, publishNames } from './signed-names';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
@@ -13,7 +13,7 @@ import { warnAboutRefill } from '../policy/policy-warnings';
 import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from '../policy/vector-advice';
 import { createVectorSettings, type VectorOptions } from '../policy/vector-options';
 import { type ConfiguredCluster, apply, type ClusterOptions } from './configuration';
-import { type ClusterChanges } from '../../service-settings';
+import { type ClusterChanges } from '../../base/configuration-types';
 
 type ChangeOptions = ClusterOptions & { readonly cluster?: ClusterHash };
 

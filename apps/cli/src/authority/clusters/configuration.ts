@@ -3,16 +3,16 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
-import { describeFailure, isOutcomeUnknown } from '../../failure';
+import { describeFailure, isOutcomeUnknown } from '../../base/failure';
 import { withRole } from '../../base/parameter-roles';
-import { parseText } from '../../parse';
-import { jsonText, readJson, withFileLock } from '../../files';
-import { coordinatorUrl, findOperatorDirectory } from '../directory/fleet-lookup';
-import { coordinatorOption, fleetDir, operatorOption } from '../directory/fleet-options';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { getPlannedUnits } from '../directory/local-plan';
-import { CommandError, type Output, type Command } from '../../output';
-import { withCoordinator } from '../../services';
+import { parseText } from '../../base/parse';
+import { jsonText, readJson, withFileLock } from '../../base/files';
+import { coordinatorUrl, findOperatorDirectory } from '../../fleet-directory/fleet-lookup';
+import { coordinatorOption, fleetDir, operatorOption } from '../../fleet-directory/fleet-options';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { getPlannedUnits } from '../../fleet-directory/local-plan';
+import { CommandError, type Output, type Command } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
 import { formatRoundEpsilon } from '../policy/owners/describe';
 import { warnAboutClosedPairs, warnAboutLowCap } from '../signing/pair-minimum';
 import { checkPlanChanges, findSignedCluster, type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
@@ -20,7 +20,7 @@ import { signRequest } from '../signing/operator';
 import { listCountedRouters } from '../signing/period-minimum';
 import { checkServed, warnAboutUnconfirmed } from './served-catalogue';
 import { type VectorSettings } from '../policy/vector-options';
-import { type ClusterChanges } from '../../service-settings';
+import { type ClusterChanges } from '../../base/configuration-types';
 
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
 export interface ConfiguredCluster extends Omit<ClusterChanges, 'trigger'>, Pick<VectorSettings, 'trigger'> {

@@ -3,7 +3,7 @@ import { planPairMinimum } from '@secagg/protocol/internal';
 import { ASSUMED_DAILY_REQUESTS } from '@secagg/regressions';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
-import { pluralise } from '../../output';
+import { pluralise } from '../../base/output';
 
 /** By default, a quiet fleet lengthens its period up to these limits (docs/reference/rounds.md, "Quiet fleets"). */
 const MAX_INTERVALS = 4;

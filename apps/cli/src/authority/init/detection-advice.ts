@@ -11,7 +11,7 @@ import {
 import { buildSignedFields } from '@secagg/schema/internal';
 import { type SignalSettings } from '../policy/vector-options';
 import { FIRST_FIELDS, MAX_PARTICIPANTS, planSignalCost, type RoundCost } from '../policy/first-plan';
-import { UsageError } from '../../output';
+import { UsageError } from '../../base/output';
 import { explainEncryptedPairs } from './assumed-traffic';
 
 const getIntervalMs = (content: SignalSettings): number => content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;

@@ -3,12 +3,12 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DAY_MS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../signing/documents';
-import { jsonText, writeSecret } from '../../files';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { jsonText, writeSecret } from '../../base/files';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { chooseRetentionDays } from '../policy/owners/capacity';
 import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
 import { type FleetDraft } from './fleet-draft';
-import { type CoordinatorConfiguration } from '../../service-settings';
+import { type CoordinatorConfiguration } from '../../base/configuration-types';
 
 export const LOOPBACK_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '[::1]'];
 

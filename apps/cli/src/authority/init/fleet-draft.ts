@@ -3,7 +3,7 @@ import { systemRandom } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol';
 import { DEFAULT_ROUND_PLAN, type PartyId } from '@secagg/schema';
 import { findConflict, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
-import { UsageError } from '../../output';
+import { UsageError } from '../../base/output';
 import { checkDecay } from '../policy/decay-option';
 import { type RoundCost } from '../policy/first-plan';
 import { chooseFirstWatch, listWatchKeys } from '../policy/fleet-watch';
@@ -21,7 +21,7 @@ import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
 import { chooseNodeDefaults } from './node-defaults';
 import { warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
 import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas, chooseScoreLimit } from './owner-defaults';
-import { type ClusterConfiguration } from '../../service-settings';
+import { type ClusterConfiguration } from '../../base/configuration-types';
 
 /** A cluster aggregates either the reward signals of model–task pairs, or vectors. */
 type Content = SignalSettings | VectorSettings;

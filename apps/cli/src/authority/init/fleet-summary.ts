@@ -1,6 +1,6 @@
 /** Describes a new fleet in the output of `fleet init`. */
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { addWarnings, UsageError } from '../../output';
+import { addWarnings, UsageError } from '../../base/output';
 import { warnAboutNames } from '../policy/catalogue-names';
 import { describeDecay } from '../policy/decay-option';
 import { MAX_PARTICIPANTS, warnAboutEpsilon, warnAboutInterval } from '../policy/first-plan';

@@ -7,8 +7,8 @@
  * 3. Write the authority's key, the policy, the coordinator's configuration and the invitations.
  */
 import { partyId } from '@secagg/schema';
-import { makeDirectory, readSecret } from '../../files';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { makeDirectory, readSecret } from '../../base/files';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { issueInvitations, locateInvitations } from '../membership/invitations';
 import { type SavedPolicy, savePolicy } from '../policy/next-policy';
 import { addCoordinator } from './first-coordinator';

@@ -1,17 +1,17 @@
 /** The options that `fleet init` and `fleet up` share. */
 import { type OptionsOf } from '@secagg/host';
 import { DEFAULT_TASKS } from '@secagg/schema';
-import { type Command } from '../../output';
+import { type Command } from '../../base/output';
 import { parseNodeNames } from './node-defaults';
 import { maxScoresPerPairOption, ownersOption, quotasOption } from '../policy/owners/options';
-import { collect, nameList, groupedCount, serviceUrl } from '../../parse';
+import { collect, nameList, groupedCount, serviceUrl } from '../../base/parse';
 import { addSignedTermOptions } from '../policy/signed-terms/options';
 import { fleetJudgeOption } from '../policy/fleet-watch';
 import { parseDecay } from '../policy/decay-option';
 import { addPolicyOptions } from '../policy/policy-options';
 import { addVectorOptions } from '../policy/vector-options';
 import { readersOption } from '../policy/signed-terms/readers';
-import { fleetDir } from '../directory/fleet-options';
+import { fleetDir } from '../../fleet-directory/fleet-options';
 import { withRole } from '../../base/parameter-roles';
 
 export const addInitOptions = <Result>(base: Command<Result>) =>

@@ -9,8 +9,8 @@ import {
 } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { type PolicyOptions } from '../policy/policy-options';
-import { UsageError } from '../../output';
-import { collect, wordList } from '../../parse';
+import { UsageError } from '../../base/output';
+import { collect, wordList } from '../../base/parse';
 import { type Invitee, parsePartyName } from '../membership/invitations';
 
 const RESERVED_NAMES = ['coordinator', 'operator'];

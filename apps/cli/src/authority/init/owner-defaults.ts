@@ -7,7 +7,7 @@ import {
   recommendTerms,
 } from '@secagg/protocol/internal';
 import { countListedPairs, GENERAL_TASK } from '@secagg/schema/internal';
-import { UsageError } from '../../output';
+import { UsageError } from '../../base/output';
 import { type NextPolicy } from '../policy/next-policy';
 import { hasPairs } from '../policy/owners/capacity';
 import { explainOversizedQuotas } from '../policy/owners/quotas';

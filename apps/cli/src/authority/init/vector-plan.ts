@@ -12,7 +12,7 @@ import {
   warnAboutSuites,
 } from '../policy/vector-advice';
 import { type VectorSettings } from '../policy/vector-options';
-import { pluralise, type WithWarnings } from '../../output';
+import { pluralise, type WithWarnings } from '../../base/output';
 
 /** The default of a node's `maxRoundRho`. */
 const NODE_MAX_ROUND_RHO = 0.1;

@@ -15,9 +15,9 @@ import {
 import { DAY_MS } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { json } from '../../../test/support/secagg';
-import { readSecret } from '../../files';
+import { readSecret } from '../../base/files';
 import { locateOwnInvitation, readInvitationFile } from '../../invitation-format/invitation-file';
-import { FleetDirectory } from '../directory/fleet-directory';
+import { FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { issueInvitations } from '../membership/invitations';
 import { signNextRoster } from '../signing/documents';
 import { runPass } from './pass';

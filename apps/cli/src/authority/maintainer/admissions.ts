@@ -8,11 +8,11 @@
  */
 import { renewsAt } from '@secagg/protocol';
 import { type Certificate, SecaggError } from '@secagg/schema';
-import { type RelayedRequest } from '../directory/offline-transfer';
+import { type RelayedRequest } from '../../fleet-directory/offline-transfer';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { classifyRequests, issueAll } from '../membership/approve';
 import { getInvitationState } from '../membership/invitations';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { deferAdmissions, type LatestResults } from './deferrals';
 
 const CERTIFICATE_DAYS = 365;

@@ -5,7 +5,7 @@ import { type CoordinatorClient } from '@secagg/client';
 import { type Invitation } from '@secagg/schema';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { json } from '../../../test/support/secagg';
-import { FleetDirectory } from '../directory/fleet-directory';
+import { FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { deferAdmissions, fetchLatestResults } from './deferrals';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));

@@ -1,13 +1,13 @@
 /** Runs the maintainer's passes and reports their events. */
 import { pause } from '@secagg/client';
 import { escapeControls } from '@secagg/host';
-import { describeFailure } from '../../failure';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { coordinatorUrl } from '../directory/fleet-lookup';
+import { describeFailure } from '../../base/failure';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
 import { runPass } from './pass';
 import { recordPass } from './pass-record';
-import { type Output } from '../../output';
-import { withCoordinator } from '../../services';
+import { type Output } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
 
 const POLL_INTERVAL_MS = 5000;
 export const EXPIRY_WARNING =

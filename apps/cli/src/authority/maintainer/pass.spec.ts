@@ -9,9 +9,9 @@ import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { enrolmentRequestMessage, rosterMessage } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { json } from '../../../test/support/secagg';
-import { readJson } from '../../files';
+import { readJson } from '../../base/files';
 import { locateOwnInvitation, readInvitationFile } from '../../invitation-format/invitation-file';
-import { FleetDirectory } from '../directory/fleet-directory';
+import { FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { runPass } from './pass';
 import { readStatement } from '../signing/renewals';
 

@@ -23,12 +23,12 @@ import {
 } from '@secagg/schema';
 import { predates } from '@secagg/protocol/internal';
 import { certify, changePolicy } from '../signing/documents';
-import { type FleetDirectory, readCertificate } from '../directory/fleet-directory';
-import { CommandError } from '../../output';
+import { type FleetDirectory, readCertificate } from '../../fleet-directory/fleet-directory';
+import { CommandError } from '../../base/output';
 import { getInvitationState } from './invitations';
-import { completeRevocations } from '../directory/revocations';
-import { readRevocations } from '../directory/revocation-history';
-import { type RelayedRequest } from '../directory/offline-transfer';
+import { completeRevocations } from '../../fleet-directory/revocations';
+import { readRevocations } from '../../fleet-directory/revocation-history';
+import { type RelayedRequest } from '../../fleet-directory/offline-transfer';
 
 export interface PendingEnrolment extends VerifiedEnrolment {
   readonly id: PartyId;

@@ -3,9 +3,9 @@ import { formatSuggestion } from '@secagg/host';
 import { type Role } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { certify, changePolicy, listUnrevoked, signNextRoster } from '../signing/documents';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { CommandError } from '../../output';
-import { completeRevocations } from '../directory/revocations';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { CommandError } from '../../base/output';
+import { completeRevocations } from '../../fleet-directory/revocations';
 
 interface IssueOptions {
   readonly dir: FleetDirectory;

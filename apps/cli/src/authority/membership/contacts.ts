@@ -1,7 +1,7 @@
 /** Shows the operator which nodes are running, and which have yet to join. */
 import { type Overview } from '@secagg/client';
 import { listOpenInvitations } from './invitations';
-import { type FleetRecord } from '../directory/fleet-record';
+import { type FleetRecord } from '../../fleet-directory/fleet-record';
 
 type Contact = NonNullable<Overview['contacts']>[number];
 

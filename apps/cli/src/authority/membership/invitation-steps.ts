@@ -2,14 +2,14 @@
 import { accessSync, constants } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol';
-import { checkAuthority } from '../directory/authority-key';
+import { checkAuthority } from '../../fleet-directory/authority-key';
 import { issueInvitations, parsePartyName, locateInvitations } from './invitations';
 import { warnAboutMembership } from './membership';
-import { coordinatorUrl, onlyCluster, findOperatorDirectory } from '../directory/fleet-lookup';
-import { addWarnings, UsageError } from '../../output';
+import { coordinatorUrl, onlyCluster, findOperatorDirectory } from '../../fleet-directory/fleet-lookup';
+import { addWarnings, UsageError } from '../../base/output';
 import { asOperator } from '../signing/operator';
 import { assignRoles, warnAboutCertified } from './invitees';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type ClusterHash } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 

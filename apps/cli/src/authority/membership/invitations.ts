@@ -12,13 +12,13 @@ import {
   partyId,
 } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
-import { ignoreSecretsInGit } from '../../files';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { type FleetRecord, type InvitationRecord } from '../directory/fleet-record';
-import { clusterName } from '../directory/fleet-lookup';
-import { UsageError } from '../../output';
-import { completeRevocations } from '../directory/revocations';
-import { describePredecessor } from '../directory/spending-history';
+import { ignoreSecretsInGit } from '../../base/files';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { type FleetRecord, type InvitationRecord } from '../../fleet-directory/fleet-record';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
+import { UsageError } from '../../base/output';
+import { completeRevocations } from '../../fleet-directory/revocations';
+import { describePredecessor } from '../../fleet-directory/spending-history';
 import {
   INVITATION_FILE,
   updateInvitationFile,

@@ -3,7 +3,7 @@ import { isClusterMember } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
 import { listUnrevoked } from '../signing/documents';
 import { type Invitee } from './invitations';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 
 /** In a fleet that was created with `--nodes`, a candidate outside the cluster's members serves only on the committee. */
 export function assignRoles(

@@ -13,8 +13,8 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { type FleetRecord } from '../directory/fleet-record';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { type FleetRecord } from '../../fleet-directory/fleet-record';
 
 /** Documents that expire within this time are flagged. */
 const SOON_MS = 14 * DAY_MS;

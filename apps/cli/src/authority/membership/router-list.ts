@@ -3,11 +3,11 @@ import { type Overview as CoordinatorOverview } from '@secagg/client';
 import { describeContact, describeExpiredInvitee, listExpiredInvitees, listInvited } from './contacts';
 import { type ClassifiedRequests, classifyRequests } from './approve';
 import { describeRequest, fetchRequests, formatProblem, warnAboutForeign } from './approval-steps';
-import { coordinatorUrl } from '../directory/fleet-lookup';
-import { addWarnings, CommandResult, type WithWarnings } from '../../output';
-import { withCoordinator } from '../../services';
+import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
+import { addWarnings, CommandResult, type WithWarnings } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
 import { fleetOverview, formatCertificate, type Overview } from './overview';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 
 export interface RouterList extends WithWarnings {
   readonly waiting: readonly (ReturnType<typeof describeRequest> & { readonly kind: string })[];

@@ -9,10 +9,10 @@
  */
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterPolicy, type FleetPolicy, policyMessage } from '@secagg/schema';
-import { addWarnings, UsageError } from '../../output';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { type FleetRecord } from '../directory/fleet-record';
-import { clusterName } from '../directory/fleet-lookup';
+import { addWarnings, UsageError } from '../../base/output';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { type FleetRecord } from '../../fleet-directory/fleet-record';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { completeRoster } from '../signing/renewals';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
 import { listCountedRouters } from '../signing/period-minimum';

@@ -5,9 +5,9 @@
  * releases from the coordinator, and stops if any may be too old. With `--owners`, it also requests the coordinator's
  * plan, whose models, tasks and cost it signs. It then signs and publishes the policy.
  */
-import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../output';
-import { withCoordinator } from '../../services';
-import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
+import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
+import { clusterName, coordinatorUrl, onlyCluster } from '../../fleet-directory/fleet-lookup';
 import { signAndPublish } from '../publishing/publish';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
 import { describeOldNodes, type RequiredRelease } from './old-nodes';

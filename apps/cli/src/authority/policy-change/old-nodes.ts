@@ -1,6 +1,6 @@
 /** Finds the nodes whose release may be too old for the terms that a command is about to sign. */
 import { type CoordinatorClient, type Overview } from '@secagg/client';
-import { CommandError } from '../../output';
+import { CommandError } from '../../base/output';
 
 /** For each release, the field of the coordinator's overview that lists the nodes that may be older. */
 const OLD_NODES_FIELD = {

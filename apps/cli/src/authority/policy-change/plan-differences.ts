@@ -1,6 +1,6 @@
 /** Compares the terms that `fleet upgrade --owners` gets from the coordinator with the fleet directory's plan. */
 import { DEFAULT_TASKS, splitSignalKey } from '@secagg/schema';
-import { getPlannedUnits } from '../directory/local-plan';
+import { getPlannedUnits } from '../../fleet-directory/local-plan';
 import { type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
 import { formatRoundEpsilon } from '../policy/owners/describe';
 import { type CatalogueNames } from '../clusters/signed-names';

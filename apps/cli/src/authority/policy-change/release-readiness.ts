@@ -7,10 +7,10 @@
  */
 import { type Overview } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
-import { CommandError } from '../../output';
-import { withCoordinator } from '../../services';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { coordinatorUrl } from '../directory/fleet-lookup';
+import { CommandError } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
 import { type PolicyChangeOptions } from './change-policy';
 import { listOldNodes, type RequiredRelease } from './old-nodes';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';

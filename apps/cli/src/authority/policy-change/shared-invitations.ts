@@ -5,9 +5,9 @@
  * owner who had the shared file could join under another node's name, and so gain a second committee seat.
  */
 import { type Owners } from '@secagg/protocol/internal';
-import { isWritten } from '../../files';
+import { isWritten } from '../../base/files';
 import { INVITATION_FILE, locateOwnInvitation, readInvitationFile } from '../../invitation-format/invitation-file';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { listOpenInvitations } from '../membership/invitations';
 
 /** @param owners the new value of `--owners`, which the directory has not recorded yet */

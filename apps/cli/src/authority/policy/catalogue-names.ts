@@ -2,7 +2,7 @@
 import { formatSuggestion, lookAlike } from '@secagg/host';
 import { DEFAULT_TASKS, MAX_LAYOUT_KEYS, signalKeySchema } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
-import { CommandError, UsageError } from '../../output';
+import { CommandError, UsageError } from '../../base/output';
 
 export type NameKind = 'model' | 'task';
 

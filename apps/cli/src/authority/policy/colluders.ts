@@ -8,7 +8,7 @@
  */
 import { type ClusterTerms, corruptCandidates } from '@secagg/protocol';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
-import { CommandError, pluralise } from '../../output';
+import { CommandError, pluralise } from '../../base/output';
 
 export type Committee = Pick<FleetPolicy['committee'], 'candidates' | 'size' | 'threshold'>;
 

@@ -4,7 +4,7 @@ import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { createDecayAllocation } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { InvalidArgumentError } from 'commander';
-import { UsageError } from '../../output';
+import { UsageError } from '../../base/output';
 import { type PolicyOptions } from './policy-options';
 
 /** Parses `0.02`, `2%` or `1/50`, and rounds the fraction to millionths. */

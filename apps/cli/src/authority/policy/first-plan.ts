@@ -17,8 +17,8 @@ import {
 import { clamp, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
-import { pluralise } from '../../output';
-import { type ClusterChanges, type ClusterConfiguration } from '../../service-settings';
+import { pluralise } from '../../base/output';
+import { type ClusterChanges, type ClusterConfiguration } from '../../base/configuration-types';
 
 /** The largest fleet for which `fleet init` estimates the detectable loss. */
 export const MAX_PARTICIPANTS = 1000;

@@ -5,10 +5,10 @@
 import { lookAlike } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
-import { oneModel } from '../../parse';
-import { UsageError } from '../../output';
+import { oneModel } from '../../base/parse';
+import { UsageError } from '../../base/output';
 import { rejectConflicts } from './signed-terms/conflicts';
-import { type ClusterConfiguration, type IntervalTrigger } from '../../service-settings';
+import { type ClusterConfiguration, type IntervalTrigger } from '../../base/configuration-types';
 
 export type WatchSettings = NonNullable<ClusterConfiguration['watch']>;
 

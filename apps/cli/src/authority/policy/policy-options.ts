@@ -1,6 +1,6 @@
 /** Declares the command-line options for the fleet policy. policy-terms.ts applies them. */
 import { type OptionsOf } from '@secagg/host';
-import { type Command } from '../../output';
+import { type Command } from '../../base/output';
 import {
   choiceList,
   wordList,
@@ -12,7 +12,7 @@ import {
   oneOf,
   positive,
   positiveCount,
-} from '../../parse';
+} from '../../base/parse';
 
 const parseMinParticipants = (text: string): number | 'all' =>
   text.trim().toLowerCase() === 'all' ? 'all' : positiveCount(text);

@@ -11,7 +11,7 @@ import { type ClusterTerms, clusterTerms, corruptCandidates, type PolicyTerms, p
 import { HONEST_BY_DEFAULT } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { DAY_MS, getModes, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
-import { UsageError } from '../../output';
+import { UsageError } from '../../base/output';
 import { type Committee, countOtherColluders, withColluders } from './colluders';
 import { type PolicyOptions } from './policy-options';
 import { rejectConflicts } from './signed-terms/conflicts';

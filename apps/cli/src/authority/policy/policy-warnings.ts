@@ -1,7 +1,7 @@
 /** Warns about terms of a cluster that are allowed, but rarely intended. */
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
-import { pluralise } from '../../output';
+import { pluralise } from '../../base/output';
 import { countOtherColluders } from './colluders';
 import { warnAboutConflicts } from './signed-terms/conflicts';
 

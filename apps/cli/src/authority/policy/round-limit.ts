@@ -1,7 +1,7 @@
 /** Warns if a cluster has more routers than its rounds can include. */
 import { type ClusterPolicy } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { clusterName } from '../directory/fleet-lookup';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { listWatchKeys } from './fleet-watch';
 import { findCapacityProblem, hasPairs, type SizeTerms } from './owners/capacity';
 import { findLocalPlan } from './signed-terms/configured-terms';

@@ -7,7 +7,7 @@ import { type PolicyTerms } from '@secagg/protocol';
 import { findSamplingObstacle, getNoiseUnits } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_VERSION, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
-import { UsageError } from '../../output';
+import { UsageError } from '../../base/output';
 
 const DELTA_INVERSE = 1_000_000;
 /** The scored answers per day, across the fleet, from which routing clearly gains. */

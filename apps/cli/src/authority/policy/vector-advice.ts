@@ -4,7 +4,7 @@ import { isCheaperThanPad } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type VectorSettings } from './vector-options';
-import { pluralise } from '../../output';
+import { pluralise } from '../../base/output';
 
 /** These values are the default of a node's `prepareMs` and its allowance per element. */
 const NODE_PREPARE_MS = 2000;

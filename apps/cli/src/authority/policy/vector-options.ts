@@ -6,8 +6,8 @@
 import { type OptionsOf } from '@secagg/host';
 import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
 import { MAX_EXAMPLES } from '@secagg/schema/internal';
-import { UsageError, type Command } from '../../output';
-import { positive, positiveCount } from '../../parse';
+import { UsageError, type Command } from '../../base/output';
+import { positive, positiveCount } from '../../base/parse';
 import { rejectConflicts } from './signed-terms/conflicts';
 import { DAILY_TRIGGER, type WatchSettings } from './fleet-watch';
 import { checkCatalogue } from './catalogue-names';
@@ -16,7 +16,7 @@ import {
   type ClusterConfiguration,
   type IntervalTrigger,
   type Trigger,
-} from '../../service-settings';
+} from '../../base/configuration-types';
 
 const DEFAULT_MAX_EXAMPLES = 10_000;
 const MAX_PARTICIPANTS = 1_000_000;

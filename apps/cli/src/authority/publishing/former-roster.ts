@@ -4,10 +4,10 @@
  */
 import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol';
 import { type HandOver, handOverMessage, rosterMessage, SecaggError, unlessRefused } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { isOutcomeUnknown } from '../../failure';
-import { CommandError } from '../../output';
-import { withCoordinator } from '../../services';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { isOutcomeUnknown } from '../../base/failure';
+import { CommandError } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
 import { type Warn } from './merge-parties';
 import { listLosses } from './roster-losses';
 

@@ -7,14 +7,19 @@
 import { existsSync } from 'node:fs';
 import { type FleetView, hex, sameBytes, sameDocument } from '@secagg/protocol';
 import { type Certificate, certificateMessage, type PartyId, rosterMessage, type Signed } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import {
   addRevoked,
   readRevocations,
   type RevocationHistory,
   updateRevocations,
-} from '../directory/revocation-history';
-import { completeRevocations, followsRevocation, readOnlineKeySerial, readParties } from '../directory/revocations';
+} from '../../fleet-directory/revocation-history';
+import {
+  completeRevocations,
+  followsRevocation,
+  readOnlineKeySerial,
+  readParties,
+} from '../../fleet-directory/revocations';
 import { completeSerialMove, isUnknownTo, reissueTakenSerials, skipPublishedSerials } from './serial-collisions';
 
 export type Warn = (text: string) => void;

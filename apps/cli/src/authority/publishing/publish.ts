@@ -3,13 +3,13 @@ import { readCoordinatorTrust } from '@secagg/host';
 import { CoordinatorClient, parseServiceUrl, RouterNodeClient } from '@secagg/client';
 import { type FleetDocuments, type FleetView } from '@secagg/protocol';
 import { type FreshnessProof, rosterMessage, SecaggError } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { coordinatorUrl } from '../directory/fleet-lookup';
-import { addWarnings, CommandResult, CommandError, UsageError } from '../../output';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
+import { addWarnings, CommandResult, CommandError, UsageError } from '../../base/output';
 import { checkFormerRosters } from './former-roster';
 import { isBehind, fetchPublishedFleet, mergePublished } from './published-fleet';
 import { type Warn } from './merge-parties';
-import { withClient, readToken } from '../../services';
+import { withClient, readToken } from '../../requests/clients';
 
 /** Maps each URL to `taken` or an error message. */
 type Outcomes = Readonly<Record<string, string>>;

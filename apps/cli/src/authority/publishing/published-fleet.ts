@@ -7,14 +7,14 @@ import { type FleetView, sameBytes, sameDocument, verifyFleet } from '@secagg/pr
 import { certificateMessage, policyMessage, rosterMessage, SecaggError, type Signed } from '@secagg/schema';
 import { listUnrevoked } from '../signing/documents';
 import { completeRoster, renewRoster } from '../signing/renewals';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { readRevocations } from '../directory/revocation-history';
-import { recordRoster } from '../directory/spending-history';
-import { completeRevocations, readParties } from '../directory/revocations';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { readRevocations } from '../../fleet-directory/revocation-history';
+import { recordRoster } from '../../fleet-directory/spending-history';
+import { completeRevocations, readParties } from '../../fleet-directory/revocations';
 import { mergeParties, type Warn } from './merge-parties';
 import { completeSerialMove } from './serial-collisions';
-import { CommandError } from '../../output';
-import { withCoordinator } from '../../services';
+import { CommandError } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
 
 /**
  * Fetches the coordinator's documents. Returns undefined if the coordinator is unreachable or the documents do not

@@ -1,8 +1,8 @@
 /** Reports what the operator must still do before rounds can run under a policy that a coordinator has accepted. */
 import { SecaggError } from '@secagg/schema';
-import { withCoordinator } from '../../services';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { withClusterNames } from '../directory/fleet-lookup';
+import { withCoordinator } from '../../requests/clients';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { withClusterNames } from '../../fleet-directory/fleet-lookup';
 
 /** The problems that a new policy can cause, and that `secagg fleet policy` does not predict. */
 const REASONS = ['plan_conflict', 'not_planned', 'budget_exhausted', 'too_few_candidates'];

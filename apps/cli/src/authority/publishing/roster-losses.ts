@@ -5,9 +5,9 @@
 import { existsSync } from 'node:fs';
 import { type FleetView, sameBytes } from '@secagg/protocol';
 import { type Certificate } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { readRevocations, type Revocation } from '../directory/revocation-history';
-import { followsRevocation } from '../directory/revocations';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { readRevocations, type Revocation } from '../../fleet-directory/revocation-history';
+import { followsRevocation } from '../../fleet-directory/revocations';
 
 interface Comparison {
   readonly next: FleetView;

@@ -2,14 +2,14 @@
 import { type FleetView } from '@secagg/protocol';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type Certificate } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { normaliseSerials } from '../directory/own-record';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { normaliseSerials } from '../../fleet-directory/own-record';
 import {
   addRevoked,
   readRevocations,
   type RevocationHistory,
   updateRevocations,
-} from '../directory/revocation-history';
+} from '../../fleet-directory/revocation-history';
 
 /** Advances the directory's counter beyond every serial number that the published roster lists or revokes. */
 export function skipPublishedSerials(directory: FleetDirectory, { certificates, revoked }: FleetView): void {

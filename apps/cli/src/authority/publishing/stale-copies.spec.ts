@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AuthorityCopy } from '../../../test/support/authority-copy';
-import { importSigned, readSigned, writeSigned } from '../directory/offline-transfer';
+import { importSigned, readSigned, writeSigned } from '../../fleet-directory/offline-transfer';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
 let original: AuthorityCopy;

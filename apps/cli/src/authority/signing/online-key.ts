@@ -5,9 +5,9 @@ import { hex, lendFreshnessKey, sameBytes, signFreshnessWithKey } from '@secagg/
 import { freshnessKeyMessage, rosterMessage, type Signed } from '@secagg/schema';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { getStatementLifetime, writeStatement } from './documents';
-import { readSecret, replaceSecret } from '../../files';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { CommandError } from '../../output';
+import { readSecret, replaceSecret } from '../../base/files';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { CommandError } from '../../base/output';
 
 /** An online key in a command's output. */
 export interface OnlineKeySummary {

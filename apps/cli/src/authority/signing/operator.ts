@@ -4,8 +4,8 @@ import { identityPublicKey, wipe } from '@secagg/crypto';
 import { readIdentityFile, systemRandom, takeStoreKey, wipeStoreKey } from '@secagg/host';
 import { type Identity, sameBytes, signDocument } from '@secagg/protocol';
 import { type ClusterHash, operatorRequestMessage, type RoundOverrides, type Signed } from '@secagg/schema';
-import { readCertificate } from '../directory/fleet-directory';
-import { cliSettings } from '../../settings';
+import { readCertificate } from '../../fleet-directory/fleet-directory';
+import { cliSettings } from '../../base/cli-settings';
 
 type Action =
   | { readonly action: 'start-epoch' | 'reload' | 'log-in' }

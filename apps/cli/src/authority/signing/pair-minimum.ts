@@ -11,10 +11,10 @@ import { isClusterMember, type PolicyTerms } from '@secagg/protocol';
 import { planPairMinimum, recommendRoutersPerPair } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MAX_REQUESTS_PER_PAIR } from '@secagg/schema/internal';
-import { pluralise } from '../../output';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { clusterName } from '../directory/fleet-lookup';
-import { getPlannedUnits, type PlannedPrivacy, readLocalPlan } from '../directory/local-plan';
+import { pluralise } from '../../base/output';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
+import { getPlannedUnits, type PlannedPrivacy, readLocalPlan } from '../../fleet-directory/local-plan';
 
 export interface ExpectedRounds {
   /** The routers of the fleet. */

@@ -2,8 +2,8 @@
 import { isClusterMember } from '@secagg/protocol';
 import { applyPeriodQuorum } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type FleetDirectory } from '../directory/fleet-directory';
-import { type FleetRecord } from '../directory/fleet-record';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { type FleetRecord } from '../../fleet-directory/fleet-record';
 
 /** The minimum that the operator chose for each cluster, before periods raise it. */
 export type ChosenMinimums = NonNullable<FleetRecord['chosen_minimums']>;

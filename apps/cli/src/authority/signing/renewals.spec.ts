@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DAY_MS } from '@secagg/schema/internal';
 import { json } from '../../../test/support/secagg';
-import { FleetDirectory } from '../directory/fleet-directory';
+import { FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { readStatement, renewStatement } from './renewals';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));

@@ -15,7 +15,7 @@ import {
   renewCertificate,
   signNextRoster,
 } from './documents';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 
 /** With the default lifetime of a week, the maintainer signs a statement every day. */
 const STATEMENTS_PER_LIFETIME = 7;

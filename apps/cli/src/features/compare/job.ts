@@ -17,8 +17,8 @@ import { PaidCalls } from './paid-calls';
 import { describeColumns, describeIgnoredText } from './prompt-columns';
 import { describeSampling, type PromptFile, readPromptFile } from './prompt-file';
 import { Replay } from './replay';
-import { isStreamPath, makeDirectory, replaceSecret } from '../../files';
-import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError, pluralise } from '../../output';
+import { isStreamPath, makeDirectory, replaceSecret } from '../../base/files';
+import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError, pluralise } from '../../base/output';
 
 const PROGRESS_INTERVAL_MS = 3000;
 const INTERRUPTED = 130;

@@ -9,11 +9,11 @@ import { decodeKeyText } from '@secagg/schema/internal';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import type * as z from 'zod';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
-import { isWritten, replaceSecret } from '../../files';
-import { UsageError } from '../../output';
-import { list, rejectValue } from '../../parse';
-import { getServiceUrl, readOwnToken, setUpSchema } from '../../service-set-up';
-import { type NodeChanges, type NodeSettingName } from '../../service-settings';
+import { isWritten, replaceSecret } from '../../base/files';
+import { UsageError } from '../../base/output';
+import { list, rejectValue } from '../../base/parse';
+import { getServiceUrl, readOwnToken, setUpSchema } from '../../node/local-set-up';
+import { type NodeChanges, type NodeSettingName } from '../../base/configuration-types';
 
 const SETTING_BY_OPTION = {
   gateway: 'compareGatewayUrl',

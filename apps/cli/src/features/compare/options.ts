@@ -1,7 +1,7 @@
 /** Parsers for the options of the commands that compare models. */
 import { gatewayUrl } from '@secagg/gateway-client';
-import { UsageError } from '../../output';
-import { parseText, positive, rejectValue } from '../../parse';
+import { UsageError } from '../../base/output';
+import { parseText, positive, rejectValue } from '../../base/parse';
 import { withRole } from '../../base/parameter-roles';
 
 export const dollars = (text: string): number => positive(text.replace(/^\s*\$/, ''));

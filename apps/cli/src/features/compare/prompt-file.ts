@@ -3,14 +3,14 @@ import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
 import { addToMix, createMix, readBill, type SkipReason, toFields, type TrafficMix } from '@secagg/comparison';
 import { InvalidValueError } from '@secagg/host';
-import { CommandError } from '../../output';
+import { CommandError } from '../../base/output';
 import { type Columns, splitNames } from './prompt-columns';
 import { readCsvRows } from './prompt-csv';
 import { readJsonRows } from './prompt-json';
 import { type FileRow, readRow } from './prompt-row';
 import { type Prompt, PromptSample } from './prompt-sample';
-import { checkFilePath } from '../../files';
-import { peek, streamText, type TextRules } from '../../text-stream';
+import { checkFilePath } from '../../base/files';
+import { peek, streamText, type TextRules } from '../../base/text-stream';
 
 /** The format and the header of a CSV file are detected within this many characters. */
 const HEAD_LENGTH = 256 * 1024;

@@ -32,7 +32,7 @@ import {
 } from '@secagg/comparison';
 import { hashJson } from './prompt-file';
 import { type Prompt } from './prompt-sample';
-import { pluralise } from '../../output';
+import { pluralise } from '../../base/output';
 
 const CONCURRENCY = 4;
 /** A model is abandoned if it prevents this many results in a row. */

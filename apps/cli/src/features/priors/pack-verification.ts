@@ -21,12 +21,12 @@ import {
   auditTranscript,
 } from '@secagg/protocol';
 import { recomputePriors } from '@secagg/priors/internal';
-import { clusterName, type KeyFinder } from '../../authority/directory/fleet-lookup';
+import { clusterName, type KeyFinder } from '../../fleet-directory/fleet-lookup';
 import { type Verdict } from '../../verification/verdict';
-import { readTree } from '../../files';
+import { readTree } from '../../base/files';
 import { type Target } from '../../target/target';
 import { readPack } from './pack-export';
-import { pluralise } from '../../output';
+import { pluralise } from '../../base/output';
 
 interface VerifyOptions {
   readonly authority?: string;

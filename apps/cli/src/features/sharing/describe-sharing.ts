@@ -12,7 +12,7 @@ import {
   readGatewayKey,
 } from '../compare/node-set-up';
 import { getConfigPath, readLocalSetUp } from '../../node/node-directory';
-import { getServiceUrl } from '../../service-set-up';
+import { getServiceUrl } from '../../node/local-set-up';
 import { describeOptIn } from './opt-in';
 
 const ASSUMED_CALL = { inputTokens: 1000, outputTokens: 500 };

@@ -14,11 +14,11 @@ import {
   setUpToken,
 } from '../compare/node-set-up';
 import { dollars, parseGatewayUrl } from '../compare/options';
-import { groupedCount, oneModel, toFlag } from '../../parse';
+import { groupedCount, oneModel, toFlag } from '../../base/parse';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
-import { readJson, replaceSecret } from '../../files';
-import { CommandError, UsageError, type Command } from '../../output';
-import { type NodeChanges, type NodeSettingName } from '../../service-settings';
+import { readJson, replaceSecret } from '../../base/files';
+import { CommandError, UsageError, type Command } from '../../base/output';
+import { type NodeChanges, type NodeSettingName } from '../../base/configuration-types';
 import { retainedFile } from '../../base/parameter-roles';
 
 const KEY_FILE = 'shared-gateway.key';

@@ -1,6 +1,6 @@
 /** Enables or disables shared comparisons in a member's configuration. */
 import { parseWatchKeys } from '@secagg/schema/internal';
-import { parseNameArguments } from '../../parse';
+import { parseNameArguments } from '../../base/parse';
 import {
   getConfigPath,
   type NodeSettings,
@@ -8,9 +8,9 @@ import {
   readNodeSettings,
   writeNodeSettings,
 } from '../../node/node-directory';
-import { withFileLock } from '../../files';
-import { CommandError } from '../../output';
-import { withCoordinator } from '../../services';
+import { withFileLock } from '../../base/files';
+import { CommandError } from '../../base/output';
+import { withCoordinator } from '../../requests/clients';
 import { describeSharing } from './describe-sharing';
 import { planOptIn } from './opt-in';
 

@@ -4,7 +4,7 @@ import { basename, dirname } from 'node:path';
 import { readAuthorities, shellQuote } from '@secagg/host';
 import { isValidFor } from '../certificates';
 import { type Plan } from '../plan';
-import { formatCommand } from '../system/machine';
+import { formatCommand } from '../../system/machine';
 
 const LIVE = '/etc/letsencrypt/live';
 export const RENEWAL_HOOK = '/etc/letsencrypt/renewal-hooks/deploy/secagg-reload-nginx';

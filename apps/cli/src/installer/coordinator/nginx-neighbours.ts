@@ -1,5 +1,5 @@
 /** Fits the coordinator's site to the kernel and to nginx, so that the other sites on port 443 respond as before. */
-import { CommandError } from '../../output';
+import { CommandError } from '../../base/output';
 import { type Plan } from '../plan';
 import { type Listener, listServers, type Server, splitDump } from './nginx-servers';
 import { type Protocols, renderSite, type Site } from './site-template';

@@ -1,6 +1,6 @@
 /** Renders deploy/nginx/secagg.conf, and recognises a site that any release has rendered. */
 import { createHash } from 'node:crypto';
-import { readShipped } from '../layout';
+import { readShipped } from '../../system/layout';
 
 /** The SHA-256 digests of every version of the file. If you change it, add a digest, and retain the released ones. */
 const SHIPPED_DIGESTS: ReadonlySet<string> = new Set([

@@ -6,13 +6,13 @@ import { existsSync, lstatSync, readdirSync, realpathSync, renameSync, rmSync, s
 import { dirname, join, resolve } from 'node:path';
 import { createDirectories, getErrorMessage, syncPath } from '@secagg/host';
 import { sameBytes } from '@secagg/protocol';
-import { readBytes, withFileLock } from '../../files';
-import { CommandError } from '../../output';
+import { readBytes, withFileLock } from '../../base/files';
+import { CommandError } from '../../base/output';
 import { changeDirectory, inspectDirectory } from '../accounts';
-import { ROLES } from '../layout';
+import { ROLES } from '../../system/layout';
 import { type Plan } from '../plan';
-import { type Machine } from '../system/machine';
-import { writeSystemFile } from '../system/system-files';
+import { type Machine } from '../../system/machine';
+import { writeSystemFile } from '../../system/system-files';
 
 const ROLE = ROLES.maintainer;
 export const FLEET_PATH = `${ROLE.directory}/fleet`;

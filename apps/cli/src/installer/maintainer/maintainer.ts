@@ -1,19 +1,19 @@
 /** Plans `secagg service install maintainer`. */
 import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { checkAuthority } from '../../authority/directory/authority-key';
-import { FleetDirectory } from '../../authority/directory/fleet-directory';
-import { coordinatorUrl } from '../../authority/directory/fleet-lookup';
+import { checkAuthority } from '../../fleet-directory/authority-key';
+import { FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
 import { readPassRecord, RUNTIME_DIRECTORY } from '../../authority/maintainer/pass-record';
 import { INVITATION_DIRECTORY, INVITATION_FILE } from '../../invitation-format/invitation-file';
-import { CommandError, UsageError } from '../../output';
+import { CommandError, UsageError } from '../../base/output';
 import { createOwnerError, inspectDirectory } from '../accounts';
-import { COORDINATOR_SETTINGS, ROLES } from '../layout';
+import { COORDINATOR_SETTINGS, ROLES } from '../../system/layout';
 import { type Plan } from '../plan';
 import { type CommonRequest, planPreparation } from '../preparation';
 import { locateProxyFile, planProxy } from '../proxy-variables';
-import { getAccount } from '../system/machine';
-import { isStarted, readUnitVariables } from '../system/systemd';
+import { getAccount } from '../../system/machine';
+import { isStarted, readUnitVariables } from '../../system/systemd';
 import { planStart } from '../units';
 import { checkSource, FLEET_PATH, planMove, planSourceRemoval } from './fleet-move';
 

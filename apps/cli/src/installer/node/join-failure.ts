@@ -1,10 +1,10 @@
 /** Describes an error of `join` for the user of the installer, who selects the directory and the CA differently. */
 import { isTlsCode, readCoordinatorTrust } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
-import { describeFailure, isOutcomeUnknown } from '../../failure';
+import { describeFailure, isOutcomeUnknown } from '../../base/failure';
 import { describeTakenName, TakenNameError } from '../../joining/rejoin';
 import { DirectoryConflict } from '../../node/directory-conflict';
-import { ROLES } from '../layout';
+import { ROLES } from '../../system/layout';
 
 const { directory: DIRECTORY } = ROLES.node;
 

@@ -7,15 +7,15 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { verifyFleet } from '@secagg/protocol';
 import { unlessRefused } from '@secagg/schema';
-import { readAuthorityKey } from '../../authority/directory/fleet-directory';
+import { readAuthorityKey } from '../../fleet-directory/fleet-directory';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { checkJoinOptions, type Joined, joinOnce, type JoinOptions, prepareJoin } from '../../joining/join';
 import { checkNameIsFree } from '../../joining/rejoin';
-import { CommandError } from '../../output';
-import { JOIN_FOR_INSTALLER } from '../../programs';
-import { withCoordinator } from '../../services';
-import { EXECUTABLE } from '../layout';
-import { type Machine, type RunOptions, toOneLine } from '../system/machine';
+import { CommandError } from '../../base/output';
+import { JOIN_FOR_INSTALLER } from '../../base/executables';
+import { withCoordinator } from '../../requests/clients';
+import { EXECUTABLE } from '../../system/layout';
+import { type Machine, type RunOptions, toOneLine } from '../../system/machine';
 import { type JoinFailure, toJoinFailure } from './join-failure';
 
 /** The installer starts the node itself. */

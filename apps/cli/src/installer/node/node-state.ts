@@ -4,16 +4,16 @@ import { hostname } from 'node:os';
 import { basename, join } from 'node:path';
 import { sameDocument } from '@secagg/protocol';
 import { invitationMessage, type InvitationToken } from '@secagg/schema';
-import { readAuthorityKey } from '../../authority/directory/fleet-directory';
+import { readAuthorityKey } from '../../fleet-directory/fleet-directory';
 import { getInvitedId, INVITATION_FILE, readInvitationFile } from '../../invitation-format/invitation-file';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { listInvitees, readMemberId, readUsedInvitation } from '../../joining/join-source';
 import { type PendingJoin, readPendingJoin } from '../../joining/pending-join';
 import { type NodeSettings, readNodeSettings } from '../../node/node-directory';
-import { CommandError } from '../../output';
+import { CommandError } from '../../base/output';
 import { inspectDirectory } from '../accounts';
-import { ROLES } from '../layout';
-import { type Machine } from '../system/machine';
+import { ROLES } from '../../system/layout';
+import { type Machine } from '../../system/machine';
 
 export interface NodeState {
   /** The node's name, if it has joined a fleet. */

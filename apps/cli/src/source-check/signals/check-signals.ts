@@ -2,8 +2,8 @@
 import { type SignalOutcome, type SignalReplay } from '@secagg/gateway-formats/signal-replay';
 import { addTotals, ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
-import { CommandError, CommandResult, ExitWithStatus } from '../../output';
-import { getExecutable } from '../../executable';
+import { CommandError, CommandResult, ExitWithStatus } from '../../base/output';
+import { getExecutable } from '../../base/own-command';
 import { replaySignals } from '../node-thread';
 import { formatFleetCommands, formatTrialCommands } from './commands';
 import { gatherEvidence } from './evidence';
@@ -22,7 +22,7 @@ import {
 import { formatHours, formatReport, type Rejection, type SignalCheck } from './report';
 import { summariseTraffic } from './round-traffic';
 import { findTypicalPeriod, measureSpan } from './sample-periods';
-import { type FleetDirectory } from '../../authority/directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 
 const PRIVATE_NOTICE = "Do not share this report: it contains exact values of your router's private traffic.";
 const BOUND_EXCEEDED = 'signal_bound_exceeded';

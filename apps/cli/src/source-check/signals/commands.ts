@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { recommendQuorum } from '@secagg/protocol/internal';
-import { type FleetDirectory } from '../../authority/directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { INVITATION_FILE, locateOwnInvitation } from '../../invitation-format/invitation-file';
-import { locateExample } from '../../programs';
+import { locateExample } from '../../base/executables';
 import { FLEET_NAME, type Proposal } from './propose-fleet';
 import { type SamplePeriod } from './sample-periods';
 

@@ -4,7 +4,7 @@
  */
 import { MAX_LAYOUT_KEYS, type RequestSignal, splitSignalKey, unlessRefused } from '@secagg/schema';
 import { checkEntries, GENERAL_TASK, isWatchKey, OPTIONAL_MEASURES, parseLocalSignal } from '@secagg/schema/internal';
-import { list } from '../../parse';
+import { list } from '../../base/parse';
 import { contradict, type Finding, note } from './finding';
 import { type ValidSignal } from './read-sample';
 import { checkRepeatedRequests, MAX_RESTART_SHARE } from './repeated-requests';

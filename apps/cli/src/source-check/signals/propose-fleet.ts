@@ -7,7 +7,7 @@ import { countListedPairs, DEFAULT_MEASURES, getSignedBounds, type SignedLayout 
 import { draftFleet, type FleetDraft } from '../../authority/init/fleet-draft';
 import { type FleetDefinition, LOCAL_DEFAULTS } from '../../authority/init/fleet-definition';
 import { declareMeasures, type NodeDeclarations, pickDeclarations } from '../../joining/signal-declarations';
-import { pluralise, UsageError } from '../../output';
+import { pluralise, UsageError } from '../../base/output';
 import { type Evidence } from './evidence';
 import { type Finding, note } from './finding';
 import { type PlannedRounds, planRounds } from './plan-rounds';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { savedSample } from '@secagg/test-support/saved-sample';
 import fc from 'fast-check';
-import { CommandError } from '../../output';
+import { CommandError } from '../../base/output';
 import { readSample } from './read-sample';
 
 const SIGNALS = [1, 2, 3].map((hour) => ({

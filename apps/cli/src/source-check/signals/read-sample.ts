@@ -4,9 +4,9 @@ import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { InvalidValueError } from '@secagg/host';
 import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
 import { parseLocalSignal } from '@secagg/schema/internal';
-import { checkFilePath } from '../../files';
-import { CommandError } from '../../output';
-import { streamText } from '../../text-stream';
+import { checkFilePath } from '../../base/files';
+import { CommandError } from '../../base/output';
+import { streamText } from '../../base/text-stream';
 import { type Entry, splitSignals } from './split-signals';
 
 export const STANDARD_INPUT = '-';

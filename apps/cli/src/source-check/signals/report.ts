@@ -1,10 +1,10 @@
 /** The result of `check-source --signals`, and its text form. */
 import { type DecodedSums } from '@secagg/schema';
 import { HOUR_MS, type SignalWarning } from '@secagg/schema/internal';
-import { alignColumns, pluralise } from '../../output';
+import { alignColumns, pluralise } from '../../base/output';
 import { readCell, RESULT_COLUMNS, type ResultColumn } from '../../rounds/result-columns';
 import { formatCell } from '../../rounds/result-output';
-import { wrap } from '../../terminal/layout';
+import { wrap } from '../../base/text-layout';
 import { type FleetCommands, MAX_TRIAL_NODES, type TrialCommands } from './commands';
 import { type Finding } from './finding';
 import { type PairPrediction } from './predict-round';

@@ -1,6 +1,6 @@
 /** The terminal forms of `status`, `doctor` and `check-source`. If one fails, its report already lists the fixes. */
 import { type Overview, type ParentCohorts } from '@secagg/client';
-import { clusterName } from '../../authority/directory/fleet-lookup';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { type Diagnosis } from '../../doctor/finding';
 import { type SpanCheck } from '../../source-check/report';
 import { type SignalCheck } from '../../source-check/signals/report';

@@ -2,8 +2,8 @@
 import { dirname, resolve } from 'node:path';
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { type ChangedWatch } from '../../authority/clusters/changes';
-import { type FleetDirectory } from '../../authority/directory/fleet-directory';
-import { clusterName } from '../../authority/directory/fleet-lookup';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { LOOPBACK_HOSTS } from '../../authority/init/first-coordinator';
 import { type InitialisedFleet } from '../../authority/init/init-fleet';
 import { type OfflineApproval, type PublishedApproval } from '../../authority/membership/approval-steps';
@@ -14,8 +14,8 @@ import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { type Publication } from '../../authority/publishing/publish';
 import { hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { canInstallServices } from '../../installer/requirements';
-import { EXECUTABLE } from '../../installer/layout';
-import { type Fields } from '../layout';
+import { EXECUTABLE } from '../../system/layout';
+import { type Fields } from '../../base/text-layout';
 import { repeatLocation, suggest, suggestElsewhere, suggestService } from '../suggestions';
 
 /** The result of any command that changes the fleet. The form shows all other fields as they are. */

@@ -6,7 +6,7 @@ import { locateGatewayLines } from '../../joining/gateway-lines';
 import { type Joined } from '../../joining/join';
 import { ROUTED_TERMS } from '../../joining/signal-declarations';
 import { hide, ownText, type TerminalForm, type TerminalForms } from '../form';
-import { type Fields } from '../layout';
+import { type Fields } from '../../base/text-layout';
 import { suggestForService, suggestService } from '../suggestions';
 
 type JoinResult = Joined & { readonly start?: string };

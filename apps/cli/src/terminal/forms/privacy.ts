@@ -3,9 +3,9 @@ import { type BudgetHistory, type BudgetReport } from '../../privacy/budget-repo
 import { type planPrivacy } from '../../privacy/plan';
 import { roundUpCost } from '../../privacy/round-up';
 import { hide, type TerminalForm, type TerminalForms } from '../form';
-import { type Fields } from '../layout';
+import { type Fields } from '../../base/text-layout';
 import { repeatOptions, suggest, suggestForService } from '../suggestions';
-import { formatCluster } from '../../problems';
+import { formatCluster } from '../../status/problems';
 
 type PrivacyPlan = ReturnType<typeof planPrivacy>;
 

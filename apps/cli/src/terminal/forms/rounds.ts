@@ -1,5 +1,5 @@
 /** The terminal forms of the commands that run and verify rounds. */
-import { clusterName } from '../../authority/directory/fleet-lookup';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { type RoundProgress, type StartedRound } from '../../rounds/round-progress';
 import { type ShownResult } from '../../rounds/show-result';
 import { type VerifiedDecision } from '../../verification/decision';

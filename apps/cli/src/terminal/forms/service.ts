@@ -1,6 +1,6 @@
 /** The terminal forms of `secagg service`. */
 import { type ServiceReport } from '../../installer/install';
-import { type RoleName, ROLES } from '../../installer/layout';
+import { type RoleName, ROLES } from '../../system/layout';
 import { hide, type Summary, type TerminalForm, type TerminalForms } from '../form';
 import { NODE_FORMS } from './node';
 

@@ -28,7 +28,7 @@ import {
   WATCHED_PAIR_QUOTA,
 } from '@secagg/schema/internal';
 import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
-import { UsageError, pluralise } from '../../../output';
+import { UsageError, pluralise } from '../../../base/output';
 
 /** A new fleet shortens the retention of its transcripts to stay within this size, but retains at least a week. */
 const DISK_TARGET_BYTES = 20e9;

@@ -12,7 +12,7 @@ import {
   REQUESTS_PER_PAIR,
   SCORES_PER_PAIR,
 } from '@secagg/schema/internal';
-import { groupedCount, oneOf, rejectValue } from '../../../parse';
+import { groupedCount, oneOf, rejectValue } from '../../../base/parse';
 
 export const ownersOption = [
   '--owners <one|several>',

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type FleetDirectory } from '../../directory/fleet-directory';
+import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
 import { findLocalPlan } from '../signed-terms/configured-terms';
 import { countClusterRouters } from '../../signing/period-minimum';
 import { listWatchKeys } from '../fleet-watch';

@@ -2,7 +2,7 @@
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
 import { countsScoredRequests, SCORES_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
-import { UsageError } from '../../../output';
+import { UsageError } from '../../../base/output';
 
 type Option = number | 'off' | undefined;
 

@@ -31,7 +31,7 @@ import {
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';
-import { UsageError } from '../../../output';
+import { UsageError } from '../../../base/output';
 import { explainOversizedQuotas } from '../owners/quotas';
 import { checkScoreLimit } from '../owners/score-limit';
 import { formatDetectableTasks } from './configured-terms';

@@ -9,10 +9,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy, DEFAULT_TASKS, type FieldOptions } from '@secagg/schema';
 import { findConflict, getModes, listSignedKeys, type SignedPairs } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../../directory/fleet-directory';
-import { clusterName } from '../../directory/fleet-lookup';
-import { type LocalPlan, readLocalPlan } from '../../directory/local-plan';
-import { CommandError } from '../../../output';
+import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
+import { clusterName } from '../../../fleet-directory/fleet-lookup';
+import { type LocalPlan, readLocalPlan } from '../../../fleet-directory/local-plan';
+import { CommandError } from '../../../base/output';
 import { type WatchSettings } from '../fleet-watch';
 
 /** The fields of a plan that the authority's commands read. */

@@ -16,7 +16,7 @@ import {
   type Modes,
   SAMPLED_ROUND_VERSION,
 } from '@secagg/schema/internal';
-import { UsageError } from '../../../output';
+import { UsageError } from '../../../base/output';
 
 const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   ...MODE_NAMES,

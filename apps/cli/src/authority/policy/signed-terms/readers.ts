@@ -1,5 +1,5 @@
 /** The option `--readers` (docs/reference/fleet.md, "Who can read"). */
-import { oneOf } from '../../../parse';
+import { oneOf } from '../../../base/parse';
 
 export type Readers = 'members' | 'anyone';
 

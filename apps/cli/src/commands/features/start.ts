@@ -1,0 +1,44 @@
+/** The `start` command, which sets up and runs a single node that needs no fleet. */
+import { DEFAULT_LIMITS, GOALS, MAX_TOLERANCE } from '@secagg/comparison';
+import { KEY_VARIABLE } from '@secagg/gateway-client';
+import { command } from '../command';
+import { describeComparisons, parseTraffic } from '../../features/compare/node-set-up';
+import { dollars, parseGatewayUrl, shareUpTo } from '../../features/compare/options';
+import { warnAboutDataOverride } from '../../node/data-override';
+import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../../node/node-directory';
+import { makeDirectory, withFileLock } from '../../base/files';
+import { nameList, listenPort, oneOf } from '../../base/parse';
+import { runNode } from '../../base/executables';
+import { getServiceUrl } from '../../node/local-set-up';
+import { setUpStandalone } from '../../features/standalone';
+import { FEATURE_FORMS } from './forms';
+import { placePath, retainedFile } from '../../base/parameter-roles';
+
+export const startCommand = () =>
+  command(
+    'start',
+    'set up a node that needs no fleet, unless the directory already has one, and run it',
+    FEATURE_FORMS.start,
+  )
+    .option('--dir <directory>', 'directory for keys, configuration and data', placePath, STANDALONE_DIRECTORY)
+    .option('--port <n>', 'loopback port to listen on (default: the configured port, or 8500)', listenPort)
+    .option('--gateway <url>', `compare models through this gateway, with the key in ${KEY_VARIABLE}`, parseGatewayUrl)
+    .option('--judge <model>', 'the model that compares two answers')
+    .option('--candidates <models>', 'the models to test, separated by commas', nameList)
+    .option('--traffic <callers>', 'whose prompts may be compared: all, or key:ALIAS,team:ALIAS', parseTraffic)
+    .option('--max-usd <dollars>', `cap on the cost of all tests (default: ${DEFAULT_LIMITS.maxUsd})`, dollars)
+    .option('--goal <goal>', 'cost (the default) or quality', oneOf(...GOALS))
+    .option('--tolerance <share>', 'acceptable excess of losses over wins, such as 5%', shareUpTo(MAX_TOLERANCE))
+    .option('--prices <file>', 'JSON file with the prices that the gateway does not report', retainedFile)
+    .action(async ({ dir: directory, port, json: _json, ...comparisons }, output) => {
+      const config = getConfigPath(directory);
+      makeDirectory(directory);
+      const { isNew, isTokenNew } = await withFileLock(directory, () => setUpStandalone(directory, port, comparisons));
+      if (isNew) output.err(`Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.`);
+      for (const warning of warnAboutDataOverride(directory)) output.err(`warning: ${warning}`);
+      output.err(`Spending ceiling: ${describeCeiling(config)}.`);
+      const local = readLocalSetUp(directory);
+      output.err(describeComparisons(config, local.port, isTokenNew));
+      const hasPage = local.port && local.socketPath === undefined;
+      return runNode(config, hasPage ? `See the results at ${getServiceUrl(local)}/dashboard/\n` : '');
+    });
