@@ -377,19 +377,16 @@ export default tseslint.config(
     },
   },
   {
-    files: ['apps/cli/src/**/*.ts'],
-    ignores: ['apps/cli/src/program.ts'],
+    // Only the entry gives the resolver its inputs. `executables.ts` configures the services that it starts.
+    files: ['apps/cli/src/*/**/*.ts'],
+    ignores: ['**/*.spec.ts', 'apps/cli/src/{change-of-user/dispatch,base/executables,system/path-control}.ts'],
     rules: {
-      'no-restricted-imports': [
+      'no-restricted-syntax': [
         'error',
-        {
-          patterns: [
-            {
-              regex: '(^|/)commands/',
-              message: 'only program.ts may import a command; move the shared code to the directory of its subject',
-            },
-          ],
-        },
+        ...[
+          'MemberExpression[object.name="process"][property.name="cwd"]',
+          'MemberExpression[object.property.name="env"][property.name=/^SECAGG_(FLEET_DIR|CONFIG|ID)$/]',
+        ].map((selector) => ({ selector, message: "use the command's target instead (apps/cli/README.md)" })),
       ],
     },
   },

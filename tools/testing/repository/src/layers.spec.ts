@@ -15,6 +15,8 @@ const CASES = [
   ['apps/router-node/src/worker/a.ts', 'import "../rounds/settle";', UPWARDS],
   ['apps/router-node/src/config.ts', 'import "./features/settings";', ''],
   ['apps/router-node/src/config.ts', 'import "./features/main";', UPWARDS],
+  ['apps/cli/src/authority/init/a.ts', 'import "../../target/target";', UPWARDS],
+  ['apps/cli/src/loose.ts', '', 'is in no layer'],
   ['apps/cli/src/authority/signing/a.ts', 'import "../policy/committee";', UPWARDS],
 ] as const;
 
