@@ -379,7 +379,7 @@ export default tseslint.config(
   {
     // Only the entry gives the resolver its inputs. `executables.ts` configures the services that it starts.
     files: ['apps/cli/src/*/**/*.ts'],
-    ignores: ['**/*.spec.ts', 'apps/cli/src/{change-of-user/dispatch,base/executables,system/path-control}.ts'],
+    ignores: ['**/*.spec.ts', 'apps/cli/src/{base/executables,system/installed-services,system/path-control}.ts'],
     rules: {
       'no-restricted-syntax': [
         'error',

@@ -36,7 +36,7 @@ import { startCommand } from './commands/features/start';
 import { unwatchCommand, watchCommand } from './commands/features/watch';
 import { addGroupedCommands } from './commands/help';
 import { ExitWithStatus, type Output, sanitiseOutput } from './base/output';
-import { getLocalHost } from './system/installed-services';
+import { getLocalHost, getWorkingDirectory } from './system/installed-services';
 import { parseText } from './base/parse';
 import { CommandLine, findDeclaration } from './target/command-line';
 import { tryRead } from './target/hidden-node';
@@ -129,7 +129,7 @@ export async function runCli(args: readonly string[], terminal: Output, selectio
 
 /** Gives the command its target. Without a selection, no installed service concerns the command. */
 function bindTarget(line: CommandLine, output: Output, selection: Selection | undefined) {
-  const inputs = { line, host: getLocalHost(), directory: process.cwd(), services: [] };
+  const inputs = { line, host: getLocalHost(), directory: getWorkingDirectory(), services: [] };
   const target = new Target(selection ?? resolveTargets(inputs)[0].selection, process.env);
   if (line.command instanceof PrintingCommand) line.command.context = { line, target, output };
   line.findOption('cluster')?.argParser((text) => parseCluster(text, target.fleet));

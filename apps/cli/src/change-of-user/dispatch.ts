@@ -16,7 +16,7 @@ import { type Inputs, listFiles, type Resolution, resolveTargets } from '../targ
 import { type Selection } from '../target/selection';
 import { FileTransfer } from './file-transfer';
 import { findControl, locate } from '../system/path-control';
-import { getLocalHost, type Host, listServices, type Service } from '../system/installed-services';
+import { getLocalHost, getWorkingDirectory, type Host, listServices, type Service } from '../system/installed-services';
 import { reportOnEach } from './several-services';
 import { runWorker } from './worker';
 
@@ -51,7 +51,7 @@ export async function dispatch(
   const isJson = line.has('json') || args.includes('--json');
   try {
     const services = listServices(host);
-    const request = { line, host, directory: process.cwd(), services, script, columns: output.columns, isJson };
+    const request = { line, host, directory: getWorkingDirectory(), services, script, columns: output.columns, isJson };
     const targets = resolveTargets(request);
     if (targets.length > 1)
       return await reportOnEach(targets, isJson, output, (target, to) => run(request, target, to));

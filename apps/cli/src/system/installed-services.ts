@@ -19,6 +19,15 @@ export type Host = Pick<Machine, 'variables' | 'at' | 'run' | 'actAs'> & { reado
 
 export const getLocalHost = (): Host => ({ ...getLocalMachine(), uid: process.getuid?.() ?? -1 });
 
+/** A deleted working directory must fail only the commands that look for a target in it. */
+export function getWorkingDirectory(): string {
+  try {
+    return process.cwd();
+  } catch {
+    return '.';
+  }
+}
+
 interface Layout extends Role {
   /** The file or directory that distinguishes a service from a unit that is only prepared. */
   readonly evidence: string;

@@ -5,6 +5,7 @@ import { parseServiceUrl } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
 import { decodeAuthorityKey, type FleetDocuments, verifyFleet } from '@secagg/protocol';
 import { SecaggError, unlessRefused } from '@secagg/schema';
+import { isReadDenied } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { hasAuthority } from '../fleet-directory/fleet-lookup';
 import { verifyUnderFormerKey } from '../authority/publishing/former-roster';
@@ -44,6 +45,11 @@ export async function confirmCoordinator(target: Target, url: string | undefined
     served = await withCoordinator(url, { directory }, (client) => client.fleet());
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
+    // A private fleet's coordinator rejects this fleet's keys instead of showing its documents.
+    if (isReadDenied(error))
+      throw new CommandError(
+        `nothing was changed, because ${shown} does not accept the keys of the installed fleet ${name}; ${advice} (${error.message})`,
+      );
     if (recorded !== undefined && parseServiceUrl(recorded).shown === shown) return;
     throw new CommandError(
       `nothing was changed, because ${shown} is not the recorded coordinator of the installed fleet ${name}, and did ` +

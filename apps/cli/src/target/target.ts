@@ -34,9 +34,8 @@ export class Target implements Surroundings {
   ) {
     ({ directory: this.directory, installed: this.installed } = selection);
     // A node that has not joined yet has no configuration, which the commands explain.
-    const config = getConfigPath(this.directory);
-    const isJoined = this.installed?.role === 'node' && existsSync(config);
-    this.variables = isJoined ? { SECAGG_CONFIG: config, ...variables } : variables;
+    const config = this.installed?.role === 'node' && getConfigPath(this.directory);
+    this.variables = config && existsSync(config) ? { SECAGG_CONFIG: config, ...variables } : variables;
   }
 
   /** The fleet directory, which may be missing, or a copy without authority.key. */

@@ -12,6 +12,7 @@ import { resolveTargets } from '../../src/target/resolve';
 import { TestHost } from './test-host';
 import { json } from '../support/secagg';
 
+const DENIAL = JSON.stringify({ type: 'about:blank', title: 'denied', status: 401, code: 'bad_token' });
 const COPY_WARNING = 'is a copy of the installed fleet, so secagg-maintainer.service will not see this change';
 const HIDDEN_WARNING = './fleet hides the installed secagg-maintainer.service';
 
@@ -22,8 +23,7 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
   /** Serves the documents of the fleet directory in its path, and accepts every publication. */
   const server = createServer(({ method, url = '' }, response) => {
     const [, name, path] = /^\/([\w-]+)(.*)$/.exec(url) ?? [];
-    if (name === 'private')
-      response.writeHead(401, { 'content-type': 'application/json' }).end('{"code":"unauthorized"}');
+    if (name === 'private') response.writeHead(401, { 'content-type': 'application/problem+json' }).end(DENIAL);
     else if (method !== 'GET') response.writeHead(204).end();
     else if (path !== '/v1/fleet') response.writeHead(404).end();
     else response.end(fleetDocumentsMessage.encode(new FleetDirectory(host.at(`/srv/${name}`)).documents()));
@@ -115,13 +115,18 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
   });
 
   describe('if the coordinator does not confirm its fleet', () => {
-    it.each([
-      ['unreachable', claimUnreachableUrl],
-      ['private', async () => `${serverUrl}/private`],
-    ])('rejects another URL that is %s', async (_, findUrl) => {
+    it('rejects another URL that is unreachable', async () => {
       const before = readInstalled();
-      expect((await run(`routers revoke a --coordinator ${await findUrl()}`)).err).toContain(
-        'is not the recorded coordinator',
+      const { err } = await run(`routers revoke a --coordinator ${await claimUnreachableUrl()}`);
+      expect(err).toContain('is not the recorded coordinator');
+      expect(readInstalled()).toEqual(before);
+    });
+
+    it('rejects even the recorded URL if it denies access', async () => {
+      await run(`fleet coordinator ${serverUrl}/private`);
+      const before = readInstalled();
+      expect((await run(`routers revoke a --coordinator ${serverUrl}/private`)).err).toContain(
+        'does not accept the keys',
       );
       expect(readInstalled()).toEqual(before);
     });
@@ -173,6 +178,12 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
       symlinkSync('/dev/zero', `${installed}/authority.pub`);
       expect(await run('fleet roster --dir fleet')).toEqual({ status: 0, err: '' });
     });
+  });
+
+  it('works in a deleted directory if --dir selects the fleet', async () => {
+    process.chdir(host.makeDirectory('/gone', 0o700));
+    rmSync(host.at('/gone'), { recursive: true });
+    await json('fleet', 'show', '--dir', host.at('/srv/trial'));
   });
 
   it('does not call another fleet a copy', async () =>
