@@ -12,7 +12,13 @@ import { resolveTargets } from '../../src/target/resolve';
 import { TestHost } from './test-host';
 import { json } from '../support/secagg';
 
-const DENIAL = JSON.stringify({ type: 'about:blank', title: 'denied', status: 401, code: 'bad_token' });
+const DENIAL = JSON.stringify({
+  type: 'about:blank',
+  title: 'denied',
+  status: 401,
+  code: 'bad_token',
+  read_denied: true,
+});
 const COPY_WARNING = 'is a copy of the installed fleet, so secagg-maintainer.service will not see this change';
 const HIDDEN_WARNING = './fleet hides the installed secagg-maintainer.service';
 
@@ -183,7 +189,7 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
   it('works in a deleted directory if --dir selects the fleet', async () => {
     process.chdir(host.makeDirectory('/gone', 0o700));
     rmSync(host.at('/gone'), { recursive: true });
-    await json('fleet', 'show', '--dir', host.at('/srv/trial'));
+    await json('fleet', 'show', '--json', '--dir', host.at('/srv/trial'));
   });
 
   it('does not call another fleet a copy', async () =>
