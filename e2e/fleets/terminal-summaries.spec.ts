@@ -38,7 +38,9 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   expect(out.replace(/\s+/g, ' ')).toContain(`at most ${round} per round and ${budget} in any 30 days`);
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/one or two routers.*guarantees nothing/);
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/which models .* --min-participants all/);
-  for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/dominate quality.* its volume/);
+  for (const text of [out, whole])
+    expect(text.replace(/\s+/g, ' ')).toMatch(/number of scores can .*reveal its volume/);
+  for (const text of [out, whole]) expect(text).not.toContain('dominate quality');
   for (const text of [out, whole])
     expect(text.replace(/\s+/g, ' ')).toMatch(
       /has quotas, so these values hold at any traffic\..* Other cases.* higher/,

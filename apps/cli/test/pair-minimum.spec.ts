@@ -77,23 +77,19 @@ describe('a default fleet of several owners', () => {
 
   it('signs the minimum, and states the traffic that a pair needs', async () => {
     const { minimum } = await run(`${INIT} --owners several`);
-    expect(minimum).toMatch(/more than about 1015 requests in a round, of which each router supplies at most 400/);
+    expect(minimum).toMatch(/more than about 1028 requests in a round, of which each router supplies at most 400/);
     expect(readMinimum()).toEqual({ routers: 3, requests: 400 });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
-  it.each(['--owners several', '--input requests --min-routers-per-pair 3 --quotas on'])(
-    'agrees with privacy plan %s',
-    async (terms) => {
-      const options = `--epsilon 0.5 --routers 6 ${terms} --json`;
-      const plan = await json('privacy', 'plan', ...options.split(' '));
-      expect(plan).toMatchObject({ closed_below_requests: 1015, counted_requests_per_router: 400 });
-    },
-  );
+  it('agrees with privacy plan', async () => {
+    const plan = await json(...'privacy plan --epsilon 0.5 --routers 6 --owners several --json'.split(' '));
+    expect(plan).toMatchObject({ closed_below_requests: 1028, counted_requests_per_router: 400 });
+  });
 
   it('retains the minimum, and adapts it to more noise', async () => {
     await run('fleet policy --cluster eu --epsilon 0.25');
-    expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(600, -2) });
+    expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(650, -2) });
   });
 
   it('warns if a lower limit would close the pairs of three routers', async () => {
@@ -129,8 +125,8 @@ it.each([
   ['several --routers 6 --min-routers-per-pair 1 --quotas off', '--owners one --routers 6'],
   ['several --routers 6 --input signals', '--input signals --routers 6 --min-routers-per-pair 3 --quotas on'],
   [
-    'several --routers 40',
-    '--input requests --routers 40 --threshold 3 --min-participants 30 --min-routers-per-pair 4 --quotas on',
+    'several --routers 40 --input signals',
+    '--input signals --routers 40 --threshold 3 --min-participants 30 --min-routers-per-pair 4 --quotas on',
   ],
 ])('plans the terms of --owners %s', async (owners, explicit) => {
   const plan = (options: string) => json(...`privacy plan --epsilon 0.5 ${options}`.split(' '));

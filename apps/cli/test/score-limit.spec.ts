@@ -23,6 +23,23 @@ describe('a new fleet', () => {
     expect([readPairs()?.max_scores, warnings]).toEqual([limit, expect.not.stringContaining('scores per pair')]);
   });
 
+  it('warns that it loses the limit together with oversized quotas', async () => {
+    const { readPairs, warnings } = await create(
+      '--owners several --models a,b,c,d,e,f --tasks x,y,z --requests-per-pair 100000',
+    );
+    expect([readPairs()?.max_scores, warnings]).toEqual([undefined, expect.stringContaining('no limit on scores')]);
+  });
+
+  it.each([
+    ['--max-scores-per-pair 30', true],
+    ['--max-scores-per-pair 31', false],
+    ['--epsilon 0.04 --min-routers-per-pair 1', true],
+  ])('with %s warns only if all routers together count too few scores', async (options, isLow) => {
+    const fleet = await create(`--owners several --models m ${options}`);
+    const { warnings = [] } = await fleet.readOutput(`${POLICY} --requests-per-pair 2000 --dry-run`);
+    for (const text of [fleet.warnings, String(warnings)]) expect(text.includes('routers can count only')).toBe(isLow);
+  });
+
   it('omits a requested limit that cannot bind, with a warning', async () => {
     const { readPairs, warnings } = await create('--models m --owners several --max-scores-per-pair 2500');
     expect([readPairs()?.max_scores, warnings]).toEqual([

@@ -29,7 +29,7 @@ export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
 export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
-export { getPresenceThreshold, listOpenPairs, planPairMinimum } from './core/round/pair-minimum';
+export { getPresenceThreshold, listOpenPairs, planPairMinimum, planPairVariance } from './core/round/pair-minimum';
 export {
   COORDINATOR_BYTES_PER_MS,
   countDecided,

@@ -17,6 +17,7 @@ import { type NodeChanges, type NodeSettingName } from '../base/configuration-ty
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 
 const EXTRA_SCORES_NOTE = 'Scores beyond the limit let a large router dominate quality, and reveal its volume.';
+const LIMITED_SCORES_NOTE = "A router's number of scores can reveal its volume above the limit.";
 
 /** Releases before 0.12.0 search `privacy.txt` for this sentence, so it must not change. */
 const SPEED_STATEMENT = 'The fleet measures speed, so the output tokens per second of your requests enter its sums.';
@@ -190,7 +191,9 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
     summariseLimits(policy, terms),
     `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
-    ...(describeExtraScores(policy, settings).length > 0 ? [EXTRA_SCORES_NOTE] : []),
+    ...describeExtraScores(policy, settings).map(() =>
+      policy.layout?.pairs?.max_scores ? LIMITED_SCORES_NOTE : EXTRA_SCORES_NOTE,
+    ),
     ...describeSpeed(policy),
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);

@@ -19,7 +19,7 @@ import {
 } from '../policy/vector-options';
 import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
 import { chooseNodeDefaults } from './node-defaults';
-import { warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
+import { warnAboutLowScoreLimit, warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
 import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas, chooseScoreLimit } from './owner-defaults';
 import { type ClusterConfiguration } from '../../base/configuration-types';
 
@@ -40,7 +40,7 @@ export interface FleetDraft {
   readonly cost: RoundCost;
   /** The coordinator's estimated load. Undefined unless the policy signs its model–task pairs. */
   readonly capacity: Capacity | undefined;
-  /** Explains why the fleet lacks the recommended quotas or minimum of routers per pair, or the requested limit on scores. */
+  /** Explains why the fleet lacks the recommended quotas or minimum of routers per pair, or a usable limit on scores. */
   readonly omittedDefaults: readonly string[];
 }
 
@@ -70,7 +70,10 @@ export function draftFleet(name: string, given: FleetDefinition, isMaintained: b
   const localRounds = options.local && planLocalRounds(options, cluster.min_participants_per_group);
   const cost = chooseRoundCost(options);
   const capacity = 'models' in content ? estimateFirstCapacity(policy.terms, content, options.nodes) : undefined;
-  const scoreWarnings = warnAboutOmittedScoreLimit(undefined, cluster, given.maxScoresPerPair);
+  const scoreWarnings = [
+    ...warnAboutOmittedScoreLimit(undefined, cluster, given.maxScoresPerPair),
+    ...warnAboutLowScoreLimit(cluster, policy.expected.routers.length),
+  ];
   const omittedDefaults = [...quotaWarnings, ...minimumWarnings, ...scoreWarnings];
   return { options, authority, policy, content, localRounds, cost, capacity, omittedDefaults };
 }

@@ -62,7 +62,9 @@ export function chooseQuotas(
   const problem = explainOversizedQuotas(countListedPairs(models, options.tasks), pairs.maxRequests);
   if (!problem) return { quotas: 'on', warnings: [] };
   const warning = `this fleet has no quotas, so a busy router has a higher epsilon than its ledger shows: ${problem}`;
-  return { quotas: undefined, warnings: [warning] };
+  const scores = "without quotas, this fleet also has no limit on scores, so one member can decide a model's quality";
+  const losesLimit = pairs.maxScores !== undefined && options.maxScoresPerPair === undefined;
+  return { quotas: undefined, warnings: losesLimit ? [warning, scores] : [warning] };
 }
 
 export const chooseScoreLimit = (options: FleetDefinition): number | undefined => recommend(options)?.pairs.maxScores;

@@ -36,7 +36,7 @@ import {
   readConfiguredBounds,
 } from '../policy/signed-terms/configured-terms';
 import { warnAboutNewTerms, warnAboutReleases } from '../policy/signed-terms/describe';
-import { warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
+import { warnAboutLowScoreLimit, warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
 import { needsSignedLayout } from '../policy/signed-terms/options';
 
 export type PolicyChangeOptions = NextPolicyOptions & {
@@ -84,6 +84,7 @@ export function applyPolicyOptions(options: PolicyChangeOptions): PolicyChange {
     ...(hasRoster && affectsMembership(options) ? warnAboutMembership(directory, next.terms, candidates) : []),
     ...(changed ? warnAboutNewTerms(current.cluster, changed) : []),
     ...(changed ? warnAboutOmittedScoreLimit(current.cluster, changed, options.maxScoresPerPair) : []),
+    ...(changed ? warnAboutLowScoreLimit(changed, next.expected.routers.length) : []),
     ...warnAboutReaders(current.policy, options),
     ...(options.threshold === undefined ? [] : warnAboutOtherClusters(directory, next)),
     ...warnAboutNewCluster(current, next.terms),

@@ -5,6 +5,7 @@
  * releases from the coordinator, and stops if any may be too old. With `--owners`, it also requests the coordinator's
  * plan, whose models, tasks and cost it signs. It then signs and publishes the policy.
  */
+import { SIGNED_MEASURES } from '@secagg/schema/internal';
 import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
 import { withCoordinator } from '../../requests/clients';
 import { clusterName, coordinatorUrl, onlyCluster } from '../../fleet-directory/fleet-lookup';
@@ -113,6 +114,10 @@ function chooseRecommendation(options: PolicyChangeOptions, { clusterId, hash }:
   if (owners === 'several' && !hasQuotas(cluster)) return recommendQuotas(clusterId);
   const recorded = owners ?? directory.record().owners;
   if (!recorded) return OWNERS_HINT;
-  const retainsScores = (options.input ?? 'requests') === 'requests' && (options.measures?.includes('quality') ?? true);
-  return recorded === 'several' && retainsScores ? recommendScoreLimit(clusterId, cluster) : undefined;
+  const layout = cluster?.layout;
+  if (recorded !== 'several' || !layout?.pairs) return undefined;
+  const { input = layout.input, requestsPerPair = layout.pairs.max_requests } = options;
+  const measures = SIGNED_MEASURES.filter((measure) => (options.measures ?? layout.measures).includes(measure));
+  const pairs = { ...layout.pairs, max_requests: requestsPerPair };
+  return recommendScoreLimit(clusterId, { ...layout, input, measures, pairs });
 }

@@ -7,7 +7,7 @@
 import { type InputTerms } from '@secagg/crypto';
 import { getSumExcess } from '@secagg/crypto/internal';
 import { planNoise } from '@secagg/dp-noise';
-import { type ClusterPolicy, requestNorm, type RoundConfig } from '@secagg/schema';
+import { type ClusterPolicy, type FieldSpec, requestNorm, type RoundConfig } from '@secagg/schema';
 import {
   buildSignedFields,
   findPresence,
@@ -81,6 +81,22 @@ type MinimumTerms = Pick<
 > & { readonly layout: SignedLayout & { readonly pairs: SignedPairs } };
 
 /**
+ * Returns the variance of each router's noise in a round at the policy's minimum of participants.
+ * @throws SecaggError `policy` if the sampler does not support that noise.
+ */
+export function planPairVariance(cluster: MinimumTerms, fields: FieldSpec[], costUnits = Infinity): Variance {
+  const { models, tasks } = cluster.layout.pairs;
+  const noise = {
+    units: Math.min(costUnits, cluster.max_round_rho_units, cluster.budget_rho_units),
+    sensitivity: requestNorm({ fields }),
+    honestQuorum: cluster.min_participants_per_group - cluster.min_assumed_colluders,
+    dimension: models.length * tasks.length * fields.length,
+  };
+  // A policy that pays for no noise allows only rounds without it.
+  return noise.units > 0 ? withPrivacyErrors(() => planNoise(noise)).shareVariance : { numerator: 0, denominator: 1 };
+}
+
+/**
  * Derives the cap T for a minimum of `routers`, from the noise of a round at the policy's minimum of participants.
  * @throws SecaggError `policy` if the sampler does not support that noise.
  */
@@ -89,15 +105,7 @@ export function planPairMinimum(cluster: MinimumTerms, routers: number, expected
   const limit = layout.pairs.max_requests;
   const fields = buildSignedFields({ ...layout, pairs: { ...layout.pairs, minimum: { routers, requests: limit } } });
   const { scale } = fields[findPresence(fields)];
-  const noise = {
-    units: Math.min(expected.costUnits ?? Infinity, cluster.max_round_rho_units, cluster.budget_rho_units),
-    sensitivity: requestNorm({ fields }),
-    honestQuorum: participants - cluster.min_assumed_colluders,
-    dimension: layout.pairs.models.length * layout.pairs.tasks.length * fields.length,
-  };
-  // A policy that pays for no noise allows only rounds without it.
-  const variance =
-    noise.units > 0 ? withPrivacyErrors(() => planNoise(noise)).shareVariance : { numerator: 0, denominator: 1 };
+  const variance = planPairVariance(cluster, fields, expected.costUnits);
   const size = Math.max(expected.routers, participants);
   const countRequests = (deviations: number): number =>
     Math.ceil(getMargin(routers, variance, size, deviations) / scale);

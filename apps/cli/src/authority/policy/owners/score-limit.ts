@@ -1,8 +1,16 @@
 /** Checks and describes a cluster's limit on scores (docs/reference/fleet.md, "The limit on scores"). */
 import { shellQuote } from '@secagg/host';
+import { planPairVariance } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { countsScoredRequests, SCORES_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
+import {
+  buildSignedFields,
+  countScoresToPublish,
+  countsScoredRequests,
+  SCORES_PER_PAIR,
+  type SignedLayout,
+} from '@secagg/schema/internal';
 import { UsageError } from '../../../base/output';
+import { hasPairs } from './capacity';
 
 type Option = number | 'off' | undefined;
 
@@ -21,10 +29,10 @@ export function checkScoreLimit(layout: SignedLayout, option: Option): void {
   if (missing) throw new UsageError(`--max-scores-per-pair requires ${missing}`);
 }
 
-/** Returns undefined if the cluster has a limit, or cannot have the recommended one. */
-export function recommendScoreLimit(clusterId: string, cluster: ClusterPolicy | undefined): string | undefined {
-  const requests = cluster?.layout?.pairs?.max_requests ?? 0;
-  if (getSignedScoreLimit(cluster) || findMissingTerm(cluster?.layout) || requests <= SCORES_PER_PAIR) return undefined;
+/** Returns undefined if the layout has a limit, or cannot have the recommended one. */
+export function recommendScoreLimit(clusterId: string, layout: SignedLayout): string | undefined {
+  const { max_requests: requests = 0, max_scores: limit } = layout.pairs ?? {};
+  if (limit || findMissingTerm(layout) || requests <= SCORES_PER_PAIR) return undefined;
   return (
     "this fleet has no limit on scores, so one member that scores every request can decide a model's quality; add one " +
     `with secagg fleet policy --cluster ${shellQuote(clusterId)} --max-scores-per-pair ${SCORES_PER_PAIR}`
@@ -41,6 +49,21 @@ export function warnAboutOmittedScoreLimit(
   if (expected === 'off' || getSignedScoreLimit(after)) return [];
   const missing = findMissingTerm(after.layout) ?? `a --requests-per-pair above ${expected}`;
   return [`this policy omits the limit of ${expected} scores per pair, because that limit requires ${missing}`];
+}
+
+/** Warns if a round withholds quality although every router reaches the limit. */
+export function warnAboutLowScoreLimit(cluster: ClusterPolicy, routers: number): string[] {
+  const limit = getSignedScoreLimit(cluster);
+  if (!limit || !hasPairs(cluster)) return [];
+  const fields = buildSignedFields(cluster.layout);
+  const { numerator, denominator } = planPairVariance(cluster, fields);
+  const size = Math.max(routers, cluster.min_participants_per_group);
+  const needed = countScoresToPublish(fields, (size * numerator) / denominator) ?? 0;
+  if (size * limit >= needed) return [];
+  return [
+    `a round needs about ${needed} scores to publish a pair's quality, but ${size} routers can count only ` +
+      `${size * limit}; raise --max-scores-per-pair, or read quality only from pooled rounds`,
+  ];
 }
 
 /** States the effects of a changed limit in an existing cluster. */

@@ -1,0 +1,35 @@
+/** Tests the commands that consult a running coordinator about the limit on scores. Its node `a` runs 0.17.0. */
+import { useOfflineFleets } from './support/offline-fleet';
+
+jest.mock('../src/requests/clients', () => {
+  const overview = { not_upgraded: [], not_upgraded_for_layout_v2: [], not_upgraded_for_score_limit: ['a'] };
+  return {
+    ...jest.requireActual('../src/requests/clients'),
+    withCoordinator: (_url: string, _options: unknown, use: (client: unknown) => unknown) =>
+      use({ overview: async () => overview }),
+  };
+});
+
+const { create } = useOfflineFleets();
+const RECOMMENDED = expect.stringContaining('--max-scores-per-pair 250');
+
+it.each([
+  ['--input signals', '--input requests', RECOMMENDED],
+  ['--max-scores-per-pair off', '--input requests', RECOMMENDED],
+  ['--max-scores-per-pair off', '--input signals', undefined],
+  ['--max-scores-per-pair off', '--measures success,cost', undefined],
+  ['--max-scores-per-pair off --min-routers-per-pair 1', '--input requests --requests-per-pair 200', undefined],
+])('bases the advice for a fleet with %s on the terms after %s', async (options, upgrade, expected) => {
+  const fleet = await create(`--owners several --models m ${options}`);
+  expect((await fleet.readOutput(`fleet upgrade ${upgrade} --dry-run`)).recommendation).toEqual(expected);
+});
+
+it.each([
+  ['2499', true],
+  ['2500', false],
+  ['2500 --requests-per-pair 2501', true],
+])('requires 0.18.0 for --max-scores-per-pair %s only if the policy includes it', async (options, isRequired) => {
+  const fleet = await create('--owners several --models m --max-scores-per-pair off');
+  const error = await fleet.readError(`fleet policy --cluster eu --max-scores-per-pair ${options}`);
+  expect(error.includes('older than 0.18.0')).toBe(isRequired);
+});
