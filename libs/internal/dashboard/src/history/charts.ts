@@ -2,7 +2,7 @@
 import { type PairHistory } from '@secagg/coordinator-api';
 import { describeMemberChange } from '@secagg/regressions';
 import { explainLimits, type MemberChange, type MemberHistory } from '@secagg/schema/internal';
-import { COLUMNS, toCell } from '../models/rows';
+import { COLUMNS, describeCell, toCell } from '../models/rows';
 import { formatInterval } from '../models/wording';
 import { type ChartLine } from '../parts/chart';
 import { type ChartTip } from '../parts/chart-tips';
@@ -59,8 +59,7 @@ function describeValue({ column, step }: MeasureSeries, { shown }: Point): strin
     const { value, range } = formatInterval(measure, shown);
     return range ? `${value} (${range})` : value;
   }
-  const cell = toCell(column, shown);
-  return [cell?.text, cell?.plainMean].filter(Boolean).join(', ');
+  return describeCell(toCell(column, shown));
 }
 
 /** Adds each change of the members to the first point that includes it. */

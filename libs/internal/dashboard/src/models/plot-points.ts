@@ -1,7 +1,7 @@
 /** Selects the values for the plot of a task: each model's cost, and its quality or success rate. */
-import { type DisplayedValue } from '@secagg/schema/internal';
+import { type DisplayedValue, LIMITED_SUFFIX } from '@secagg/schema/internal';
 import { type FleetRow } from './fleet-rows';
-import { COLUMNS } from './rows';
+import { COLUMNS, describeCell } from './rows';
 
 /** More points could not be labelled on a phone. */
 const MAX_POINTS = 40;
@@ -13,6 +13,8 @@ type Outcome = 'quality_score' | 'success_rate';
 /** The values have the units of the table. */
 export interface PlotPoint {
   readonly model: string;
+  /** The model's name, with a mark if its cost is limited. */
+  readonly label: string;
   readonly cost: Interval;
   readonly outcome: Interval;
   /** Whether the pair lacks some rounds of the period. */
@@ -63,13 +65,14 @@ export function buildTaskPlot(rows: readonly FleetRow[]): TaskPlot | undefined {
 
   const points = remaining.map((row) => ({
     model: row.name,
+    label: row.name + (row.cells.cost_efficiency?.plainMean ? LIMITED_SUFFIX : ''),
     cost: readInterval(row, 'cost_efficiency'),
     outcome: readInterval(row, outcome),
     isPartial: row.coverage !== undefined,
     description: [
       row.name,
       ...(['cost_efficiency', outcome] as const).map(
-        (column) => `${COLUMNS[column].title}: ${row.cells[column]?.text}`,
+        (column) => `${COLUMNS[column].title}: ${describeCell(row.cells[column])}`,
       ),
       ...(row.coverage ? [row.coverage] : []),
     ].join('\n'),

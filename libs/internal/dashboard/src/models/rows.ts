@@ -84,6 +84,10 @@ function markLimit(column: ColumnName, cell: Cell, plainMean: number | undefined
   return { ...cell, text: cell.text + LIMITED_SUFFIX, plainMean: formatPlainMean(factor * plainMean) };
 }
 
+/** Writes a cell on one line, with the plain mean after a limited one. */
+export const describeCell = (cell: Cell | undefined): string =>
+  [cell?.text, cell?.plainMean].filter(Boolean).join(', ');
+
 export function toReportCell(series: PairSeries | undefined): Cell | undefined {
   if (!series) return undefined;
   const { value: text, detail } = formatCurrent(series);

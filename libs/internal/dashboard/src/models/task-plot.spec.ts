@@ -2,7 +2,7 @@ import { type FleetRow } from './fleet-rows';
 import { createLinearAxis, createLogAxis } from './plot-axes';
 import { type Box, placeLabels } from './plot-labels';
 import { buildTaskPlot, type Interval } from './plot-points';
-import { type Cell } from './rows';
+import { type Cell, toCell as formatCell } from './rows';
 
 const around = (value: number): Interval => ({ value, low: 0.9 * value, high: 1.1 * value });
 
@@ -28,6 +28,15 @@ describe('when it selects the points', () => {
       ],
       omissions: [],
     }));
+
+  it('marks a limited cost, and describes its plain mean', () => {
+    const row = createRow('c', undefined, 0.7);
+    const interval = { ...around(2e-6), error: 1e-7, unlimited: 34e-6 };
+    const cost = { ...formatCell('cost_efficiency', interval)!, interval };
+    const { points } = buildTaskPlot([...SCORED, { ...row, cells: { ...row.cells, cost_efficiency: cost } }])!;
+    expect(points[1].description).toContain('USD/1M tokens: 2.0 ± 0.2*, plain mean 34');
+    expect(points.map(({ label }) => label)).toEqual(['b', 'c*', 'a']);
+  });
 
   it('names each omitted model with the reason', () =>
     expect(buildTaskPlot([...SCORED, createRow('c'), createRow('d', 0), createRow('e', 1e-6)])?.omissions).toEqual([
