@@ -2,7 +2,9 @@ import { gaussianFrom, hashSeed, uniform } from '@secagg/test-support/random';
 import { decodeSums } from './decode';
 import { type DisplayedValue, readDisplayedValue } from './displayed-values';
 import { accumulate } from './encode';
+import { KNOTS } from './histogram';
 import { type RoundLayout } from './layout';
+import { estimateLimitedMean } from './limited-mean';
 import { profileModels } from './model-profiles';
 import { presentResult } from './present-result';
 import { buildSignedFields, createSignedLayout } from './signed-layout';
@@ -134,6 +136,20 @@ it('adds no margin if a gap separates the omitted costs from the others', () => 
 it('limits the mean if a minority of the requests is free', () => {
   const { cost } = present([...drawCosts(0, 0, 4000), ...drawCosts(2, 0, 4000), ...drawCosts(400, 0, 2000)]);
   expect(cost).toBeCloseTo(1, 1);
+});
+
+describe('when almost half of the requests are free', () => {
+  it('retains the mean of cached and plain calls', () => {
+    for (const price of PRICES) {
+      const costs = [...drawCosts(0, 0, 450), ...drawCosts(price, 0, 300), ...drawCosts(20 * price, 0, 250)];
+      expect(present(costs, { noise: 0 }).cost / getMean(costs)).toBeCloseTo(1, 3);
+    }
+  });
+
+  it('does not put the median at a knot that has only noise', () => {
+    const counts = KNOTS.cost.map((knot, i) => (knot === 2e-6 ? 3060 : ([2940, 130][i] ?? 0)));
+    expect(estimateLimitedMean('cost', { counts, error: 50 })).toBeUndefined();
+  });
 });
 
 it('lets no false cost count as more than the limit', () => {

@@ -51,7 +51,9 @@ function limitLatency({ shares, highestKnot }: HistogramEstimate): KnotLimit | u
 function limitCost({ shares }: HistogramEstimate): KnotLimit | undefined {
   const knots = KNOTS.cost;
   if (shares[0] >= 0.5) return undefined;
-  const limit = MAX_COST_MEDIANS * Math.max(estimateQuantile(knots, shares, 0.5), knots[1]);
+  // Free requests would move the median to the lowest knot of the paid ones, or to a knot that has only noise.
+  const paid = shares.map((share, i) => (i === 0 ? 0 : share / (1 - shares[0])));
+  const limit = MAX_COST_MEDIANS * Math.max(estimateQuantile(knots, paid, 0.5), knots[1]);
   const weights = knots.map((knot, i) => {
     if (knot <= limit) return 1;
     if (knots[i - 1] > limit || shares[i] === 0) return 0;
