@@ -317,3 +317,16 @@ describe('when a sixth of the other costs has a wrong unit', () => {
     expect(listClear(createRound(drawRequests(2000, { cost }), drawOthers()))).toEqual(expected);
   });
 });
+
+describe('when a third of the calls is cached and one other member reports cents', () => {
+  const drawMix = (length: number, cost: number): RewardObservation[] =>
+    drawRequests(length).map((request, i) => ({
+      ...request,
+      cost_usd: 1000 * cost * Math.exp(0.2 * gaussian()) * (i % 3 === 0 ? 0.05 : 1),
+    }));
+
+  it("does not mark an honest member's cost", () => {
+    const others = [...drawMix(9600, 2e-6), ...drawMix(2400, 200e-6)];
+    expect(listClear(createRound(drawMix(2400, 2e-6), others))).toEqual([]);
+  });
+});

@@ -73,14 +73,17 @@ export const listComparedQuantities = (fields: readonly FieldSpec[]): ComparedQu
   'speed_p50',
 ];
 
-function readHistogram({ profile, fields, sums, noiseVariance }: Side, measure: string) {
+const hasLimitedCost = ({ profile }: Side): boolean => profile.estimates?.cost_efficiency?.unlimited !== undefined;
+
+function readHistogram(side: Side, measure: string) {
+  const { fields, sums, noiseVariance } = side;
   const histogram = findHistogram(fields, measure);
   if (!histogram) return undefined;
   const { knots, scale } = histogram;
   const error = Math.sqrt(noiseVariance) / scale;
   const counts = readKnotCounts(histogram, sums, 0);
   // The spread of the requests that the compared mean omits would hide every difference.
-  const isLimited = measure === 'cost' && profile.estimates?.cost_efficiency?.unlimited !== undefined;
+  const isLimited = measure === 'cost' && hasLimitedCost(side);
   const limited = isLimited ? estimateLimitedMean(measure, { counts, error }) : undefined;
   const estimate = limited ?? decodeHistogram(knots, counts, error);
   return estimate && { ...estimate, knots, error, limitedError: limited?.comparisonError };
@@ -170,7 +173,9 @@ export function measureDifference(own: Side, others: Side, quantity: ComparedQua
   if (!a || !b) return undefined;
   const value = a.value - b.value;
   const below = Math.hypot(a.below, b.above);
-  const above = Math.hypot(a.above, b.below);
+  // If another member reports cents, its cached calls remain below the limit, and raise the mean by an unknown amount.
+  const mayBeInflated = quantity === 'cost_efficiency' && hasLimitedCost(others) && !hasLimitedCost(own);
+  const above = Math.hypot(a.above, mayBeInflated ? Math.max(b.below, b.value) : b.below);
   const score = value === 0 ? 0 : (2 * value) / (value > 0 ? below : above);
   return {
     value,
