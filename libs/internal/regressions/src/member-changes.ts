@@ -37,6 +37,9 @@ export class MemberTracker {
   /** The index of the last round that included each router. */
   private readonly lastIncluded = new Map<string | number, number>();
 
+  /** @param isNet whether a change states only the difference between the members that began and that stopped */
+  constructor(private readonly isNet = false) {}
+
   /** Adds the round that follows the previous one. */
   add(timeMs: number, routers: readonly (string | number)[]): void {
     const index = this.rounds.length;
@@ -64,7 +67,8 @@ export class MemberTracker {
       if (rounds[first].began + rounds[first].stopped > 0)
         while (end < rounds.length && !this.isLong(first, end)) end += 1;
       const span = rounds.slice(first, end);
-      const [began, stopped] = [sum(span, 'began'), sum(span, 'stopped')];
+      const cancelled = this.isNet ? Math.min(sum(span, 'began'), sum(span, 'stopped')) : 0;
+      const [began, stopped] = [sum(span, 'began') - cancelled, sum(span, 'stopped') - cancelled];
       if (MEMBERS_PER_CHANGE * Math.max(began, stopped) >= Math.max(1, rounds[first - 1].size)) {
         const [largest] = span.sort((a, b) => b.began + b.stopped - (a.began + a.stopped));
         changes.push({ time: toTime(largest.timeMs), began, stopped });
@@ -86,6 +90,18 @@ export interface RoundParticipants {
   readonly routers?: readonly string[] | undefined;
 }
 
+/** Finds the changes of the count in and next to the rounds whose routers are unknown. */
+function listCountChanges(rounds: readonly RoundParticipants[]): MemberChange[] {
+  const tracker = new MemberTracker(true);
+  for (const { timeMs, count } of rounds) tracker.add(timeMs, [...Array(count).keys()]);
+  return tracker.listChanges().filter(({ time }) => {
+    const index = rounds.findIndex(({ timeMs }) => timeMs === Date.parse(time));
+    // The routers show a change only if they are known in the rounds on both sides of it.
+    const nearby = rounds.slice(Math.max(0, index - MIN_ABSENT_ROUNDS), index + MIN_ABSENT_ROUNDS);
+    return nearby.some(({ routers }) => !routers);
+  });
+}
+
 /**
  * Finds the changes in rounds of which some have only a count. A count shows a net change, but no replacement.
  * @param rounds oldest first
@@ -100,11 +116,13 @@ export function buildMemberHistory(rounds: readonly RoundParticipants[]): Member
     if (i === 0 || !round.routers !== !usable[i - 1].routers) runs.push([]);
     runs[runs.length - 1].push(round);
   }
-  const changes = runs.flatMap((run) => {
+  const named = runs.flatMap((run) => {
     const tracker = new MemberTracker();
-    for (const { timeMs, count, routers } of run) tracker.add(timeMs, routers ?? [...Array(count).keys()]);
+    for (const { timeMs, routers } of run) if (routers) tracker.add(timeMs, routers);
     return tracker.listChanges();
   });
+  const counted = listCountChanges(usable).filter(({ time }) => !named.some((change) => change.time === time));
+  const changes = [...named, ...counted].sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
   const unknown = runs.flatMap((run, i) => {
     if (run[0].routers) return [];
     const next = runs.at(i + 1)?.[0] ?? run[run.length - 1];

@@ -41,7 +41,14 @@ it.each([
   ],
   ['a replacement during one unknown round', 'abc abc 3 abd abd', [[3, 1, 1]]],
   ['a lasting change of the count', '3 3 2 3 3 4 4', [[5, 1, 0]]],
+  ['a count that rose for one round', '2 2 3 2 2', []],
   ['the first known round', '3 3 3 abc abc', []],
+  ['a fleet that grew too large for names', 'abc abc 60 60', [[2, 57, 0]]],
+  ['a member that stopped just before the names were lost', 'abc abc ab 2 2', [[2, 0, 1]]],
+  ['a member that began just before the names were lost', 'ab ab abc 3 3', [[2, 1, 0]]],
+  ['a member that began in the first known round', '3 3 abcd abcd', [[2, 1, 0]]],
+  ['a member that began in the second known round', '3 3 abc abcd abcd', [[3, 1, 0]]],
+  ['a member that stopped in the last unknown round', '3 3 2 ab ab', [[2, 0, 1]]],
 ])('finds the changes for %s', (_, text, expected) => expect(listChanges(parseRounds(text))).toEqual(expected));
 
 it.each([
