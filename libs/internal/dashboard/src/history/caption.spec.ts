@@ -72,6 +72,18 @@ it.each<[string, ColumnName, (number | null)[], string]>([
     repeat([0.99, 30]),
     'About 99.0%, with no clear change. A change of about 1.5 points would show within a week.',
   ],
+  [
+    'a price that is no longer published',
+    'cost_efficiency',
+    repeat([4, 24], [null, 6]),
+    'About 4.0 until 24 Jan, with no clear change. Later rounds have too little data to find one.',
+  ],
+  [
+    'a speed that has left the measured range',
+    'speed_p50',
+    repeat([150, 24], [-2900, 6]),
+    'About 150 until 24 Jan, with no clear change. Later values are only lower bounds, and the latest is at least 2900.',
+  ],
   ['a single day', 'speed_p50', [150], 'About 150. The history is too short to find a change.'],
   [
     'lower bounds',
@@ -118,6 +130,12 @@ it('expects less variation between weeks than between days', () => {
   const series = createSeries('cost_efficiency', [4, 4, 2.9, 2.9]);
   const points = series.points.map((point, i) => ({ ...point, fromMs: toMs(1 + 7 * i), toMs: toMs(7.75 + 7 * i) }));
   expect(write({ ...series, step: 'week', points })).toBe('Fell from 4.0 to 2.9 around 15 Jan.');
+});
+
+it('claims no change if a free model receives more requests', () => {
+  const series = createSeries('cost_efficiency', repeat([0, 30]));
+  const points = series.points.map((point, i) => ({ ...point, error: i < 15 ? 0.008 : 0.001 }));
+  expect(write({ ...series, points })).toContain('no clear change');
 });
 
 it('claims no trivial change in a long history', () =>

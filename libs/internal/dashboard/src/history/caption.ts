@@ -42,6 +42,8 @@ const MAX_CHANGES = 3;
 const MAX_ENDED_ALARMS = 1;
 /** An alarm and a change are the same event if they are this close. A longer gap around a change hides its day. */
 const SAME_EVENT_MS = 3 * DAY_MS;
+/** A level no longer describes the present if it has had no value for longer than this. */
+const MAX_GAP_MS = 3 * DAY_MS;
 
 const OUTCOMES = {
   recovered: ', and later a recovery',
@@ -113,6 +115,18 @@ function describeMembers(members: MemberHistory | undefined, fromMs: number, toM
   if (change) return `The members may be the cause: ${describeMemberChange(change)} on ${formatDay(change.time)}.`;
   const isUnknown = members?.unknown.some(({ from, to }) => Date.parse(from) <= toMs && Date.parse(to) >= fromMs);
   return isUnknown ? 'It is unknown whether a member was replaced then.' : undefined;
+}
+
+/** Describes a level whose values ended some days ago, because a large change can itself be the reason for that. */
+function describeEndedLevel(series: MeasureSeries, level: Level): string | undefined {
+  const later = series.points.filter(({ toMs }) => toMs > level.last.toMs);
+  if ((later.at(-1)?.toMs ?? 0) - level.last.toMs <= MAX_GAP_MS) return undefined;
+  const bound = later.flatMap(({ shown }) => shown?.low ?? []).at(-1);
+  const reason =
+    bound === undefined
+      ? 'Later rounds have too little data to find one.'
+      : `Later values are only lower bounds, and the latest is at least ${roundLowerBound(series.factor * bound)}.`;
+  return `About ${formatLevel(series, level)} until ${formatDay(level.last.toMs)}, with no clear change. ${reason}`;
 }
 
 function describeSteadyLevel(series: MeasureSeries, level: Level, detectable: number | undefined): string {
@@ -190,6 +204,8 @@ export function writeCaption(series: MeasureSeries, context: CaptionContext): st
   const { levels, detectable } = isMostlyBounds ? { levels: [], detectable: undefined } : findChanges(series);
   const changes = levels.slice(1).map((after, i) => ({ before: levels[i], after }));
   const findings = listFindings(series, changes, context);
+  const ended = findings.length === 0 && !isMostlyBounds && describeEndedLevel(series, levels[0]);
+  if (ended) return ended;
   const sentences = findings.flatMap(({ span, text }) => [text, describeMembers(context.members, ...span)]);
   if (isMostlyBounds) {
     const latest = roundLowerBound(series.factor * bounds[bounds.length - 1]);

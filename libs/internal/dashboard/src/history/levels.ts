@@ -55,6 +55,8 @@ interface Period extends Level {
   readonly mean: number;
   /** The inverse of that mean's variance. */
   readonly weight: number;
+  /** The mean standard error of the period's days. */
+  readonly error: number;
 }
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
@@ -75,14 +77,22 @@ function listDays(samples: readonly Sample[], { isRelative, dailySpread }: Scale
     const positive = Math.max(value, 2 * error, Number.EPSILON);
     const days = Math.max(1, Math.round((span.toMs - span.fromMs) / DAY_MS));
     const variance = (isRelative ? error / positive : error) ** 2 + dailySpread ** 2 / days;
-    return { first: span, last: span, value, mean: isRelative ? Math.log(positive) : value, weight: 1 / variance };
+    const mean = isRelative ? Math.log(positive) : value;
+    return { first: span, last: span, value, error, mean, weight: 1 / variance };
   });
 }
 
 function merge(a: Period, b: Period): Period {
   const weight = a.weight + b.weight;
-  const average = (field: 'value' | 'mean'): number => (a.weight * a[field] + b.weight * b[field]) / weight;
-  return { first: a.first, last: b.last, value: average('value'), mean: average('mean'), weight };
+  const average = (field: 'value' | 'error' | 'mean'): number => (a.weight * a[field] + b.weight * b[field]) / weight;
+  return {
+    first: a.first,
+    last: b.last,
+    value: average('value'),
+    error: average('error'),
+    mean: average('mean'),
+    weight,
+  };
 }
 
 const getError = (a: Period, b: Period): number => Math.sqrt(1 / a.weight + 1 / b.weight);
@@ -107,12 +117,14 @@ export function findLevels(samples: readonly Sample[], scale: Scale): Levels {
   const unsteadiness = measureUnsteadiness(days);
   const getTotalError = (a: Period, b: Period): number =>
     unsteadiness * Math.hypot(getError(a, b), LASTING_SHARE * scale.dailySpread);
+  // The logarithm of a free model's cost reflects only its error, which changes with the traffic.
+  const isZero = ({ value, error }: Period): boolean => scale.isRelative && value <= 2 * error;
+  const getScore = (a: Period, b: Period): number =>
+    isZero(a) && isZero(b) ? 0 : Math.abs(a.mean - b.mean) / getTotalError(a, b);
 
   const periods = [...days];
   while (periods.length > 1) {
-    const scores = periods
-      .slice(1)
-      .map((next, i) => Math.abs(next.mean - periods[i].mean) / getTotalError(next, periods[i]));
+    const scores = periods.slice(1).map((next, i) => getScore(next, periods[i]));
     const index = scores.indexOf(Math.min(...scores));
     if (scores[index] > CLEAR_ERRORS) break;
     periods.splice(index, 2, merge(periods[index], periods[index + 1]));
