@@ -15,6 +15,7 @@ import {
 } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
 import { uniform } from '@secagg/test-support/random';
+import { readMemberChanges } from '../src/results/member-changes';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import {
@@ -248,4 +249,11 @@ describe('suspicion scores', () => {
     expect(answer.status).toBe(404);
     expect(await answer.json()).toMatchObject({ code: 'not_found' });
   });
+});
+
+it('does not mark the routers of discarded groups as changes of the members', async () => {
+  const results = new Map(rounds.map(({ audited }) => [audited.round.key, JSON.stringify(publishedResult(audited))]));
+  const store = { signal: async (key: string) => results.get(key) };
+  const numbers = rounds.map((_, i) => i + 1);
+  expect(await readMemberChanges(store, fleet.cluster, numbers, new AbortController().signal)).toEqual([]);
 });

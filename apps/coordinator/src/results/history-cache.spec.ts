@@ -52,6 +52,12 @@ it('serves the same replacement for every pair, without names', async () => {
   }
 });
 
+it('ignores robust rounds that list no participants because every pair is withheld', async () => {
+  for (const row of rows.slice(0, 2))
+    row.signal = JSON.stringify({ ...JSON.parse(row.signal), participants: [], robust: { discarded_groups: [] } });
+  expect((await get()).members?.changes).toMatchObject([{ began: 1, stopped: 1 }]);
+});
+
 it('reads each round once for all pairs and concurrent readers', async () => {
   const [first, second] = await Promise.all([get(), get(), get('b:chat')]);
   expect(second.measures).toBe(first.measures);

@@ -9,7 +9,8 @@ import { type RoundStore } from '../store/round-store';
 
 const resultSchema = z.object({
   signal: z.object({ timestamp: z.iso.datetime() }),
-  participants: z.array(z.string()),
+  participants: z.array(z.string()).min(1),
+  robust: z.object({ discarded_groups: z.array(z.object({ routers: z.array(z.string()) })) }).optional(),
   implausible: z.never().optional(),
 });
 
@@ -21,8 +22,15 @@ function parseResult(text: string): z.infer<typeof resultSchema> | undefined {
   }
 }
 
+/** Groups change in every round, so the routers of a discarded group have not stopped contributing. */
+const listRouters = ({ participants, robust }: z.infer<typeof resultSchema>): string[] => [
+  ...participants,
+  ...(robust?.discarded_groups.flatMap(({ routers }) => routers) ?? []),
+];
+
 /**
- * Skips a result that is implausible or unreadable, because the rounds around it show every lasting change.
+ * Skips a result that is implausible or unreadable, because the rounds around it show every lasting change. It also
+ * skips a robust result that withholds every pair, because that result lists no participants.
  * @param rounds the numbers of published rounds, in ascending order
  */
 export async function readMemberChanges(
@@ -35,7 +43,7 @@ export async function readMemberChanges(
   for (const round of rounds) {
     if (signal.aborted) throw new SecaggError('unavailable', 'the request was cancelled, or the service is stopping');
     const result = parseResult((await store.signal(roundKey(cluster, round))) ?? '');
-    if (result) tracker.add(Date.parse(result.signal.timestamp), result.participants);
+    if (result) tracker.add(Date.parse(result.signal.timestamp), listRouters(result));
     await yieldToEventLoop();
   }
   return tracker.listChanges();

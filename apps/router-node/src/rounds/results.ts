@@ -47,7 +47,7 @@ export function buildResult(router: RouterParts, opened: OpenedSums, { isOurs, i
   const period = startMs === undefined ? undefined : { startMs, endMs };
   const absence = isForgotten ? 'other_copy' : left_out?.find((entry) => entry.router === router.config.id)?.reason;
   const known: Result['known'] = evidence && { ...evidence, isOurs, period, ...(absence && { absence }) };
-  return { opened, published, known, routers: findRouters(opened, participants), vector };
+  return { opened, published, known, routers: findRouters(opened), vector };
 }
 
 /** Stores a result. Call this inside the transaction that settles the round. */

@@ -115,12 +115,11 @@ export class RoundMembers {
 const listEligible = ({ round }: OpenedSums): PartyId[] => listEligibleRouters(round.view, round.policy);
 const countIncluded = ({ sums }: OpenedSums): number => sums.reduce((total, { size }) => total + size, 0);
 
-/**
- * Returns a round's routers if they are known without a request. A large fleet's are never stored.
- * @param listed the participants of the result, which only a transcript provides
- */
-export function findRouters(opened: OpenedSums, listed: readonly string[] | undefined): readonly string[] | undefined {
+/** Returns a round's routers if they are known without a request. A large fleet's are never stored. */
+export function findRouters(opened: OpenedSums): readonly string[] | undefined {
   const eligible = listEligible(opened);
   if (eligible.length > MAX_NAMED_ROUTERS) return undefined;
+  // A robust result's participants omit the discarded groups, and all groups if every pair is withheld.
+  const listed = opened.set?.groups.flatMap(({ members }) => members.map(({ header }) => header.router)).sort();
   return listed ?? (countIncluded(opened) === eligible.length ? eligible : undefined);
 }

@@ -4,6 +4,7 @@
  */
 import { auditTranscript, publishedResult } from '@secagg/protocol';
 import { eventually } from '@secagg/test-support/wait';
+import { findRouters } from '../../src/rounds/round-members';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
@@ -48,6 +49,8 @@ it("reports the groups' scores and how they were combined", async () => {
       discarded_groups: [],
       scores: [{ size: 1 }, { size: 1 }],
     });
+    // Two requests are too few to publish a pair, so the result itself lists no participants.
+    expect(findRouters(audited)).toEqual(['router-0', 'router-1']);
   } finally {
     await Promise.all(nodes.map((node) => node.stop()));
     await coordinator.close();
