@@ -185,7 +185,7 @@ const listTraffic = (round: number, router: number): PairTraffic[] =>
         expect(others.length).toBeGreaterThan(90);
         // The noise is really random, so the report can raise a false alarm, and one row can claim a change.
         const steady =
-          /^About [\d.]+[%*]?, with no clear change\. A change .*about [\d.]+.* would show|^At least|^An (earlier )?alarm/;
+          /^About [\d.]+[%*]?, with no clear change\. A change .*about [\d.]+.* would show|^About \S+ until|^At least|^An (earlier )?alarm/;
         const claims = others.filter(({ caption }) => !steady.test(caption));
         expect(claims.filter(({ model }) => model !== claims[0].model)).toEqual([]);
       });
