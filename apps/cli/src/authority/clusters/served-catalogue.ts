@@ -8,7 +8,7 @@ import { isWatchKey } from '@secagg/schema/internal';
 import { readJson } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { CommandError } from '../../base/output';
-import { hasPairs } from '../policy/owners/capacity';
+import { hasPairs } from '../policy/owners/pair-cluster';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 import { type WatchSettings, listWatchKeys } from '../policy/fleet-watch';
 

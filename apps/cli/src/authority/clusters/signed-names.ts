@@ -19,10 +19,9 @@ import {
   describeDisk,
   estimateCapacity,
   findCapacityProblem,
-  hasPairs,
   type Load,
-  type PairCluster,
 } from '../policy/owners/capacity';
+import { hasPairs, type PairCluster } from '../policy/owners/pair-cluster';
 import { explainOversizedQuotas, hasQuotas } from '../policy/owners/quotas';
 
 export type CatalogueNames = Readonly<Record<'models' | 'tasks', readonly string[]>>;

@@ -8,7 +8,8 @@ import { checkDecay } from '../policy/decay-option';
 import { type RoundCost } from '../policy/first-plan';
 import { chooseFirstWatch, listWatchKeys } from '../policy/fleet-watch';
 import { type KnownFleet, type NextPolicy, type NextPolicyOptions, preparePolicy } from '../policy/next-policy';
-import { type Capacity, estimateCapacity, hasPairs } from '../policy/owners/capacity';
+import { type Capacity, estimateCapacity } from '../policy/owners/capacity';
+import { hasPairs } from '../policy/owners/pair-cluster';
 import { checkPlanFits } from '../policy/signed-terms/configured-terms';
 import { type SignedTermOptions } from '../policy/signed-terms/options';
 import {

@@ -9,7 +9,7 @@ import {
 import { countListedPairs, GENERAL_TASK } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
 import { type NextPolicy } from '../policy/next-policy';
-import { hasPairs } from '../policy/owners/capacity';
+import { hasPairs } from '../policy/owners/pair-cluster';
 import { explainOversizedQuotas } from '../policy/owners/quotas';
 import { rejectConflicts } from '../policy/signed-terms/conflicts';
 import { type FleetDefinition } from './fleet-definition';

@@ -3,7 +3,8 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { listWatchKeys } from './fleet-watch';
-import { findCapacityProblem, hasPairs, type SizeTerms } from './owners/capacity';
+import { findCapacityProblem, type SizeTerms } from './owners/capacity';
+import { hasPairs } from './owners/pair-cluster';
 import { findLocalPlan } from './signed-terms/configured-terms';
 
 function readPlan(

@@ -23,12 +23,12 @@ import {
   DAY_MS,
   findPairQuota,
   isWatchKey,
-  type SignedLayout,
   type SignedPairs,
   WATCHED_PAIR_QUOTA,
 } from '@secagg/schema/internal';
 import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
 import { UsageError, pluralise } from '../../../base/output';
+import { type PairCluster } from './pair-cluster';
 
 /** A new fleet shortens the retention of its transcripts to stay within this size, but retains at least a week. */
 const DISK_TARGET_BYTES = 20e9;
@@ -37,11 +37,6 @@ const MIN_RETENTION_DAYS = 7;
 const PLACE_BYTES = 300;
 /** A node trims its store at 1.5 times its places, and fills them again while a round claims the earlier rows. */
 const PEAK_ROWS_PER_PLACE = 3;
-
-export type PairCluster = ClusterPolicy & { readonly layout: SignedLayout & { readonly pairs: SignedPairs } };
-
-export const hasPairs = (cluster: ClusterPolicy | undefined): cluster is PairCluster =>
-  cluster?.layout?.pairs !== undefined;
 
 export type SizeTerms = Pick<PolicyTerms, 'committee' | 'suites'>;
 

@@ -6,7 +6,8 @@ import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
 import { findLocalPlan } from '../signed-terms/configured-terms';
 import { countClusterRouters } from '../../signing/period-minimum';
 import { listWatchKeys } from '../fleet-watch';
-import { type Capacity, checkWords, describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
+import { type Capacity, checkWords, describeDisk, estimateCapacity } from './capacity';
+import { hasPairs, type PairCluster } from './pair-cluster';
 import { listChanges } from './describe';
 
 export interface PairReview {

@@ -10,7 +10,7 @@ import {
   type SignedLayout,
 } from '@secagg/schema/internal';
 import { UsageError } from '../../../base/output';
-import { hasPairs } from './capacity';
+import { hasPairs } from './pair-cluster';
 
 type Option = number | 'off' | undefined;
 
