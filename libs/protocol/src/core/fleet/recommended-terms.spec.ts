@@ -20,6 +20,7 @@ describe('recommendTerms', () => {
     });
     expect(recommendTerms({ owners: 'several', nodes: 6 }).pairs).toEqual({
       maxRequests: 2500,
+      maxScores: 250,
       proofs: true,
       quotas: true,
     });

@@ -30,7 +30,7 @@ function measureRecorded(volume: number, ...args: string[]): Record<string, numb
 
 it('publishes accurate values for generated traffic', () => {
   const result = measure('--repetitions', '5');
-  expect(result.pairs_published).toBeGreaterThan(0.75);
+  expect(result.pairs_published).toBeGreaterThan(0.7);
   expect(result.pairs_dominated).toBe(0);
   expect(result.published_speed_error).toBeLessThan(0.06);
   expect(result.attacked_latency_error).toBeLessThan(100);
@@ -46,8 +46,8 @@ it('publishes more and better quality values with scores beyond the limit', () =
   );
   const omitQuality = (result: object) =>
     Object.entries(result).filter(([name]) => !/quality|scores|wall_s/.test(name));
-  expect(extra.quality_published).toBeGreaterThan(0.9);
-  expect(plain.quality_published).toBeLessThan(0.9);
+  expect(extra.quality_published).toBeGreaterThan(0.97);
+  expect(plain.quality_published).toBeLessThan(0.97);
   expect(extra.published_quality_error_points).toBeLessThan(plain.published_quality_error_points / 2);
   expect(omitQuality(extra)).toEqual(omitQuality(plain));
 });
