@@ -72,6 +72,12 @@ it('deletes only the partial files after a failure', () => {
   expect(readdirSync(directory)).toEqual(before);
 });
 
+it.each(['manual.backup.new', 'notes.new', 'coordinator.db.new-wal'])('retains the unrelated draft %s', (name) => {
+  writeFileSync(join(directory, name), '');
+  backUp(createDatabase('a'));
+  expect(readdirSync(directory)).toContain(name);
+});
+
 describe('when an empty database has replaced a lost one', () => {
   let lost: DatabaseIdentity;
   let empty: DatabaseIdentity;
