@@ -121,8 +121,16 @@ describeWithDocker()('the recipes for Docker Compose', () => {
       for (let day = 0; day < 2; day++) await fleet.follow(machine, commands);
     };
     await Promise.all([backUp('server', backUpFleet), backUp('berlin', backUpNode)]);
-    const files = 'server/coordinator.backup maintainer/fleet.tgz berlin/node.backup berlin/node-files.tgz';
-    expect((await fleet.run('.', `stat -c %a ${files}`)).split('\n')).toEqual(['600', '600', '600', '600']);
+    // The runbook's examples omit the time from each name.
+    for (const file of [
+      'server/coordinator.backup',
+      'maintainer/fleet.tgz',
+      'berlin/node.backup',
+      'berlin/node-files.tgz',
+    ]) {
+      const latest = `"$(ls ${file.replace('.', '-2*.')} | tail -n 1)"`;
+      expect(await fleet.run('.', `mv ${latest} ${file} && stat -c %a ${file}`)).toBe('600');
+    }
   });
 
   step("runs the operator's commands", async () => {

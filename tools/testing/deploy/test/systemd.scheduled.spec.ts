@@ -240,6 +240,7 @@ describeWithSystemd()('the production deployment', () => {
 
   step("publishes a round after the server's disk is restored", async () => {
     await fleet.followSection('server', RUN, 'Back up the fleet');
+    await run('server', 'mv coordinator-files-2*.tgz coordinator-files.tgz');
     await copyLatestBackup();
     await fleet.followSection('server', RECOVER, 'Test a backup');
     await loseDisk('server', ['coordinator.backup', 'coordinator-files.tgz']);
@@ -259,6 +260,7 @@ describeWithSystemd()('the production deployment', () => {
 
   step("publishes a round after a node's disk is restored", async () => {
     await fleet.followSection('lima', JOIN, 'Keep it running');
+    await run('lima', 'mv node-2*.backup node.backup && mv node-files-2*.tgz node-files.tgz');
     await loseDisk('lima', ['node.backup', 'node-files.tgz']);
     await fleet.follow('lima', prepareNode);
     await fleet.follow('lima', readBlocks(RECOVER, 'Restore a node')[0].replace('RHO', '0.034'));
