@@ -17,6 +17,8 @@ const LONG_ROUNDS = 4;
 const LONG_MS = DAY_MS - 5 * MINUTE_MS;
 /** A large fleet gains and loses members every day, so a change must affect one member in this many. */
 const MEMBERS_PER_CHANGE = 20;
+/** Missed rounds also move the count, so its level must change by this many times its usual step between rounds. */
+const MIN_USUAL_STEPS = 3;
 /** A change of the members may explain a change of a value that is this close. */
 const NEAR_MS = 2 * DAY_MS;
 
@@ -31,11 +33,18 @@ const toTime = (ms: number): string => new Date(ms).toISOString();
 const sum = (rounds: readonly TrackedRound[], field: 'began' | 'stopped'): number =>
   rounds.reduce((total, round) => total + round[field], 0);
 
+const average = (values: readonly number[]): number =>
+  values.reduce((total, value) => total + value, 0) / Math.max(1, values.length);
+
 /** Reads one round at a time, because the participants of a large fleet's year do not fit into memory. */
 export class MemberTracker {
   private readonly rounds: TrackedRound[] = [];
   /** The index of the last round that included each router. */
   private readonly lastIncluded = new Map<string | number, number>();
+  /** The routers that have returned after a short absence, such as a night. The history may start or end in another. */
+  private readonly intermittent = new Set<string | number>();
+  /** The first round of each router that was absent for a short span at the start of the history. */
+  private readonly earlyArrivals = new Map<string | number, number>();
 
   /** @param isNet whether a change states only the difference between the members that began and that stopped */
   constructor(private readonly isNet = false) {}
@@ -48,18 +57,22 @@ export class MemberTracker {
       const absentFrom = (this.lastIncluded.get(router) ?? -1) + 1;
       this.lastIncluded.set(router, index);
       if (index - absentFrom < MIN_ABSENT_ROUNDS) continue;
-      // A member that is offline every night would otherwise mark every day.
-      if (absentFrom > 0 && !this.isLong(absentFrom, index)) continue;
-      if (absentFrom > 0) this.rounds[absentFrom].stopped += 1;
-      this.rounds[index].began += 1;
+      if (this.isLong(absentFrom, index)) {
+        if (absentFrom > 0) this.rounds[absentFrom].stopped += 1;
+        this.rounds[index].began += 1;
+      } else if (absentFrom > 0) this.intermittent.add(router);
+      else this.earlyArrivals.set(router, index);
     }
   }
 
   /** Returns the changes, oldest first. Those within a short span are combined, so that a replacement is one change. */
   listChanges(): MemberChange[] {
     const rounds = this.rounds.map((round) => ({ ...round }));
-    for (const last of this.lastIncluded.values())
-      if (last + MIN_ABSENT_ROUNDS < rounds.length) rounds[last + 1].stopped += 1;
+    for (const [router, index] of this.earlyArrivals) if (!this.intermittent.has(router)) rounds[index].began += 1;
+    for (const [router, last] of this.lastIncluded) {
+      if (last + MIN_ABSENT_ROUNDS >= rounds.length) continue;
+      if (!this.intermittent.has(router) || this.isLong(last + 1, rounds.length)) rounds[last + 1].stopped += 1;
+    }
 
     const changes: MemberChange[] = [];
     for (let first = 1; first < rounds.length;) {
@@ -78,8 +91,10 @@ export class MemberTracker {
     return changes;
   }
 
+  /** @param to the index after the span's last round */
   private isLong(from: number, to: number): boolean {
-    return to - from >= LONG_ROUNDS || this.rounds[to].timeMs - this.rounds[from].timeMs >= LONG_MS;
+    const end = this.rounds[Math.min(to, this.rounds.length - 1)];
+    return to - from >= LONG_ROUNDS || end.timeMs - this.rounds[from].timeMs >= LONG_MS;
   }
 }
 
@@ -94,8 +109,14 @@ export interface RoundParticipants {
 function listCountChanges(rounds: readonly RoundParticipants[]): MemberChange[] {
   const tracker = new MemberTracker(true);
   for (const { timeMs, count } of rounds) tracker.add(timeMs, [...Array(count).keys()]);
+  const counts = rounds.map(({ count }) => count);
+  const steps = counts.slice(1).map((count, i) => Math.abs(count - counts[i]));
   return tracker.listChanges().filter(({ time }) => {
     const index = rounds.findIndex(({ timeMs }) => timeMs === Date.parse(time));
+    const before = average(counts.slice(Math.max(0, index - LONG_ROUNDS), index));
+    const after = average(counts.slice(index, index + LONG_ROUNDS));
+    const usualStep = average(steps.filter((_, i) => i !== index - 1));
+    if (Math.abs(after - before) < MIN_USUAL_STEPS * usualStep) return false;
     // The routers show a change only if they are known in the rounds on both sides of it.
     const nearby = rounds.slice(Math.max(0, index - MIN_ABSENT_ROUNDS), index + MIN_ABSENT_ROUNDS);
     return nearby.some(({ routers }) => !routers);

@@ -26,6 +26,10 @@ it.each([
   ['a missed first round', 'ab abc abc abc', []],
   ['a missed latest round', 'abc abc abc ab', []],
   ['a member that is offline at night', 'abc ab ab abc abc ab ab abc abc ab ab ab abc', []],
+  ['a history that starts during a nightly absence', 'ab ab abc abc ab ab abc abc', []],
+  ['a history that ends during a nightly absence', 'abc ab ab abc abc ab ab ab', []],
+  ['a member that was offline at night and then stopped', 'abc ab ab abc ab ab ab ab', [[4, 0, 1]]],
+  ['a new member that is offline at night', 'ab ab ab ab abc ab ab abc', [[4, 1, 0]]],
   ['a new member in the latest round', 'ab ab abc', [[2, 1, 0]]],
   ['a member that stopped', 'abc abc ab ab', [[2, 0, 1]]],
   ['a replacement', 'abc abc abd abd', [[2, 1, 1]]],
@@ -41,6 +45,14 @@ it.each([
   ],
   ['a replacement during one unknown round', 'abc abc 3 abd abd', [[3, 1, 1]]],
   ['a lasting change of the count', '3 3 2 3 3 4 4', [[5, 1, 0]]],
+  [
+    'a count that fell for a day',
+    '3 3 3 3 3 3 2 2 2 2 3 3 3 3',
+    [
+      [6, 0, 1],
+      [10, 1, 0],
+    ],
+  ],
   ['a count that rose for one round', '2 2 3 2 2', []],
   ['the first known round', '3 3 3 abc abc', []],
   ['a fleet that grew too large for names', 'abc abc 60 60', [[2, 57, 0]]],
@@ -106,6 +118,32 @@ describe('in a fleet of 300 that replaces 2% daily and misses 5% of the rounds',
     const changes = listChanges(simulate(60).map(select));
     expect(changes.length).toBeLessThan(5);
     expect(changes.filter(([, began]) => began > 40)).toMatchObject([{ 0: 61 }]);
+  });
+});
+
+describe('when only counts are known, and each router misses 5% of the rounds', () => {
+  function simulateMonths(countMembers: (round: number) => number): number[][][] {
+    const random = uniform(287);
+    return Array.from({ length: 100 }, () =>
+      listChanges(
+        Array.from({ length: 120 }, (_, round) => ({
+          timeMs: round * 6 * HOUR_MS,
+          count: Array.from({ length: countMembers(round) }).filter(() => random() >= 0.05).length,
+        })),
+      ),
+    );
+  }
+
+  it.each([6, 20, 60, 300])('rarely marks a month of %i unchanged members', (members) =>
+    expect(simulateMonths(() => members).flat().length).toBeLessThan(10),
+  );
+
+  it.each([
+    [20, 26],
+    [60, 48],
+  ])('finds a change from %i to %i members', (before, after) => {
+    const months = simulateMonths((round) => (round < 60 ? before : after));
+    expect(months.filter((changes) => changes.some(([round]) => Math.abs(round - 60) < 4)).length).toBeGreaterThan(94);
   });
 });
 
