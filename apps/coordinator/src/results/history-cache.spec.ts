@@ -73,6 +73,17 @@ it('adds a new round without reading the earlier sums again', async () => {
   expect(await get()).toEqual(history);
 });
 
+it("includes an earlier release's round once its summary is recovered", async () => {
+  const { summary } = rows[2];
+  rows[2].summary = undefined;
+  const { measures } = await get();
+  expect((await get()).measures).toBe(measures);
+  rows[2].summary = summary;
+  const history = await get();
+  histories = new PairHistories(store as never);
+  expect(history).toEqual(await get());
+});
+
 it('omits a round after it has expired', async () => {
   await get();
   rows.shift();

@@ -1,5 +1,6 @@
 /** Builds and caches the histories of model–task pairs (docs/design/adr/0289). */
 import { buildPairHistory, type HistorySource, type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
+import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { type MemberChange, type PoolableRound } from '@secagg/schema/internal';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
 import { NO_SUMMARY, type SummaryStore } from '../store/summary-store';
@@ -24,6 +25,8 @@ interface Cache {
   readonly sums: Map<string, PoolableRound>;
   sumBytes: number;
   members?: MemberChange[];
+  /** The keys of an earlier release's latest rounds, whose summaries the regression report may still recover. */
+  readonly unsummarised: Set<string>;
   /** The most recently used pair comes last. */
   readonly histories: Map<string, PairHistory>;
 }
@@ -49,6 +52,7 @@ export class PairHistories {
     const finished = await this.store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, MAX_ROUNDS);
     const records = finished.filter(({ phase }) => phase === 'published');
     const cache = this.selectCache(cluster, records);
+    await this.dropOutdatedHistories(cache);
     const history = cache.histories.get(pair) ?? (await buildPairHistory(pair, this.read(cache, records), signal));
     cache.histories.delete(pair);
     cache.histories.set(pair, history);
@@ -60,7 +64,14 @@ export class PairHistories {
   private selectCache(cluster: string, records: readonly FinishedRound[]): Cache {
     const version = records.map(({ round }) => round).join();
     if (this.cache?.cluster === cluster && this.cache.version === version) return this.cache;
-    const cache: Cache = { cluster, version, sums: new Map(), sumBytes: 0, histories: new Map() };
+    const cache: Cache = {
+      cluster,
+      version,
+      sums: new Map(),
+      sumBytes: 0,
+      unsummarised: new Set(),
+      histories: new Map(),
+    };
     for (const { key } of records) {
       const round = this.cache?.sums.get(key);
       if (round) addSums(cache, key, round);
@@ -68,11 +79,25 @@ export class PairHistories {
     return (this.cache = cache);
   }
 
+  private async dropOutdatedHistories({ unsummarised, histories }: Cache): Promise<void> {
+    for (const key of unsummarised) {
+      if ((await this.store.summaries.read(key)) === undefined) continue;
+      unsummarised.clear();
+      histories.clear();
+    }
+  }
+
+  private async readSummary({ unsummarised }: Cache, key: string): Promise<string | undefined> {
+    const text = await this.store.summaries.read(key);
+    if (text === undefined && unsummarised.size < RETAINED_ROUNDS) unsummarised.add(key);
+    return text;
+  }
+
   /** Yields the usable rounds one at a time, because each may be large. A damaged round is undefined. */
   private async *read(cache: Cache, records: readonly FinishedRound[]): AsyncGenerator<HistorySource | undefined> {
     let previous: PoolableRound | undefined;
     for (const { key, finishedAtMs } of records) {
-      const round = cache.sums.get(key) ?? parseSums(await this.store.summaries.read(key), previous);
+      const round = cache.sums.get(key) ?? parseSums(await this.readSummary(cache, key), previous);
       if (round === 'damaged') yield undefined;
       else if (round) yield (previous = addSums(cache, key, round));
       else yield* parseResult(await this.store.signal(key), finishedAtMs);
