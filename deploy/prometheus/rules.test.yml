@@ -554,3 +554,29 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: empty }
             exp_annotations: { summary: 'empty has started on an empty database, but the previous one has a backup.' }
+
+  - name: pages for as long as the coordinator is down
+    interval: 4m
+    input_series:
+      - { series: 'up{job="secagg-coordinator", instance="c"}', values: '1x15 0x1080 1x15' }
+    alert_rule_test:
+      - alertname: SecaggCoordinatorDown
+        eval_time: 72h
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations: { summary: No coordinator is responding. Rounds have stopped but nodes keep their data. }
+      - { alertname: SecaggCoordinatorDown, eval_time: 74h, exp_alerts: [] }
+
+  - name: ends the page for a coordinator that is no longer a target
+    interval: 4m
+    input_series:
+      - { series: 'up{job="secagg-coordinator", instance="c"}', values: '1x15 0x450 stale' }
+    alert_rule_test:
+      - { alertname: SecaggCoordinatorDown, eval_time: 32h, exp_alerts: [] }
+
+  - name: never pages for a coordinator that has never been up
+    interval: 4m
+    input_series:
+      - { series: 'up{job="secagg-coordinator", instance="c"}', values: '0x30' }
+    alert_rule_test:
+      - { alertname: SecaggCoordinatorDown, eval_time: 2h, exp_alerts: [] }

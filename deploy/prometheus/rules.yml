@@ -5,8 +5,13 @@ groups:
   - name: secagg-coordinator
     rules:
       - alert: SecaggCoordinatorDown
-        # A coordinator was up within the last day, but no replica is up now.
-        expr: sum(max_over_time(up{job="secagg-coordinator"}[1d])) > 0 unless sum(up{job="secagg-coordinator"}) > 0
+        # No replica is up, although one was up within the last day. The page then sustains itself while a target is
+        # down, and the long range bridges an outage of Prometheus.
+        expr: |
+          sum(up{job="secagg-coordinator"}) == 0
+            and count(max_over_time(ALERTS{alertname="SecaggCoordinatorDown", alertstate="firing"}[30d]))
+          or sum(max_over_time(up{job="secagg-coordinator"}[1d])) > 0
+            unless sum(up{job="secagg-coordinator"}) > 0
         for: 10m
         labels: { severity: page }
         annotations:
