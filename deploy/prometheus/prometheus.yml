@@ -9,6 +9,10 @@ global:
 
 rule_files: [rules.yml]
 
+# Prometheus notifies no one by itself. See docs/guide/deploy-and-monitor.md, "Receive alerts".
+alerting:
+  alertmanagers: [{ static_configs: [{ targets: ['127.0.0.1:9093'] }] }]
+
 scrape_configs:
   - job_name: secagg-coordinator
     static_configs: [{ targets: ['127.0.0.1:9400'] }]

@@ -15,7 +15,7 @@ import { findExecutable, workspace } from '../src/files';
 jest.setTimeout(600_000);
 
 /** The ports in the documentation. The test replaces them because they may be in use. */
-const PORTS = ['8400', '8500', '8501', '8502', '8503', '9090', '9400', '9500', '9501', '9502', '9503'];
+const PORTS = ['8400', '8500', '8501', '8502', '8503', '9090', '9093', '9400', '9500', '9501', '9502', '9503'];
 const page = readFileSync(join(workspace, 'docs/guide/deploy-and-monitor.md'), 'utf8');
 const [[start], checks] = page
   .split('## A monitored fleet of four on one machine\n')[1]
@@ -29,7 +29,7 @@ const [[start], checks] = page
   const ports = new Map<string, string>();
   for (const port of PORTS) ports.set(port, String(await freePort()));
   const remapPorts = (text: string) =>
-    text.replace(/\b(8400|850[0-3]|9090|9400|950[0-3])\b/g, (port) => ports.get(port) ?? port);
+    text.replace(/\b(8400|850[0-3]|909[03]|9400|950[0-3])\b/g, (port) => ports.get(port) ?? port);
   try {
     cpSync(join(workspace, 'deploy'), join(directory, 'deploy'), { recursive: true, dereference: true });
     const cli = `#!/bin/sh\nexec "${process.execPath}" "${findShippedProgram('cli')}" "$@"\n`;
