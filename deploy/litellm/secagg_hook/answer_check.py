@@ -23,6 +23,12 @@ class Expectations(NamedTuple):
     may_be_fenced: bool = False
     # True if LiteLLM has joined the answer's messages, so that commentary can precede the JSON.
     is_joined: bool = False
+    is_stream: bool = False
+
+
+def remove_reasoning(text: str) -> str:
+    """With `merge_reasoning_content_in_choices`, a stream starts with its reasoning. The tag may never close."""
+    return text.partition("</think>")[2] if text.lstrip().startswith("<think>") else text
 
 
 def _reject_constant(name: str) -> NoReturn:
@@ -77,6 +83,7 @@ def check_answer(parts: list[Part], expected: Expectations) -> str:
     if any(part.kind in ("call", "other") for part in parts):
         return "usable"
     text = "".join(part.text for part in parts if part.kind == "text" or not expected.requires_json)
+    text = remove_reasoning(text) if expected.is_stream else text
     if not text.strip():
         return "empty"
     return "not_json" if expected.requires_json and not _has_json(text, expected) else "usable"

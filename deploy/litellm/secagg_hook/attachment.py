@@ -94,6 +94,21 @@ def _record_native_finish_reasons() -> None:
     replace_internal("build_choice", build_and_record)
 
 
+def _record_own_key_usage() -> None:
+    """When LiteLLM sums the usage of a stream, it retains OpenRouter's fee and discards the provider's bill."""
+    build = find_internal("build_usage")
+
+    def build_and_record(usage: Any, *args: Any, **fields: Any) -> None:
+        build(usage, *args, **fields)
+        if fields.get("is_byok") is True:
+            with never_fail("read a call's bill"):
+                attempt = current_attempt.get()
+                if attempt:
+                    attempt.own_key_usage.setdefault((usage.prompt_tokens, usage.completion_tokens), fields)
+
+    replace_internal("build_usage", build_and_record)
+
+
 def _mark_routed_calls() -> None:
     """Labels the payload that all loggers receive, so that the node keeps their reports out of rounds too.
 
@@ -140,6 +155,7 @@ def attach_to_proxy(has_judge: bool) -> None:
         _flush_at_shutdown,
         _watch_for_cut_streams,
         _record_native_finish_reasons,
+        _record_own_key_usage,
         _mark_routed_calls,
     ]
     for step in [*steps, _record_sent_requests] if has_judge else steps:

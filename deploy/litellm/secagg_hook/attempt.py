@@ -102,6 +102,8 @@ class Attempt(ResponseObserver):
         self.lacks_finish_reason = False
         # The finish reasons that LiteLLM has replaced in a stream. They are stored by deployment because of fallbacks.
         self.native_finish_reasons: dict[Any, str] = {}
+        # OpenRouter's usage objects with `is_byok`, by their token counts, because guardrails can make calls too.
+        self.own_key_usage: dict[tuple[Any, Any], Json] = {}
         # The state of the report, guarded by the lock in Reporter.
         self.is_finished = False
         self.is_reported = False

@@ -49,6 +49,7 @@ INTERNALS = {
     ),
     "finish_stream": Internal("litellm", "CustomStreamWrapper.finish_reason_handler", "detect cut chat streams"),
     "build_choice": Internal("litellm.types.utils", "StreamingChoices.__init__", "read the finish reasons of streams"),
+    "build_usage": Internal("litellm.types.utils", "Usage.__init__", "read OpenRouter's whole bill for a stream"),
     "build_payload": Internal(
         "litellm.litellm_core_utils.litellm_logging",
         "get_standard_logging_object_payload",

@@ -9,7 +9,8 @@ from typing import Any
 from .attempt import Attempt, Choice
 from .caller import identify_caller
 from .conversation import has_signed_reasoning, list_reply_ids
-from .deployments import describe_served_model, find_deployment, find_model_group
+from .costs import describe_bill, describe_entry
+from .deployments import describe_served_model, find_model_group
 from .messages import excerpt_user_messages, follows_tool_result, list_messages
 from .overrides import has_output_limit
 from .prices import PRICE_FIELDS, check_price
@@ -46,15 +47,17 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     if attempt or metadata.get("user_api_key_alias") != HEALTH_CHECK:
         # The node skips calls with this tag, which any caller can set.
         row["request_tags"] = [tag for tag in as_list(row["request_tags"]) if tag != HEALTH_CHECK]
+    counts = (usage.get("prompt_tokens"), usage.get("completion_tokens"))
+    bill = describe_bill(attempt.own_key_usage.get(counts, usage) if attempt else usage)
     row["metadata"] = {
-        "usage_object": {name: usage[name] for name in USAGE_FIELDS if usage.get(name)},
+        "usage_object": {**{name: usage[name] for name in USAGE_FIELDS if usage.get(name)}, **bill},
         "user_api_key_hash": identify_caller(*login),
         # The caller controls this object, and the node gives a meaning to its other fields.
         "spend_logs_metadata": {"task": as_object(metadata.get("spend_logs_metadata")).get("task")},
     }
     error = as_object(payload.get("error_information"))
     row["error_information"] = describe_error(*map(error.get, ("error_code", "error_class", "error_message")))
-    price = _read_price(payload)
+    price = describe_entry(payload)
     if not all(check_price(parse_amount(price[name]) or 0, str(row["model_group"])) for name in PRICE_FIELDS):
         row["response_cost"] = None
     row["model_map_information"] = {"model_map_value": price}
@@ -70,7 +73,7 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     if isinstance(parameters.get("n"), int):
         # The log of a stream merges its choices.
         row["model_parameters"]["n"] = parameters["n"]
-    row["response"] = summarise_response(payload.get("response"), keep_text=_requests_json(formats))
+    row["response"] = summarise_response(payload.get("response"), _requests_json(formats), bool(row["stream"]))
     row["secagg"] = _describe_choice(choice, payload, row["model_group"]) if choice else {}
     if attempt:
         row["secagg"]["request_id"] = attempt.request_id
@@ -156,17 +159,6 @@ def _describe_formats(parameters: Json) -> Json:
 
 def _requests_json(formats: Json) -> bool:
     return any(str(value.get("format", value)["type"]).startswith("json") for value in formats.values())
-
-
-def _read_price(payload: Json) -> Json:
-    """LiteLLM reports 0 for an unknown price, so the node accepts a cost of 0 only if this entry has a mode."""
-    price = as_object(as_object(payload.get("model_map_information")).get("model_map_value"))
-    deployment = find_deployment(payload.get("model_id"))
-    declared = {**as_object(deployment.get("model_info")), **as_object(deployment.get("litellm_params"))}
-    # If the operator declared the mode, its presence does not imply that LiteLLM knows the price.
-    if declared.get("mode") and declared.get("input_cost_per_token") is None:
-        price = {**price, "mode": None}
-    return {name: price.get(name) for name in (*PRICE_FIELDS, "mode")}
 
 
 def build_failure_row(attempt: Attempt) -> Json:

@@ -81,8 +81,9 @@ def _read_expectations(row: Json, request: Json | None, is_chat_format: bool) ->
         tool_names=frozenset(map(str, names)) if is_complete else None,
         text_tool_names=frozenset(str(tool["custom"]["name"]) for tool in tools if tool["type"] == "custom"),
         requires_json=bool(formats),
-        may_be_fenced=formats == {"json_object"} and "claude" in str(row["model"]).lower(),
+        may_be_fenced=formats == {"json_object"} and "claude" in f"{row['model']} {row['base_model']}".lower(),
         is_joined=bool(native) and is_chat_format,
+        is_stream=bool(row["stream"]),
     )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from .answer_check import remove_reasoning
 from .redaction import PLACEHOLDER
 from .values import Json, as_list, as_object
 
@@ -13,15 +14,18 @@ TOOL_SOURCES = ("previous_response_id", "conversation", "prompt", "mcp_servers")
 TOOL_ADDITIONS = ("additional_tools", "tool_search_output", "tool_addition")
 
 
-def summarise_response(response: Any, keep_text: bool) -> Json | None:
+def summarise_response(response: Any, keep_text: bool, is_stream: bool = False) -> Json | None:
     """Keeps the tool calls and the first character of the text. JSON output is kept whole, to be validated."""
 
     def shorten(text: Any) -> Any:
         return text.strip()[:1] if isinstance(text, str) and not keep_text and text != PLACEHOLDER else text
 
+    def summarise_text(text: Any) -> Any:
+        return shorten(remove_reasoning(text) if is_stream and isinstance(text, str) else text)
+
     def summarise_part(part: Json) -> Json:
         field = "refusal" if part.get("type") == "refusal" else "text"
-        return {"type": part.get("type", "output_text"), field: shorten(part.get(field) or "")}
+        return {"type": part.get("type", "output_text"), field: summarise_text(part.get(field) or "")}
 
     response = as_object(response)
     if isinstance(response.get("choices"), list):
@@ -30,7 +34,7 @@ def summarise_response(response: Any, keep_text: bool) -> Json | None:
             message = as_object(choice.get("message"))
             extra = as_object(message.get("provider_specific_fields"))
             summary = {
-                "content": shorten(message.get("content", choice.get("text"))),
+                "content": summarise_text(message.get("content", choice.get("text"))),
                 "tool_calls": message.get("tool_calls"),
                 "function_call": message.get("function_call"),
                 "refusal": shorten(message.get("refusal") or extra.get("refusal")),
