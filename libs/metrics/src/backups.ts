@@ -1,6 +1,5 @@
+import { BACKUP_REASONS } from '@secagg/schema/internal';
 import { type Instruments } from './instruments';
-
-const REASONS = ['backup_failed', 'backup_overdue', 'database_replaced'];
 
 export interface BackupState {
   readonly conditions: readonly { readonly reason: string }[];
@@ -24,7 +23,7 @@ export function backupMetrics(instruments: Instruments): (state?: BackupState) =
     age.remove();
     if (!state) return;
     const found = new Set(state.conditions.map(({ reason }) => reason));
-    for (const reason of REASONS) problem.set({ reason }, Number(found.has(reason)));
+    for (const reason of BACKUP_REASONS) problem.set({ reason }, Number(found.has(reason)));
     if (state.ageSeconds !== undefined) age.set(state.ageSeconds);
   };
 }

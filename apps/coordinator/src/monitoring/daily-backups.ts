@@ -11,10 +11,11 @@ import {
   listLostBackups,
   readBackupTimer,
 } from '@secagg/host';
+import { type BackupReason } from '@secagg/schema/internal';
 import { type RuntimeState } from '../state/runtime-state';
 
 export interface BackupHealth {
-  readonly conditions: readonly Condition[];
+  readonly conditions: readonly Condition<BackupReason>[];
   /** Absent if the backups cannot be read. */
   readonly ageSeconds?: number;
 }
@@ -41,7 +42,7 @@ export class DailyBackups {
     }
   }
 
-  private checkDatabase({ backups }: BackupTimer): Condition[] {
+  private checkDatabase({ backups }: BackupTimer): Condition<BackupReason>[] {
     const { identity, runtime } = this;
     // PostgreSQL's database can be replaced while this process runs. If this read fails, the next check repeats it.
     if (backups.length > 0 && backups[0].databaseId !== identity.id)
@@ -54,7 +55,7 @@ export class DailyBackups {
   }
 }
 
-function checkLatestRun({ isOverdue, summary }: BackupTimer, hasFailed: boolean): Condition[] {
+function checkLatestRun({ isOverdue, summary }: BackupTimer, hasFailed: boolean): Condition<BackupReason>[] {
   if (hasFailed) return [backupFailed({ detail: `the daily backup has failed; ${summary}` })];
   return isOverdue ? [backupOverdue({ detail: summary })] : [];
 }

@@ -1,9 +1,10 @@
 /** Declares the conditions of the daily backups, which a coordinator and `secagg doctor` report. */
 import { defineCondition } from '@secagg/conditions';
+import { type BackupReason } from '@secagg/schema/internal';
 import { BACKUP_DIRECTORY } from './backup-timer';
 
-const defineBackupCondition = (reason: string, summary: string) =>
-  defineCondition<{ readonly detail: string }>({
+const defineBackupCondition = (reason: BackupReason, summary: string) =>
+  defineCondition<{ readonly detail: string }, BackupReason>({
     reason,
     summary,
     severity: 'due',
