@@ -1,12 +1,21 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import sodium from 'libsodium-wrappers';
+import { type PartyId } from '@secagg/schema';
 import released from '../vectors/at-rest.json';
 import { libsodium } from './libsodium';
 import { loadWasmCipher } from './libsodium-wasm';
 import { unsafeReplayRandom } from './sealing';
 import { domainMessage } from './transcript/hashing';
-import { aeadOverLibsodium, aeadOverNoble, atRest, atRestOverhead } from './at-rest';
+import {
+  aeadOverLibsodium,
+  aeadOverNoble,
+  atRest,
+  atRestOverhead,
+  openIdentityKey,
+  sealedIdentityLength,
+  sealIdentityKey,
+} from './at-rest';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
 const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
@@ -94,4 +103,15 @@ describe('atRest', () => {
   it('rejects keys of the wrong length', () => {
     for (const length of [31, 33]) expect(() => atRest(random(length), random)).toThrow(failsWith('invalid'));
   });
+});
+
+it('opens a sealed identity key only for its party and store key', () => {
+  const other = atRest(random(32), random);
+  const seed = random(32);
+  const sealed = sealIdentityKey(storeKey, seed, 'router-1' as PartyId);
+  expect(sealed).toHaveLength(sealedIdentityLength);
+  expect(Buffer.from(sealed).includes(Buffer.from(seed))).toBe(false);
+  expect(openIdentityKey(storeKey, sealed, 'router-1' as PartyId)).toEqual(seed);
+  expect(() => openIdentityKey(storeKey, sealed, 'router-2' as PartyId)).toThrow(failsWith('cannot_open'));
+  expect(() => openIdentityKey(other, sealed, 'router-1' as PartyId)).toThrow(failsWith('cannot_open'));
 });

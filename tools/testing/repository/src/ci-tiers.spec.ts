@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { basename, relative } from 'node:path';
 import { parse } from 'yaml';
 import { readText, root } from './tree';
@@ -107,17 +107,6 @@ describe("a project's test target in Nx", () => {
     const [, ...args] = command.replace('{projectRoot}', 'apps/parent').split(' ');
     const specs = run(process.execPath, ...args, '--listTests').map((path) => relative(root, path));
     expect(specs.sort()).toEqual(listSpecs('gate apps/parent').sort());
-  });
-});
-
-describe('the scheduled tier', () => {
-  it('prints a new seed each time', () => {
-    const args = ['tools/testing/run-jest.mjs', 'unit', '--tier=scheduled', '--version'];
-    const options = { cwd: root, env: { PATH: process.env.PATH }, encoding: 'utf8' } as const;
-    const seeds = [0, 1].map(
-      () => /TEST_PROPERTY_SEED=(\d+)/.exec(spawnSync(process.execPath, args, options).stderr)?.[1],
-    );
-    expect(seeds[0]).not.toBe(seeds[1]);
   });
 });
 

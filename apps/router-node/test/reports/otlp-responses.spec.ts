@@ -1,6 +1,6 @@
 import { encodeResponse, statusBody } from '@secagg/gateway-formats/otlp/responses';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
-import { answerType } from '../../test/support/otlp-responses';
+import { answerType } from '../support/otlp-responses';
 
 it.each<[ProblemCode, number]>([
   ['malformed', 3],
