@@ -12,6 +12,20 @@ interface Facts {
 
 const getDetail = ({ detail }: Pick<Facts, 'detail'>): string => detail;
 
+export const nodeWithoutFixes = defineCondition<{
+  readonly owner: Owner;
+  readonly versions: string;
+  readonly end: string;
+}>({
+  reason: 'versions',
+  summary: 'This version of Node.js no longer gets security fixes.',
+  severity: 'note',
+  detail: ({ versions, end }) => `${versions}; this version of Node.js has had no security fixes since ${end}`,
+  remedies: ({ owner }) => [
+    { actor: owner, text: 'install a current LTS version of Node.js, and restart the service' },
+  ],
+});
+
 const SETTINGS_FIXES = {
   invalid: 'correct this setting',
   missing: 'set SECAGG_CONFIG=FILE, or pass --coordinator or --litellm',

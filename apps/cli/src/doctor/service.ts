@@ -6,7 +6,6 @@ import { dirname } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { ConfigError, HostFault, readIdentityFile, readPublicKey, settingName, takeStoreKey } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
-import { version } from '../../package.json';
 import { checkLocalMaintainer } from '../status/local-units';
 import { checkBackupTimer } from './backup-timer';
 import { checkCoordinator, COORDINATOR_TITLE } from './coordinator';
@@ -37,6 +36,7 @@ import { listSelection, type NodeAddress, readToken, withClient } from '../reque
 import { adviseOnMissingNode, hasOnlyDataDirectory } from '../target/local-service';
 import { type Target } from '../target/target';
 import { checkOwnSite, omitRepeatedTls } from './tls';
+import { checkVersions } from './versions';
 
 export const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
 
@@ -58,7 +58,7 @@ export async function examine(
   const fleet = settings.length > 0 || url !== undefined || hasProxy ? [] : await checkFleetDirectory(target, setUp);
   const isServer = !isNode(setUp) && (target.installed?.role ?? 'coordinator') === 'coordinator';
   return omitRepeatedTls([
-    ok('versions', `secagg ${version}, Node ${process.versions.node}`),
+    checkVersions(getOwner(setUp)),
     ...(start.length > 0 ? checkSettings(start, getOwner(setUp)) : []),
     ...settings,
     ...found,

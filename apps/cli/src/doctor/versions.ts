@@ -1,0 +1,23 @@
+/** Reports the versions of Secagg and Node.js. */
+import { version } from '../../package.json';
+import { nodeWithoutFixes, type Owner } from './conditions';
+import { type Finding, ok, report } from './finding';
+
+/** The last day of each major version's security fixes, from https://github.com/nodejs/Release. */
+const END_OF_LIFE: Readonly<Record<number, string | undefined>> = {
+  20: '2026-04-30',
+  21: '2024-06-01',
+  22: '2027-04-30',
+  23: '2025-06-01',
+  24: '2028-04-30',
+  25: '2026-06-01',
+  26: '2029-04-30',
+};
+
+/** A version of Node.js that is later than this release gets no note. */
+export function checkVersions(owner: Owner, node: string = process.versions.node, nowMs: number = Date.now()): Finding {
+  const versions = `secagg ${version}, Node ${node}`;
+  const end = END_OF_LIFE[parseInt(node, 10)];
+  if (end === undefined || new Date(nowMs).toISOString().slice(0, 10) <= end) return ok('versions', versions);
+  return report(nodeWithoutFixes({ owner, versions, end }), owner);
+}
