@@ -131,6 +131,7 @@ jobs:
           for name in $IMAGES; do names+=("secagg/$name"); done
           node tools/build/check-unpublished.mjs "$VERSION" "$REGISTRY_URL" "${names[@]}"
 
+  # A third party could move the tag of its action, so this job uses only GitHub's actions and the runner's Helm.
   publish:
     if: github.event_name == 'push'
     needs: [ci, build]
@@ -152,9 +153,6 @@ jobs:
         with:
           node-version: 24
           package-manager-cache: false
-      - uses: azure/setup-helm@v5
-        with:
-          version: ${{ env.HELM_VERSION }}
       - uses: actions/download-artifact@v8
         with:
           name: release

@@ -39,6 +39,11 @@ describe('the release workflow', () => {
     expect(writers).toMatchObject([{ if: "github.event_name == 'push'", needs: ['ci', 'build'] }]);
   });
 
+  it("publishes with only GitHub's own actions", () => {
+    const actions = workflow.jobs.publish.steps?.flatMap((step) => ('uses' in step ? String(step.uses) : [])) ?? [];
+    expect(new Set(actions.map((action) => action.split('/')[0]))).toEqual(new Set(['actions']));
+  });
+
   it('checks for an existing version in a dry run too', () => {
     const findCheck = (job: string) => workflow.jobs[job].steps?.find(({ name }) => name?.endsWith('is unpublished'));
     expect(findCheck('publish')).toBeDefined();

@@ -1,0 +1,41 @@
+# See docs/design/releasing.md, "Dependencies".
+version: 2
+
+updates:
+  - package-ecosystem: npm
+    directories: [/, /.ci/ai-7, /tools/build/site, /tools/testing/mutation]
+    schedule:
+      interval: weekly
+    # Most compromised releases are withdrawn within days. Security updates are not delayed.
+    cooldown:
+      default-days: 7
+    groups:
+      production:
+        dependency-type: production
+        update-types: [minor, patch]
+      development:
+        dependency-type: development
+        update-types: [minor, patch]
+      security:
+        applies-to: security-updates
+        patterns: ['*']
+
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      actions:
+        patterns: ['*']
+
+  - package-ecosystem: docker
+    directory: /deploy/docker
+    schedule:
+      interval: weekly
+    groups:
+      base-image:
+        patterns: ['*']
+    # The images follow the version of Node.js that the guides recommend.
+    ignore:
+      - dependency-name: node
+        update-types: ['version-update:semver-major']
