@@ -6,7 +6,7 @@ import { EXECUTABLE, isHiddenFromServices, PREFIX, type Role, SETTINGS_DIRECTORY
 import { findAccount, type Machine, NOBODY, SYSTEM_PATH, toOneLine } from '../system/machine';
 import { readUnitVariables } from '../system/systemd';
 
-const INSTALL_PACKAGE = `npm install --global --prefix ${PREFIX} ./secagg-VERSION.tgz`;
+const INSTALL_PACKAGE = `npm install --global --ignore-scripts --prefix ${PREFIX} ./secagg-VERSION.tgz`;
 
 export function checkSystem(machine: Machine, isDryRun: boolean): void {
   // sd_booted(3) uses the same test.

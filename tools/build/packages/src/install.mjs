@@ -16,14 +16,19 @@ const [project, ...selected] = process.argv.slice(2);
 const names = selected.length > 0 ? selected : ['secagg', ...libraries];
 /** The specs of one Jest run share this directory, so that each package is packed only once. */
 const staging = process.env.TEST_TARBALLS ?? resolve(project, '.packed');
-const getDirectory = (name) => (name === 'secagg' ? root : join(staging, name));
+const getDirectory = (name) => join(staging, name);
 const getTarball = (name) => join(staging, `${name}.tgz`);
 const getTarget = (name) => resolve(project, 'node_modules', name);
 
 await withLock(join(staging, 'lock'), async () => {
+  if (names.includes('secagg') && !existsSync(getTarball('secagg'))) {
+    const script = join(import.meta.dirname, 'pack-programs.mjs');
+    const file = execFileSync(process.execPath, [script, staging], { encoding: 'utf8' }).trim();
+    renameSync(join(staging, file), getTarball('secagg'));
+  }
   const missing = names.filter((name) => !existsSync(getTarball(name)));
   if (missing.length === 0) return;
-  for (const name of missing) if (name !== 'secagg') await buildLibrary(name, getDirectory(name));
+  for (const name of missing) await buildLibrary(name, getDirectory(name));
   const args = ['pack', ...missing.map(getDirectory), '--silent', '--ignore-scripts', '--pack-destination', staging];
   const output = execFileSync(...getNpmCommand(args), { cwd: root, encoding: 'utf8' });
   const files = output.trim().split('\n').slice(-missing.length);

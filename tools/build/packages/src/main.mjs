@@ -17,11 +17,12 @@ const { out } = scriptCommand('pack', 'Writes one tarball for each published pac
 await buildWithTypes(libraries);
 mkdirSync(out, { recursive: true });
 // `npm run pack` has already built the programs of the root package.
-const directories = [root, ...libraries.map((name) => join(root, 'dist/packages', name))];
+const programs = execFileSync(process.execPath, [join(import.meta.dirname, 'pack-programs.mjs'), out], {
+  encoding: 'utf8',
+});
+const directories = libraries.map((name) => join(root, 'dist/packages', name));
 const args = ['pack', ...directories, '--silent', '--ignore-scripts', '--pack-destination', resolve(out)];
-const names = execFileSync(...getNpmCommand(args), { cwd: root, encoding: 'utf8' })
-  .trim()
-  .split('\n');
+const names = (programs + execFileSync(...getNpmCommand(args), { cwd: root, encoding: 'utf8' })).trim().split('\n');
 for (const name of names) {
   const tarball = join(out, name);
   console.log(tarball);

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { checkPackagedPrograms } from '@secagg/fixtures/programs';
 import { workspace } from './examples';
 
 /** Omits the variables that npm sets for the current package, to mimic a fresh shell. */
@@ -25,11 +26,11 @@ export const run = (cwd: string, command: string, ...args: string[]): Promise<st
     );
   });
 
-/** Runs `npm pack`, and returns the path of the tarball. */
+/** Packs `secagg` as `npm run pack` does, and returns the path of the tarball. */
 export async function packWorkspace(destination: string): Promise<string> {
-  const output = await run(workspace, 'npm', 'pack', '--json', '--silent', '--pack-destination', destination);
-  const [tarball] = JSON.parse(output.replace(/^[^[]*/, '')) as { filename: string }[];
-  return join(destination, tarball.filename);
+  checkPackagedPrograms();
+  const name = await run(workspace, process.execPath, 'tools/build/packages/src/pack-programs.mjs', destination);
+  return join(destination, name.trim());
 }
 
 /**
@@ -56,9 +57,19 @@ export async function cloneWorkspace(directory: string, { omitTestPackages = fal
 }
 
 /** Creates a project that depends on a tarball or git URL, and returns the project's path. */
-export async function createProject(project: string, source: string): Promise<string> {
+export async function createProject(project: string, source: string, ...options: string[]): Promise<string> {
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{ "private": true }');
-  await run(project, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', source);
+  await run(
+    project,
+    'npm',
+    'install',
+    '--prefer-offline',
+    '--no-audit',
+    '--no-fund',
+    '--loglevel=error',
+    ...options,
+    source,
+  );
   return project;
 }

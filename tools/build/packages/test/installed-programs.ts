@@ -7,7 +7,7 @@ import { run, SMALL_DEMO } from './installed-package';
 export function testInstalledPrograms(getProject: () => string): void {
   it('installs all programs', () => {
     const paths = readdirSync(join(getProject(), 'node_modules/secagg'), { recursive: true, encoding: 'utf8' });
-    expect(paths.filter((path) => path.endsWith('/main.js')).sort()).toEqual([
+    expect(paths.filter((path) => /^dist\/.*\/main\.js$/.test(path)).sort()).toEqual([
       'dist/apps/coordinator/main.js',
       'dist/apps/parent/main.js',
       'dist/apps/router-node/main.js',

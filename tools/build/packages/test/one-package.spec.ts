@@ -14,7 +14,7 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 let project: string;
 beforeAll(async () => {
-  project = await createProject(join(directory, 'packed'), await packWorkspace(directory));
+  project = await createProject(join(directory, 'packed'), await packWorkspace(directory), '--ignore-scripts');
 });
 
 testInstalledPrograms(() => project);

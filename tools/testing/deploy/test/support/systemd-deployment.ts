@@ -23,7 +23,7 @@ export const SHORT_PERIOD = '--every-s 120 --budget-epsilon 250';
 /** A round is due every two minutes, and a busy host can miss several. */
 const WAIT_MS = 1_200_000;
 const POLL_MS = 10_000;
-const NPM_INSTALL = /^npm install --global --prefix \/opt\/secagg \.\/secagg-VERSION\.tgz$/m;
+const NPM_INSTALL = /^npm install --global --ignore-scripts --prefix \/opt\/secagg \.\/secagg-VERSION\.tgz$/m;
 /** The models of "Choose the policy", and the success rates that examples/traffic.mjs gives them. */
 const SUCCESS_RATES = { 'gpt-4o': 0.9, 'gpt-4o-mini': 0.98 };
 export const MODELS = Object.keys(SUCCESS_RATES).join();
@@ -82,9 +82,9 @@ export function useDeployment(): { fleet: SystemdDeployment; step: (name: string
 /** Installs the package's tarball in the directory `package` of the machines' shared directory. */
 export async function installPackage(shared: string): Promise<void> {
   checkPackagedPrograms();
-  const pack = ['pack', workspace, '--silent', '--ignore-scripts', '--pack-destination', shared];
-  const tarball = join(shared, (await exec('npm', pack)).split('\n').at(-1) as string);
-  const options = ['--prefer-offline', '--no-audit', '--no-fund'];
+  const script = join(workspace, 'tools/build/packages/src/pack-programs.mjs');
+  const tarball = join(shared, await exec(process.execPath, [script, shared]));
+  const options = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
   await exec('npm', ['install', '--global', '--prefix', join(shared, 'package'), ...options, tarball]);
 }
 
