@@ -11,6 +11,8 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from .attempt import current_attempt, find_attempt
 from .diagnostics import never_fail
 from .internals import check_internals, find_internal, replace_internal
+from .original_answer import record_hidden_answer, record_translated_refusal
+from .redaction import RequestRedaction, current_request, requests_redaction
 from .values import Json, as_object
 
 # Pass-through routes such as /anthropic/v1/messages are excluded, because they do not use the proxy's models.
@@ -39,7 +41,14 @@ class HookMiddleware:
         path, root = scope.get("path", ""), scope.get("root_path", "")
         path = path.removeprefix(root) if path.startswith(f"{root}/") else path
         hook = _find_hook() if scope.get("method") == "POST" and ROUTES.fullmatch(path) else None
-        await (hook.handle_secagg_request(self._app, scope, receive, send) if hook else self._app(scope, receive, send))
+        token = current_request.set(RequestRedaction(scope))
+        try:
+            if hook:
+                await hook.handle_secagg_request(self._app, scope, receive, send)
+            else:
+                await self._app(scope, receive, send)
+        finally:
+            current_request.reset(token)
 
 
 def _add_middleware() -> None:
@@ -49,6 +58,44 @@ def _add_middleware() -> None:
     else:
         # The proxy loads callbacks during startup, when Starlette no longer allows `add_middleware`.
         app.middleware_stack = HookMiddleware(app.middleware_stack)
+
+
+def _detect_redaction_early() -> None:
+    """Reads the settings of a request and its key before any guardrail can call a model. A callback could run later."""
+    check = find_internal("check_call")
+
+    async def detect_and_check(user_api_key_dict: Any, data: Any, *args: Any, **options: Any) -> Any:
+        with never_fail("check whether a request is redacted"):
+            request = current_attempt.get() or current_request.get()
+            if request and requests_redaction(as_object(data), {}, user_api_key_dict):
+                request.was_redacted = True
+        return await check(user_api_key_dict, data, *args, **options)
+
+    replace_internal("check_call", detect_and_check)
+
+
+def _record_original_answers() -> None:
+    """Wraps the step in which LiteLLM copies an answer to the log, and redacts it."""
+    build = find_internal("build_payload")
+
+    def record_and_build(kwargs: Json | None, init_response_obj: Any, *args: Any, **options: Any) -> Any:
+        with never_fail("inspect an answer"):
+            record_hidden_answer(find_attempt(kwargs or {}), init_response_obj)
+        return build(kwargs, init_response_obj, *args, **options)
+
+    replace_internal("build_payload", record_and_build)
+
+
+def _record_translated_refusals() -> None:
+    translate = find_internal("translate_response")
+
+    def record_and_translate(*args: Any, **options: Any) -> Any:
+        with never_fail("inspect an answer"):
+            details = getattr(options.get("logging_obj"), "model_call_details", None)
+            record_translated_refusal(details and find_attempt(details), options.get("raw_response"))
+        return translate(*args, **options)
+
+    replace_internal("translate_response", record_and_translate)
 
 
 def _flush_at_shutdown() -> None:
@@ -152,11 +199,14 @@ def attach_to_proxy(has_judge: bool) -> None:
     check_internals(has_judge)
     steps = [
         _add_middleware,
+        _detect_redaction_early,
         _flush_at_shutdown,
         _watch_for_cut_streams,
         _record_native_finish_reasons,
         _record_own_key_usage,
         _mark_routed_calls,
+        _record_original_answers,
+        _record_translated_refusals,
     ]
     for step in [*steps, _record_sent_requests] if has_judge else steps:
         with never_fail("attach to the proxy"):

@@ -15,7 +15,7 @@ from .problems import problems
 from .settings import Settings
 
 log = logging.getLogger("secagg_router")
-VERSION_ADVICE = "upgrade the hook, or use a version of LiteLLM that docs/reference/litellm.md lists"
+VERSION_ADVICE = "upgrade the hook, or use a version of LiteLLM that docs/features/litellm.md lists"
 STATUS_ADVICE = {
     401: "set ROUTER_NODE_TOKEN to the contents of the node's tokenFile",
     403: "add the host of ROUTER_NODE_URL to the node's allowedHosts",

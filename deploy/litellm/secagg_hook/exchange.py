@@ -22,7 +22,7 @@ from .eligibility import filter_permitted
 from .judge import Judge
 from .planner import Plan, Planner
 from .policies import inherit_policies
-from .redaction import REDACTION_HEADERS
+from .redaction import RequestRedaction
 from .reporter import Reporter
 from .settings import BOOLEANS, PREFERENCES, Settings
 from .submission import Submission
@@ -216,7 +216,7 @@ class Exchange:
 
     def _prepare(self, choice: Choice | None) -> tuple[Attempt, Submission]:
         attempt = Attempt(self._scope["path"], choice, self._id)
-        attempt.was_redacted = any(name.decode("latin-1") in REDACTION_HEADERS for name, _ in self._scope["headers"])
+        attempt.was_redacted = RequestRedaction(self._scope).was_redacted
         return attempt, Submission(attempt, self._hook.reporter, self._send, self._departure)
 
     async def _submit(self, submission: Submission, content: bytes, model: str | None = None) -> list[Message]:

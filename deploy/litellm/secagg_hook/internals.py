@@ -31,6 +31,9 @@ INTERNALS = {
     "fail_call": Internal(
         PROXY_MODULE, "proxy_logging_obj.post_call_failure_hook", "free a key's request slot after a timeout"
     ),
+    "check_call": Internal(
+        PROXY_MODULE, "proxy_logging_obj.pre_call_hook", "apply a key's redaction to guardrails and pass-through routes"
+    ),
     "find_hook": Internal(PROXY_MODULE, "proxy_logging_obj.get_proxy_hook", "decrypt previous_response_id"),
     "decode_response_id": Internal(
         "litellm.responses.utils",
@@ -54,6 +57,11 @@ INTERNALS = {
         "litellm.litellm_core_utils.litellm_logging",
         "get_standard_logging_object_payload",
         "mark routed calls for other loggers, whose reports may then enter a round",
+    ),
+    "translate_response": Internal(
+        "litellm.completion_extras.litellm_responses_transformation.transformation",
+        "LiteLLMResponsesTransformationHandler.transform_response",
+        "detect refusals that LiteLLM translates from the Responses API",
     ),
     "prepare_call": Internal("litellm.utils", "async_pre_call_deployment_hook", "record prompts for the judge"),
     "should_redact": Internal(

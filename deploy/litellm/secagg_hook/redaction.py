@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
+from contextvars import ContextVar
 from typing import Any
 
 import litellm
+from starlette.types import Scope
 
 from .internals import find_internal
 from .values import Json, as_list, as_object, decode_object
@@ -15,6 +17,16 @@ PLACEHOLDER = "redacted-by-litellm"
 REDACTION_HEADERS = ("litellm-enable-message-redaction", "x-litellm-enable-message-redaction")
 # Excluding one of these fields from LiteLLM's logging payload counts as redaction.
 TEXT_FIELDS = ("messages", "response", "error_information")
+
+
+class RequestRedaction:
+    """Records whether a request is redacted. On many routes, LiteLLM's log events do not show this."""
+
+    def __init__(self, scope: Scope) -> None:
+        self.was_redacted = any(name.decode("latin-1") in REDACTION_HEADERS for name, _ in scope.get("headers", ()))
+
+
+current_request: ContextVar[RequestRedaction | None] = ContextVar("secagg_request", default=None)
 
 
 def list_excluded_fields() -> list[Any]:
@@ -49,7 +61,9 @@ def requests_redaction(body: Json, headers: Mapping[str, Any], key: Any) -> bool
 
 
 def is_call_redacted(details: Json) -> bool:
-    """Checks LiteLLM's details of a call, which also cover the calls that bypass the hook's middleware."""
+    """Checks LiteLLM's details of a call, and the request within which LiteLLM makes that call."""
+    if getattr(current_request.get(), "was_redacted", False):
+        return True
     # The hook reports a missing function at startup, and its own checks cover the documented settings.
     with suppress(Exception):
         if find_internal("should_redact")(details):

@@ -44,6 +44,8 @@ def started_rig(tmp_path_factory):
             {**rig.deploy("tagged", "hosted_vllm/tagged", tags=["research"]), "model_info": {}},
             {**rig.deploy("claude", "anthropic/claude-unlisted", **PRICE), "model_info": {}},
             {**rig.deploy("gpt", "openai/unlisted", **PRICE), "model_info": {}},
+            {**rig.deploy("bridged", "openai/responses/gpt-4o", **PRICE), "model_info": {}},
+            {**rig.deploy("gemini", "gemini/gemini-2.5-flash"), "model_info": {}},
             rig.deploy("openai/*", "openai/*"),
         ],
         "guardrails": [block_word("forbidden"), block_word("restricted")],

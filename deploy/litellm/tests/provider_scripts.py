@@ -8,7 +8,7 @@ def _split(text):
     return text[: len(text) // 2], text[len(text) // 2 :]
 
 
-def _build_chat(text, call, usage):
+def _build_chat(text, call, usage, refusal):
     counts = {"prompt_tokens": 9, "completion_tokens": 3, "total_tokens": 12} if usage else None
     head = {"id": secrets.token_hex(8), "created": 1, "model": "unlisted", "object": "chat.completion"}
     tool = {"index": 0, "id": "call_1", "type": "function", "function": call}
@@ -19,21 +19,41 @@ def _build_chat(text, call, usage):
         first, second = _split(call["arguments"])
         deltas += [{"tool_calls": [{**tool, "function": {**call, "arguments": first}}]}]
         deltas += [{"tool_calls": [{"index": 0, "function": {"arguments": second}}]}]
+    if refusal:
+        message.update(content=None, refusal=refusal)
+        deltas = [{"role": "assistant", "refusal": part} for part in _split(refusal)]
     choices = [*({"delta": delta} for delta in deltas), {"delta": {}, "finish_reason": reason}]
     events = [{**head, "object": "chat.completion.chunk", "choices": [{"index": 0, **choice}]} for choice in choices]
     events[-1]["usage"] = counts
     return {**head, "choices": [{"index": 0, "message": message, "finish_reason": reason}], "usage": counts}, events
 
 
-def _build_responses(text, call):
+def _build_responses(text, call, refusal):
     part = {"type": "output_text", "text": text, "annotations": []}
+    part = {"type": "refusal", "refusal": refusal} if refusal else part
     output = [{"type": "message", "id": "m", "role": "assistant", "status": "completed", "content": [part]}]
     output += [{"type": "function_call", "id": "f", "call_id": "call_1", **call}] if call else []
     usage = {"input_tokens": 9, "output_tokens": 3, "total_tokens": 12}
     head = {"id": secrets.token_hex(8), "created_at": 1, "model": "unlisted", "object": "response"}
     response = {**head, "status": "completed", "output": output, "usage": usage}
-    delta = {"type": "response.output_text.delta", "item_id": "m", "output_index": 0, "content_index": 0, "delta": text}
-    return response, [delta, {"type": "response.completed", "response": response}]
+    events = [{"type": "response.created", "response": {**head, "status": "in_progress", "output": []}}]
+    for index, item in enumerate(output):
+        is_call, place = item["type"] == "function_call", {"item_id": item["id"], "output_index": index}
+        kind, delta = ("function_call_arguments", call["arguments"]) if is_call else (part["type"], refusal or text)
+        empty = {**item, "arguments": ""} if is_call else {**item, "content": []}
+        events += [
+            {"type": "response.output_item.added", "output_index": index, "item": empty},
+            {"type": f"response.{kind}.delta", **place, "content_index": 0, "delta": delta},
+            {"type": "response.output_item.done", "output_index": index, "item": item},
+        ]
+    return response, [*events, {"type": "response.completed", "response": response}]
+
+
+def _build_gemini(text):
+    candidate = {"index": 0, "finishReason": "STOP", "content": {"role": "model", "parts": [{"text": text}]}}
+    usage = {"promptTokenCount": 9, "candidatesTokenCount": 3, "totalTokenCount": 12}
+    response = {"responseId": secrets.token_hex(8), "candidates": [candidate], "usageMetadata": usage}
+    return response, [response]
 
 
 def _build_messages(text, call):
@@ -57,16 +77,19 @@ def _build_messages(text, call):
     return {**head, "content": content, "stop_reason": reason, "usage": usage}, events
 
 
-def answer_with(text="", call=None, usage=True, error_event=None):
+def answer_with(text="", call=None, usage=True, error_event=None, refusal=None):
     """Returns a script for the rig. With `error_event`, a stream has that error in place of its last event."""
 
     def respond(path, body):
         if path.endswith("/messages"):
             response, events = _build_messages(text, call)
+        elif path.endswith("/completions"):
+            response, events = _build_chat(text, call, usage, refusal)
+        elif path.endswith("/responses"):
+            response, events = _build_responses(text, call, refusal)
         else:
-            is_chat = path.endswith("/completions")
-            response, events = _build_chat(text, call, usage) if is_chat else _build_responses(text, call)
-        if not body.get("stream"):
+            response, events = _build_gemini(text)
+        if not (body.get("stream") or ":streamGenerateContent" in path):
             return [response]
         if error_event:
             error = {"type": "api_error", "code": "server_error", "message": error_event}

@@ -32,7 +32,9 @@ class Mock(BaseHTTPRequestHandler):
     def do_POST(self):
         rig, content = self.server.rig, self.rfile.read(int(self.headers["content-length"]))
         body = json.loads(content)
-        if self.path.startswith("/v1/"):
+        # LiteLLM 1.82 omits the path of the provider's URL on a pass-through route.
+        is_for_node = self.path.startswith("/v1/") and self.path != "/v1/messages"
+        if is_for_node:
             rig.node_bytes += content
         if self.path == "/v1/rank":
             rig.rankings.append(body)
@@ -46,7 +48,7 @@ class Mock(BaseHTTPRequestHandler):
             self.reply({})
         elif self.path == "/log":
             self.reply({})
-        elif self.path.startswith("/v1/"):
+        elif is_for_node:
             rig.rows.extend(body)
             self.reply({})
         else:
@@ -148,6 +150,9 @@ class ProxyRig:
         messages = [{"role": "user", "content": text}]
         prompts = {"/v1/completions": {"prompt": text}, "/v1/responses": {"input": messages}}
         body = {"model": model, **prompts.get(path, {"messages": messages, "max_tokens": 20}), **fields}
+        return await self.post(path, body, headers)
+
+    async def post(self, path, body, headers=()):
         client = httpx.AsyncClient(transport=httpx.ASGITransport(self.proxy.app), base_url="http://proxy")
         return await client.post(path, json=body, headers={"authorization": "Bearer sk-master", **dict(headers)})
 

@@ -56,6 +56,11 @@ SWITCHES = {
 }
 
 
+@pytest.fixture(autouse=True)
+def send_without_delay(monkeypatch):
+    monkeypatch.setattr("secagg_hook.sender.BATCH_DELAY_S", 0)
+
+
 @pytest.fixture
 def switch_on(rig, monkeypatch):
     """Applies a switch, and returns the options that each call needs."""
@@ -177,6 +182,102 @@ def test_redacted_call_that_bypasses_the_middleware_sends_no_text(rig, switch_on
     scripts = [answer_with(SECRET), answer_with(call={"name": TOOL, "arguments": VALID}), fail_with(500, SECRET)]
     rows = [report(rig, script, **options) for script in scripts]
     assert (read_stand_in(rows[0]), LEAK.findall(rig.node_bytes)) == ("redacted-by-litellm", [])
+
+
+PROMPT = [{"role": "user", "content": SECRET}]
+CONTENTS = {"contents": [{"role": "user", "parts": [{"text": SECRET}]}]}
+CLAUDE = {"model": "claude-sonnet-4-5", "max_tokens": 20, "messages": PROMPT}
+# The routes on which the hook sees only LiteLLM's log events.
+OTHER_REQUESTS = {
+    "generateContent": ("/v1beta/models/gemini:generateContent", CONTENTS),
+    "streamGenerateContent": ("/v1beta/models/gemini:streamGenerateContent", CONTENTS),
+    "Anthropic pass-through": ("/anthropic/v1/messages", CLAUDE),
+    "Anthropic pass-through stream": ("/anthropic/v1/messages", {**CLAUDE, "stream": True}),
+    "OpenAI pass-through": ("/openai/v1/chat/completions", {"model": "gpt-4o", "messages": PROMPT}),
+    "Gemini pass-through": ("/gemini/v1beta/models/gemini-2.5-flash:generateContent?key=sk-master", CONTENTS),
+}
+
+
+def send_other_request(rig, monkeypatch, name, headers=(), **fields):
+    for provider in ("ANTHROPIC", "OPENAI", "GEMINI"):
+        monkeypatch.setenv(f"{provider}_API_BASE", f"{rig.url}/provider")
+        monkeypatch.setenv(f"{provider}_API_KEY", "none")
+    path, body = OTHER_REQUESTS[name]
+    rig.script, tag = answer_with(SECRET), secrets.token_hex(8)
+    response = rig.run(rig.post(path, {**body, **fields}, {**dict(headers), "x-litellm-tags": tag}))
+    assert response.status_code == 200, response.text
+    rig.wait_for_rows(tag)
+
+
+@pytest.mark.parametrize("name", OTHER_REQUESTS)
+@pytest.mark.parametrize("switch", SWITCHES)
+def test_redacted_call_on_another_route_sends_no_text(rig, switch_on, monkeypatch, switch, name):
+    send_other_request(rig, monkeypatch, name, **switch_on(**SWITCHES[switch]))
+    assert LEAK.findall(rig.node_bytes) == []
+
+
+def test_redaction_of_one_request_does_not_affect_the_next(rig, monkeypatch):
+    send_other_request(rig, monkeypatch, "Anthropic pass-through", **SWITCHES["header"])
+    send_other_request(rig, monkeypatch, "Anthropic pass-through")
+    assert LEAK.search(rig.node_bytes)
+
+
+class ModelGuardrail(CustomGuardrail):
+    """Lets a model check the prompt, and waits until the node has received the report of that call."""
+
+    def __init__(self, rig):
+        super().__init__(guardrail_name="model", event_hook="pre_call", default_on=True)
+        self.find_rows = lambda: [row for row in rig.rows if row["model_group"] == "large"]
+        self.call_model = lambda: rig.proxy.llm_router.acompletion("large", PROMPT)
+
+    async def async_pre_call_hook(self, user_api_key_dict, cache, data, call_type):
+        await self.call_model()
+        while not self.find_rows():
+            await asyncio.sleep(0.01)
+
+
+@pytest.mark.parametrize("route", ["chat", "generateContent"])
+@pytest.mark.parametrize("switch", [None, *SWITCHES])
+def test_call_of_a_guardrail_is_redacted_with_its_request(rig, switch_on, monkeypatch, switch, route):
+    guardrail, options = ModelGuardrail(rig), switch_on(**SWITCHES.get(switch, {}))
+    monkeypatch.setattr(litellm, "callbacks", [guardrail, *litellm.callbacks])
+    if route == "chat":
+        report(rig, answer_with(SECRET), **options)
+    else:
+        send_other_request(rig, monkeypatch, route, **options)
+    [row] = guardrail.find_rows()
+    assert bool(LEAK.search(json.dumps(row).encode())) == (switch is None)
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize(("path", "model"), [(MESSAGES, "gpt"), (MESSAGES, "large"), (RESPONSES, "large")])
+def test_redacted_call_fails_if_a_translation_hides_broken_arguments(rig, switch_on, path, model, stream):
+    switch_on(OFF)
+    # LiteLLM either completes these arguments or replaces them with an empty object.
+    row = report(rig, answer_with(call={"name": TOOL, "arguments": VALID[:-1]}), path, model, stream=stream)
+    assert (read_stand_in(row), LEAK.findall(rig.node_bytes)) == (("call", "not JSON"), [])
+
+
+JSON_FORMATS = {
+    CHAT: JSON_OBJECT,
+    MESSAGES: {"output_config": {"format": {"type": "json_schema", "schema": {"type": "object"}}}},
+}
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize(("path", "model"), [(CHAT, "bridged"), (MESSAGES, "gpt"), (MESSAGES, "large")])
+def test_redacted_refusal_succeeds_after_a_translation(rig, switch_on, path, model, stream):
+    switch_on(OFF)
+    row = report(rig, answer_with(refusal=SECRET), path, model, stream=stream, stop=None, **JSON_FORMATS[path])
+    assert (read_stand_in(row), LEAK.findall(rig.node_bytes)) == ("{}", [])
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize(("path", "model"), [(CHAT, "bridged"), (MESSAGES, "gpt")])
+def test_refusal_of_the_responses_api_succeeds_after_a_translation(rig, path, model, stream):
+    row = report(rig, answer_with(refusal=SECRET), path, model, stream=stream, stop=None, **JSON_FORMATS[path])
+    # LiteLLM 1.82 logs the refusal itself.
+    assert '"type": "refusal"' in json.dumps(row["response"]) or read_stand_in(row) == "{}"
 
 
 class MaskingGuardrail(CustomGuardrail):
