@@ -8,6 +8,7 @@ x-service: &service
   read_only: true
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
+  logging: &logging { driver: local, options: { max-size: 10m } }
   depends_on:
     fleet: { condition: service_completed_successfully }
 
@@ -106,6 +107,7 @@ services:
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
+    logging: *logging
     depends_on: [router-0, router-1, router-2, router-3]
     volumes: ['./traffic.mjs:/traffic.mjs:ro']
     entrypoint: [node, /traffic.mjs]
@@ -115,6 +117,7 @@ services:
   prometheus:
     image: prom/prometheus:v3.5.0
     restart: unless-stopped
+    logging: *logging
     ports: ['127.0.0.1:9090:9090']
     depends_on:
       fleet: { condition: service_completed_successfully }
@@ -126,6 +129,7 @@ services:
   grafana:
     image: grafana/grafana:12.1.1
     restart: unless-stopped
+    logging: *logging
     ports: ['127.0.0.1:3000:3000']
     environment:
       # For evaluation only: allow viewing without a login.

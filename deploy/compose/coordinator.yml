@@ -2,23 +2,29 @@
 # compose.yml, next to the directory `coordinator`. See docs/reference/deploy.md, "Run a fleet with Compose".
 name: secagg-coordinator
 
+x-service: &service
+  image: registry.example/secagg/coordinator:VERSION
+  # An empty entry point lets `docker compose run` start any command.
+  entrypoint: []
+  working_dir: /var/lib/secagg
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ['no-new-privileges:true']
+  logging: { driver: local, options: { max-size: 10m } }
+
 services:
   coordinator:
-    image: registry.example/secagg/coordinator:VERSION
-    # An empty entry point lets `docker compose run` start any command.
-    entrypoint: []
+    <<: *service
     command: [secagg, coordinator]
-    working_dir: /var/lib/secagg
-    restart: unless-stopped
-    read_only: true
-    cap_drop: [ALL]
-    security_opt: ['no-new-privileges:true']
     # The TLS proxy connects to the first port, and Prometheus to the second.
     ports: ['127.0.0.1:8400:8400', '127.0.0.1:9400:9400']
     volumes:
       # A copy of fleet/parties/coordinator, which belongs to uid 10001. Never copy the rest of `fleet` to the server.
       - ./coordinator:/etc/secagg:ro
       - coordinator:/var/lib/secagg
+      # The coordinator reports a failed or overdue backup in its status and metrics.
+      - backups:/var/lib/secagg-backup:ro
     environment:
       SECAGG_CONFIG: /etc/secagg/coordinator.json
       SECAGG_DATA_DIR: /var/lib/secagg/data
@@ -26,5 +32,17 @@ services:
       # The number of proxies in front of the coordinator.
       SECAGG_LIMITS_TRUSTED_PROXIES: '1'
 
+  # Backs up the database once a day, and retains the latest seven files.
+  backup:
+    <<: *service
+    command: [secagg, --back-up-daily, /var/lib/secagg/data, /var/lib/secagg-backup]
+    depends_on:
+      coordinator: { condition: service_healthy }
+    network_mode: none
+    # The image's health check is for the coordinator.
+    healthcheck: { disable: true }
+    volumes: ['coordinator:/var/lib/secagg:ro', 'backups:/var/lib/secagg-backup']
+
 volumes:
   coordinator:
+  backups:

@@ -14,6 +14,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ['no-new-privileges:true']
+    logging: { driver: local, options: { max-size: 10m } }
     volumes:
       - maintainer:/var/lib/secagg
       # - ./ca.pem:/etc/secagg/ca.pem:ro

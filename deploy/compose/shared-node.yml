@@ -6,6 +6,7 @@ x-proxy: &proxy # docs/features/litellm.md lists the versions with which the hoo
   image: ghcr.io/berriai/litellm:v1.114.1
   command: [--config, /etc/litellm/config.yaml]
   restart: unless-stopped
+  logging: &logging { driver: local, options: { max-size: 10m } }
   depends_on: [node]
   env_file: ['${LITELLM_DIR:?set it to the absolute path of the directory with config.yaml}/.env']
   volumes: ['${LITELLM_DIR}:/etc/litellm:ro', 'judge:/var/lib/secagg-judge']
@@ -25,14 +26,13 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ['no-new-privileges:true']
+    logging: *logging
     ports: ['127.0.0.1:8500:8500']
-    volumes: ['node:/var/lib/secagg', './shared-node.sh:/shared-node.sh:ro']
+    volumes: ['node:/var/lib/secagg']
     working_dir: /var/lib/secagg
-    entrypoint: [sh, /shared-node.sh, node, /app/main.js]
     command: [start]
     environment:
-      ROUTER_NODE_TOKEN: *token
-      SECAGG_TOKEN_FILE: /var/lib/secagg/token
+      SECAGG_TOKEN: *token
       SECAGG_HOST: '::'
       SECAGG_ALLOWED_HOSTS: node
 

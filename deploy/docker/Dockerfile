@@ -64,6 +64,10 @@ LABEL org.opencontainers.image.title="Secagg coordinator" \
   org.opencontainers.image.description="Runs the rounds that securely aggregate LLM routers' reward signals"
 ENV SECAGG_PORT=8400 SECAGG_MONITOR_PORT=9400
 EXPOSE 8400 9400
+# The mount point of the daily backups. A new volume inherits its owner.
+USER 0
+RUN install -d -o 10001 -g 0 -m 0770 /var/lib/secagg-backup
+USER 10001:10001
 COPY --from=build /main/apps/coordinator ./
 
 FROM service AS router-node

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import {
+  BACK_UP_DAILY,
   BACK_UP_FOR_TIMER,
   JOIN_FOR_INSTALLER,
   locateProgram,
@@ -18,11 +19,18 @@ import {
   SET_UP_FOR_PARENT,
   STOP_MESSAGE,
 } from './base/executables';
+import {
+  adoptSecretVariables,
+  hideSecretVariables,
+  readSecretVariables,
+  restoreSecretVariable,
+  type SecretVariables,
+} from './base/secret-variables';
 import type { RunContext } from './run';
 
 const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
 /** These commands handle signals themselves, or run for so long that a second process would waste memory. */
-const LONG_RUNNING: readonly string[] = [...SERVICES, 'fleet', 'compare', 'demo'];
+const LONG_RUNNING: readonly string[] = [...SERVICES, 'fleet', 'compare', 'demo', BACK_UP_DAILY];
 /** These commands remove their temporary files after a signal, so a container must not exit before them. */
 const SELF_CLEANING: readonly string[] = ['backup', 'restore'];
 const CONTAINER_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
@@ -30,6 +38,7 @@ const CONTAINER_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const UNITS = ['maintainer', 'coordinator', 'join', 'router-node'].map((name) => `secagg-${name}`);
 
 export async function launch(args: readonly string[]): Promise<void> {
+  hideSecretVariables();
   if (args[0] === RUN_AS_WORKER) {
     const context = (await import('./change-of-user/worker-process')).becomeWorker(args[1]);
     process.argv.splice(2, 2);
@@ -53,17 +62,34 @@ async function launchHere(args: readonly string[], context: RunContext): Promise
   const isInit = process.pid === 1;
   if (isInit) exitOnUnhandledSignals();
   const service = SERVICES.find((known) => known === name);
+  if (service === 'router-node') restoreSecretVariable('SECAGG_INVITATION');
   if (service && options.every((option) => option === '--json') && existsSync(locateProgram(service)))
     return runProgram(service, options);
-  if (name === 'start' || (name === 'join' && options.includes('--start'))) return runInChild(args);
+  if (startsNode(args)) return runInChild(args);
   // A signal handler cannot run while a command blocks its thread, for example to wait for standard input.
   if (isInit && !LONG_RUNNING.includes(name)) return runInChild(args);
   if (name === SERVE_FOR_PARENT) return serveForParent(options[0] as ProgramName);
   if (name === JOIN_FOR_INSTALLER) return (await import('./installer/node/join-task')).serveJoinTask();
   if (name === BACK_UP_FOR_TIMER) return (await import('./backup/daily-backup')).runDailyBackup(options[0], options[1]);
-  if (name === SET_UP_FOR_PARENT) exitWithParent();
+  if (name === BACK_UP_DAILY) return (await import('./backup/backup-service')).runBackupService(options[0], options[1]);
+  if (name === SET_UP_FOR_PARENT) await attachToParent();
+  const command = name === SET_UP_FOR_PARENT ? options : args;
+  // A command that starts a node must use the same variables as that node.
+  if (process.env.SECAGG_DATA_DIR && !service && !startsNode(command))
+    (await import('./target/volume-data')).selectVolumeData(process.env);
   const { run } = await import('./run');
-  return run(name === SET_UP_FOR_PARENT ? options : args, context);
+  return run(command, context);
+}
+
+const startsNode = ([name, ...options]: readonly string[]): boolean =>
+  name === 'start' || (name === 'join' && options.includes('--start'));
+
+/** The parent's first message contains the secrets that it has withheld from this process's environment. */
+async function attachToParent(): Promise<void> {
+  exitWithParent();
+  process.channel?.ref();
+  adoptSecretVariables(await new Promise<SecretVariables>((resolve) => process.once('message', resolve)));
+  process.channel?.unref();
 }
 
 /** Returns the exit status with which a shell reports that a signal has terminated a process. */
@@ -85,6 +111,8 @@ async function runInChild(args: readonly string[]): Promise<void> {
   // Hide an invitation from the process list.
   process.title = `secagg ${args[0]}`;
   const child = fork(process.argv[1], [SET_UP_FOR_PARENT, ...args]);
+  // A send can fail only if the child is already exiting.
+  child.send(readSecretVariables(), () => undefined);
   if (SELF_CLEANING.includes(args[0])) for (const name of CONTAINER_SIGNALS) process.on(name, () => child.kill(name));
   // The variable only selects an invitation. It must not rename a node that has already joined.
   if (args[0] === 'join') delete process.env.SECAGG_ID;

@@ -8,14 +8,21 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => 
 process.on('SIGHUP', () => undefined);
 
 async function main(): Promise<void> {
-  const [host, { configSchema }, { enableSendFailpoints }, { readStartFiles }, { startRouterNode, STOP_GRACE_MS }] =
-    await Promise.all([
-      import('@secagg/host'),
-      import('./config'),
-      import('./failpoint'),
-      import('./secrets/key-files'),
-      import('./service'),
-    ]);
+  const [
+    host,
+    { configSchema },
+    { enableSendFailpoints },
+    { readStartFiles },
+    { startRouterNode, STOP_GRACE_MS },
+    volume,
+  ] = await Promise.all([
+    import('@secagg/host'),
+    import('./config'),
+    import('./failpoint'),
+    import('./secrets/key-files'),
+    import('./service'),
+    import('./startup/volume'),
+  ]);
   enableSendFailpoints(process.env);
   void host.collectRegularly(host.collectGarbage);
   await host.runService(
@@ -23,6 +30,8 @@ async function main(): Promise<void> {
       name: 'router-node',
       description: 'Takes part in secure aggregation rounds on behalf of one gateway, and serves on the committee.',
       schema: configSchema,
+      variables: [volume.INVITATION_VARIABLE],
+      prepare: volume.prepareVolume,
       check: readStartFiles,
       start: (owner) => startRouterNode(owner, { collectGarbage: host.collectGarbage }),
       graceMs: () => STOP_GRACE_MS,

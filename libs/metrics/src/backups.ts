@@ -10,12 +10,12 @@ export interface BackupState {
 export function backupMetrics(instruments: Instruments): (state?: BackupState) => void {
   const problem = instruments.gauge(
     'federation_backup_problem',
-    '1 for each problem of the daily backups, and 0 otherwise. Absent without secagg-backup.timer',
+    '1 for each problem of the daily backups, and 0 otherwise. Absent without secagg-backup.timer or the Compose service backup',
     ['reason'],
   );
   const age = instruments.gauge(
     'federation_backup_age_seconds',
-    'Age of the latest daily backup, or of the timer if it has made none. Absent without secagg-backup.timer',
+    'Age of the latest daily backup, or of the timer if it has made none. Absent without secagg-backup.timer or the Compose service backup',
   );
   age.remove();
   return (state) => {

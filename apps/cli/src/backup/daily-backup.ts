@@ -31,19 +31,28 @@ interface BackupFailure {
 /** @param runtimeDirectory the directory in which the coordinator records its database */
 export async function runDailyBackup(runtimeDirectory: string, backupDirectory: string): Promise<void> {
   try {
-    const database = await waitForDatabase(runtimeDirectory);
-    const { file, retained } = addBackup(backupDirectory, (path, maxBytes) => {
-      writeBackup(database, path, maxBytes);
-      return readBackupIdentity(path);
-    });
-    process.stdout.write(`backed up ${database.dataDir ?? 'PostgreSQL'} to ${file}; copy it to another machine\n`);
-    for (const name of retained)
-      process.stdout.write(`retained ${name}, which may be the last backup of another database\n`);
+    backUpDatabase(await waitForDatabase(runtimeDirectory), backupDirectory);
   } catch (error) {
-    const { code, message, status } = describeFailure(error);
-    process.stderr.write(`secagg: ${code}: ${message}\n`);
-    process.exitCode = status;
+    process.exitCode = printFailure(error);
   }
+}
+
+/** Adds one backup to the series, and prints the result. */
+export function backUpDatabase(database: DatabaseRecord, backupDirectory: string): void {
+  const { file, retained } = addBackup(backupDirectory, (path, maxBytes) => {
+    writeBackup(database, path, maxBytes);
+    return readBackupIdentity(path);
+  });
+  process.stdout.write(`backed up ${database.dataDir ?? 'PostgreSQL'} to ${file}; copy it to another machine\n`);
+  for (const name of retained)
+    process.stdout.write(`retained ${name}, which may be the last backup of another database\n`);
+}
+
+/** Returns the exit status of the error. */
+export function printFailure(error: unknown): number {
+  const { code, message, status } = describeFailure(error);
+  process.stderr.write(`secagg: ${code}: ${message}\n`);
+  return status;
 }
 
 async function waitForDatabase(directory: string): Promise<DatabaseRecord> {

@@ -3,6 +3,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CommandError } from './output';
+import { restoreSecretVariable } from './secret-variables';
 
 export const programs = {
   coordinator: ['apps/coordinator', 'start a coordinator'],
@@ -25,6 +26,9 @@ export const JOIN_FOR_INSTALLER = '--join-for-installer';
 /** The first argument of the process that secagg-backup.service starts. Installed units contain this text. */
 export const BACK_UP_FOR_TIMER = '--back-up-for-timer';
 
+/** The first argument of the service `backup` in deploy/compose/coordinator.yml. Operators' files contain this text. */
+export const BACK_UP_DAILY = '--back-up-daily';
+
 /** The first argument of a child process that runs a command as a service's user. See change-of-user/worker.ts. */
 export const RUN_AS_WORKER = '--run-as-worker';
 
@@ -33,6 +37,9 @@ export const RUN_AS_WORKER = '--run-as-worker';
  * contain a password. Installed units contain this text.
  */
 export const URL_FROM_UNIT = 'env:COORDINATOR_URL';
+
+/** Replaces the invitation of `join` if a node joins by itself. See apps/router-node/src/startup/volume.ts. */
+export const INVITATION_FROM_NODE = 'env:SECAGG_INVITATION';
 
 /** The message with which the parent stops such a service. */
 export const STOP_MESSAGE = 'stop';
@@ -58,6 +65,7 @@ const getLogOptions = (): string[] => (process.argv.includes('--json') ? ['--jso
 /** Loads another executable, which then owns this process: its signals and its exit status. */
 export async function runProgram(name: ProgramName, args: readonly string[] = []): Promise<void> {
   const path = requireProgram(name);
+  if (name === 'router-node') restoreSecretVariable('SECAGG_TOKEN');
   process.argv = [process.argv[0], path, ...args];
   await import(pathToFileURL(path).href);
 }

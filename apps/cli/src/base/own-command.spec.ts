@@ -1,11 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { mockNpx } from '../../test/support/npx';
 import { findTarget, onTerminal } from '../../test/support/secagg';
 import { getExecutable } from './own-command';
-import { locateGatewayLines, saveGatewayLines } from '../joining/gateway-lines';
+import { locateGatewayLines, updateGatewayLines } from '../joining/gateway-lines';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 let project: string;
@@ -46,7 +46,8 @@ describe('text for another machine or a file', () => {
   const INIT = 'fleet init acme --owners several --nodes a,b,c,d,e,f --models m';
 
   it('omits npx from gateway.txt', () => {
-    saveGatewayLines(project, {});
+    writeFileSync(locateGatewayLines(project), '');
+    updateGatewayLines(project, {});
     expect(readFileSync(locateGatewayLines(project), 'utf8')).toMatch(
       /^ {2}secagg litellm init$[^]*^ {2}secagg names/m,
     );

@@ -6,7 +6,8 @@ import { command, group } from './command';
 import { replaceFile } from '../base/files';
 import { HOOK_PATH } from '../base/deploy-files';
 import { CommandResult, CommandError } from '../base/output';
-import { getServiceUrl, type SetUp } from '../node/local-set-up';
+import { getGatewayUrl } from '../joining/gateway-lines';
+import { locateToken, type SetUp } from '../node/local-set-up';
 import { getExecutable } from '../base/own-command';
 import { NODE_FORMS } from '../terminal/forms/node';
 import { withRole } from '../base/parameter-roles';
@@ -30,11 +31,12 @@ const listRoutingSteps = (): string[] => [
 function listMemberSteps(node: SetUp): string[] {
   if (node.socketPath !== undefined)
     return [`The hook cannot use a socket. Remove socketPath from the node ${node.id}, and repeat this command.`];
-  const url = getServiceUrl(node);
+  const url = getGatewayUrl(node);
+  const token = locateToken(node);
   return [
     `Then restart the proxy in an environment that names your node, ${node.id}:`,
     `  ${formatSetVariable('ROUTER_NODE_URL', url)}`,
-    ...(node.tokenFile === undefined ? [] : [`Also set ROUTER_NODE_TOKEN to the token in ${node.tokenFile}.`]),
+    ...(token === undefined ? [] : [`Also set ROUTER_NODE_TOKEN to the token in ${token}.`]),
     'The hook then reports every call, and reroutes none. To check that the calls count:',
     `  ${getExecutable()} names`,
     '',

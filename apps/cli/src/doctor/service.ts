@@ -33,6 +33,7 @@ import {
   setUpSchema,
 } from '../node/local-set-up';
 import { listSelection, type NodeAddress, readToken, withClient } from '../requests/clients';
+import { readSecretVariables } from '../base/secret-variables';
 import { adviseOnMissingNode, hasOnlyDataDirectory } from '../target/local-service';
 import { type Target } from '../target/target';
 import { checkOwnSite, omitRepeatedTls } from './tls';
@@ -136,7 +137,8 @@ const reportNothingSet = (target: Target): Finding =>
 
 /** Runs the service's start command with `--check-config`. */
 function checkSettings([program, ...args]: readonly string[], owner: Owner): Finding[] {
-  const { env } = process;
+  // The check needs only the token's form, so the process does not receive its value.
+  const env = { ...process.env, SECAGG_TOKEN: readSecretVariables().SECAGG_TOKEN?.replace(/[\x21-\x7e]/g, 'x') };
   const { status, stderr, error } = spawnSync(program, [...args, '--check-config'], { encoding: 'utf8', env });
   if (error)
     return [

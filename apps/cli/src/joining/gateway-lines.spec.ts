@@ -15,3 +15,18 @@ it.each([{ input: 'requests' }, { input: 'signals', pairs }] as const)(
     expect(listGatewayLines(createSignedLayout(options), {})).toBeUndefined();
   },
 );
+
+describe('for a node that other containers can reach', () => {
+  const list = (settings: object): string =>
+    JSON.stringify(listGatewayLines(createSignedLayout({ input: 'requests', pairs }), settings));
+
+  it.each([
+    [{ host: '::', allowedHosts: ['*', 'node'] }, 'URL=http://node:8500'],
+    [{ host: '172.17.0.1' }, 'URL=http://172.17.0.1:8500'],
+    [{ host: 'fd00::1' }, 'http://[fd00::1]:8500'],
+    [{ host: '::' }, 'Set SECAGG_ALLOWED_HOSTS'],
+    [{ tokenFile: 'token.key' }, 'token.key. For LiteLLM, set ROUTER_NODE_TOKEN'],
+  ])('follows the settings %j', (settings, text) => expect(list(settings)).toContain(text));
+
+  it('never includes the token', () => expect(list({ token: 'a-secret-of-some-length' })).not.toContain('a-secret'));
+});

@@ -7,7 +7,9 @@ import { expandHome } from '@secagg/host';
 import { sameDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
 import { formatShortList } from '@secagg/schema/internal';
+import { INVITATION_FROM_NODE } from '../base/executables';
 import { CommandError, UsageError } from '../base/output';
+import { readSecretVariables } from '../base/secret-variables';
 import {
   getInvitedId,
   INVITATION_FILE,
@@ -25,8 +27,11 @@ interface Location extends NodeLocation {
   readonly id?: string;
 }
 
-/** `joined` is the directory of a node that has already joined. Such a node needs no invitation. */
-export type JoinSource = { readonly isFromFile?: true } & (
+/**
+ * `joined` is the directory of a node that has already joined. Such a node needs no invitation. `isStored` marks
+ * an invitation that is still there at every restart.
+ */
+export type JoinSource = { readonly isStored?: true } & (
   | { readonly token: InvitationToken; readonly joined?: string }
   | { readonly token?: undefined; readonly joined: string }
 );
@@ -38,8 +43,8 @@ export async function findJoinSource(
   warn: (text: string) => void,
 ): Promise<JoinSource> {
   if (argument === '@') throw new UsageError('@ must be followed by the path of an invitation file');
-  if (argument.startsWith('@'))
-    return { ...findInFile(expandHome(argument.slice(1)), location, warn), isFromFile: true };
+  if (argument === INVITATION_FROM_NODE) return { ...findInVariable(location, warn), isStored: true };
+  if (argument.startsWith('@')) return { ...findInFile(expandHome(argument.slice(1)), location, warn), isStored: true };
   const token = argument === '-' ? await readStandardInput() : parseAnyInvitation(argument);
   const directory = chooseDirectory(getInvitedId(token), location);
   return { token, ...(readMemberId(directory) && hasUsed(directory, token) && { joined: directory }) };
@@ -51,6 +56,27 @@ async function readStandardInput(): Promise<InvitationToken> {
   throw new CommandError(
     `expected one invitation on standard input, got ${tokens.length}; pass a shared file as @FILE`,
   );
+}
+
+/** A member starts with any value of the variable, and uses only an invitation for its own name. */
+function findInVariable({ dir = '.' }: Location, warn: (text: string) => void): JoinSource {
+  const directory = resolve(dir);
+  const text = readSecretVariables().SECAGG_INVITATION;
+  const id = readMemberId(directory);
+  if (id !== undefined && text === undefined) return { joined: directory };
+  try {
+    const tokens = [...parseInvitations(Buffer.from(text ?? ''), 'SECAGG_INVITATION').values()];
+    if (tokens.length !== 1)
+      throw new CommandError(`expected one invitation in SECAGG_INVITATION, got ${tokens.length}`);
+    const [token] = tokens;
+    if (id === undefined) return { token };
+    if (getInvitedId(token) !== id) throw new CommandError(`it is for ${getInvitedId(token)}`);
+    return { token, joined: directory };
+  } catch (error) {
+    if (id === undefined || !(error instanceof CommandError)) throw error;
+    warn(`ignoring SECAGG_INVITATION, because ${id} has already joined: ${error.message}`);
+    return { joined: directory };
+  }
 }
 
 function findInFile(file: string, location: Location, warn: (text: string) => void): JoinSource {

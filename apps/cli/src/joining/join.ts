@@ -1,5 +1,4 @@
 /** Creates a node's configuration from an invitation. */
-import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { hex } from '@secagg/protocol';
@@ -30,7 +29,7 @@ import { addWarnings, type WithWarnings } from '../base/output';
 import { withCoordinator } from '../requests/clients';
 import { warnAboutDataOverride } from '../node/data-override';
 import { enrol, type EnrolledNode } from './enrol';
-import { type GatewayLines, locateGatewayLines, recordGatewayLines, saveGatewayLines } from './gateway-lines';
+import { type GatewayLines, recordGatewayLines, updateGatewayLines } from './gateway-lines';
 import { type Guarantee, recordGuarantee } from './guarantee';
 import { type JoinPlan, type JoinRequest, type MemberOptions, planJoin } from './join-plan';
 import { chooseDirectory } from '../target/local-service';
@@ -120,7 +119,7 @@ export async function joinToStart(
 ): Promise<Joined> {
   const { token, joined } = source;
   // With a single invitation, the command also prints the fleet's current guarantee if the coordinator responds.
-  if (source.isFromFile && joined && token && hasUsed(joined, token) && !needsFleet(joined, options))
+  if (source.isStored && joined && token && hasUsed(joined, token) && !needsFleet(joined, options))
     return updateMember(url, joined, options);
   for (let reported: string | undefined; ; await pause(RETRY_INTERVAL_MS)) {
     try {
@@ -160,8 +159,7 @@ function updateMember(url: string, directory: string, options: JoinOptions): Joi
   const before = readNodeSettings(directory);
   const settings = { ...before, ...pickLocalSettings(url, options) };
   if (JSON.stringify(settings) !== JSON.stringify(before)) writeNodeSettings(directory, settings);
-  if (settings.port !== before?.port && existsSync(locateGatewayLines(directory)))
-    saveGatewayLines(directory, settings);
+  updateGatewayLines(directory, settings);
   const config = getConfigPath(directory);
   const warning =
     '--signal-measures, --unit, --watch and its options need the invitation and the coordinator, so their settings are unchanged';

@@ -1,7 +1,16 @@
 /** Reads the settings that locate a local service and its files, in the same way as the service does. */
-import { commonVariables, type Environment, listenHost, readSettings, readTokenFile, settingName } from '@secagg/host';
+import {
+  commonVariables,
+  type Environment,
+  hostNames,
+  listenHost,
+  readSettings,
+  readTokenFile,
+  settingName,
+} from '@secagg/host';
 import { partyId } from '@secagg/schema';
 import * as z from 'zod';
+import { readSecretVariables } from '../base/secret-variables';
 
 const path = () => z.string().min(1).meta({ kind: 'path' }).optional();
 /** The service's own `--check-config` validates the other settings. */
@@ -18,7 +27,9 @@ export const setUpSchema = z.looseObject({
   identityKeyFile: path(),
   authorityKeyFile: path(),
   storeKeyFile: path(),
+  token: z.string().meta({ kind: 'secret' }).optional(),
   tokenFile: path(),
+  allowedHosts: hostNames.optional(),
   maxCostRatio: z.number().positive().max(1000).optional(),
   groupAccess: z.boolean().default(false),
 });
@@ -42,5 +53,13 @@ export const getServiceUrl = ({ host, port, socketPath }: SetUp): string =>
     ? `http://${host === '::' ? 'localhost' : host.includes(':') ? `[${host}]` : host}:${port}`
     : `unix:${socketPath}`;
 
-export const readOwnToken = ({ tokenFile: file, groupAccess }: SetUp): string | undefined =>
-  file === undefined ? undefined : readTokenFile(settingName('tokenFile'), file, groupAccess);
+export const readOwnToken = ({ token, tokenFile: file, groupAccess }: SetUp): string | undefined =>
+  file === undefined
+    ? (readSecretVariables().SECAGG_TOKEN ?? token)
+    : readTokenFile(settingName('tokenFile'), file, groupAccess);
+
+/** Names the place of a node's token for a message. Returns undefined if the node has no token. */
+export function locateToken({ token, tokenFile }: Pick<SetUp, 'token' | 'tokenFile'>): string | undefined {
+  if (readSecretVariables().SECAGG_TOKEN) return "the node's variable SECAGG_TOKEN";
+  return token === undefined ? tokenFile : "the node's setting token";
+}

@@ -56,8 +56,8 @@ export function listNodeDirectories({ directory, variables }: Surroundings): str
   return listOwnNodes(directory).filter((path) => !id || readNodeSettings(path)?.id === id);
 }
 
-/** The images set SECAGG_DATA_DIR, which does not describe a service without other settings. */
-export const hasOnlyDataDirectory = ({ dataDir, ...others }: SetUp): boolean =>
+/** The images set SECAGG_DATA_DIR, which does not describe a service without other settings. Neither does the URL with which a node joins by itself. */
+export const hasOnlyDataDirectory = ({ dataDir, coordinatorUrl: _url, ...others }: SetUp): boolean =>
   dataDir !== undefined && !isConfigured(others) && !isNode(others);
 
 /** Finds the node that stores its data in SECAGG_DATA_DIR, if the environment names nothing else. */

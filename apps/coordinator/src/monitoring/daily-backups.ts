@@ -1,6 +1,7 @@
-/** Reports the problems of the daily backups, if the coordinator runs under the shipped unit and has its timer. */
+/** Reports the problems of the daily backups, if the coordinator has the shipped timer or the Compose service. */
 import { type Condition } from '@secagg/conditions';
 import {
+  BACKUP_DIRECTORY,
   backupFailed,
   backupOverdue,
   type BackupTimer,
@@ -10,6 +11,7 @@ import {
   hasBackupFailed,
   listLostBackups,
   readBackupTimer,
+  readServiceState,
 } from '@secagg/host';
 import { type BackupReason } from '@secagg/schema/internal';
 import { type RuntimeState } from '../state/runtime-state';
@@ -21,21 +23,26 @@ export interface BackupHealth {
 }
 
 export class DailyBackups {
-  /** @param root the root of the machine's file system, or undefined if the coordinator has no unit */
+  /**
+   * @param root the root of the machine's file system, or undefined if the coordinator has no unit
+   * @param dataDir the directory of the database, or undefined for PostgreSQL
+   */
   constructor(
     private readonly root: string | undefined,
     private identity: DatabaseIdentity,
     private readonly runtime: Pick<RuntimeState, 'store' | 'now'>,
+    private readonly dataDir?: string,
   ) {}
 
   /** Returns undefined if the coordinator has no timer. */
   check(): BackupHealth | undefined {
-    const { root } = this;
-    if (root === undefined) return undefined;
+    const { root = '/' } = this;
     try {
+      // Without its unit, a coordinator is unrelated to any timer on its machine.
+      if (this.root === undefined && !readServiceState(BACKUP_DIRECTORY)) return undefined;
       const timer = readBackupTimer(root, this.runtime.now());
       if (!timer) return undefined;
-      const conditions = [...this.checkDatabase(timer), ...checkLatestRun(timer, hasBackupFailed(root))];
+      const conditions = [...this.checkDatabase(timer), ...this.checkLatestRun(timer, root)];
       return { conditions, ageSeconds: timer.ageMs / 1000 };
     } catch (error) {
       return { conditions: [backupFailed({ detail: `cannot read the daily backups: ${getErrorMessage(error)}` })] };
@@ -53,9 +60,15 @@ export class DailyBackups {
     const names = listLostBackups(backups, identity).map(({ name }) => name);
     return names.length > 0 ? [databaseReplaced({ sinceMs: identity.sinceMs, names })] : [];
   }
-}
 
-function checkLatestRun({ isOverdue, summary }: BackupTimer, hasFailed: boolean): Condition<BackupReason>[] {
-  if (hasFailed) return [backupFailed({ detail: `the daily backup has failed; ${summary}` })];
-  return isOverdue ? [backupOverdue({ detail: summary })] : [];
+  private checkLatestRun({ isOverdue, summary, service }: BackupTimer, root: string): Condition<BackupReason>[] {
+    const isCompose = service !== undefined;
+    if (service && service.dataDir !== this.dataDir) {
+      const detail = `the service backs up ${service.dataDir}, but the coordinator uses ${this.dataDir ?? 'PostgreSQL'}`;
+      return [backupFailed({ detail, isCompose })];
+    }
+    if (service?.hasFailed ?? hasBackupFailed(root))
+      return [backupFailed({ detail: `the daily backup has failed; ${summary}`, isCompose })];
+    return isOverdue ? [backupOverdue({ detail: summary, isCompose })] : [];
+  }
 }

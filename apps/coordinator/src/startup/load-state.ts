@@ -70,7 +70,8 @@ export async function loadState(service: ServiceContext<Config>) {
     quarantinedUntil: (cluster: string, router: string) => scores.quarantinedUntil(journal.state.view, cluster, router),
   };
   const runtime: RuntimeState = { journal, contributionStore, context, store, tasks, changes, now: backend.now };
-  const backups = new DailyBackups(findMachineRoot(environment), databaseIdentity, runtime);
+  const dataDir = config.databaseUrl === undefined ? config.dataDir : undefined;
+  const backups = new DailyBackups(findMachineRoot(environment), databaseIdentity, runtime, dataDir);
   return { backend, runtime, scores, backups };
 }
 

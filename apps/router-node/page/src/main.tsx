@@ -4,5 +4,6 @@ import { RouterPage } from './router-page';
 
 startDashboard({
   Page: RouterPage,
-  loginHelp: "The token is in the file specified by this node's tokenFile setting (SECAGG_TOKEN_FILE).",
+  loginHelp:
+    "The token is in the file specified by this node's tokenFile setting (SECAGG_TOKEN_FILE), or in SECAGG_TOKEN.",
 });

@@ -12,7 +12,7 @@ export const noToken = defineCondition<{ address: string }>({
   remedies: () => [
     {
       actor: 'node_owner',
-      text: `set ${named('tokenFile')} and give the token to the gateway, or set ${named('host')} to 127.0.0.1`,
+      text: `set ${named('tokenFile')} or SECAGG_TOKEN and give the token to the gateway, or set ${named('host')} to 127.0.0.1`,
     },
   ],
 });
@@ -26,7 +26,7 @@ export const reportsUnauthorized = defineCondition({
   remedies: () => [
     {
       actor: 'gateway_owner',
-      text: `let the gateway send "Authorization: Bearer TOKEN", with the token in ${named('tokenFile')}`,
+      text: `let the gateway send "Authorization: Bearer TOKEN", with the token in ${named('tokenFile')} or SECAGG_TOKEN`,
     },
   ],
 });

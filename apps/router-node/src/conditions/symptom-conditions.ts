@@ -134,7 +134,7 @@ export const batchesRejected = defineCondition<{ since: string; code: string }>(
       actor: 'gateway_owner',
       text:
         code === 'bad_token'
-          ? `give the gateway the current token, which is in ${named('tokenFile')}`
+          ? `give the gateway the current token, which is in ${named('tokenFile')} or SECAGG_TOKEN`
           : "fix the error that the node's responses to the gateway explain",
     },
   ],

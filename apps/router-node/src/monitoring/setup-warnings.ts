@@ -19,9 +19,9 @@ export const INGEST_SOURCES: ReadonlyMap<string, IngestSource> = new Map([
 const REPORT_OPERATIONS = [...INGEST_SOURCES.keys(), 'post-decisions', 'put-signal', 'put-vector'];
 
 /** Returns a warning if other machines can use the node without a token. */
-export function checkExposure(config: Pick<Config, 'host' | 'socketPath' | 'tokenFile'>): Condition[] {
-  const { host, socketPath, tokenFile } = config;
-  if (tokenFile !== undefined || socketPath !== undefined || LOOPBACK.test(host)) return [];
+export function checkExposure(config: Pick<Config, 'host' | 'socketPath' | 'token' | 'tokenFile'>): Condition[] {
+  const { host, socketPath, token, tokenFile } = config;
+  if ((token ?? tokenFile) !== undefined || socketPath !== undefined || LOOPBACK.test(host)) return [];
   const address = host === '::' || host === '0.0.0.0' ? 'all addresses' : host;
   return [noToken({ address })];
 }

@@ -26,7 +26,7 @@ import {
 import { type FleetView, type Identity, ownKey, sameBytes } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from '../config';
-import { createLoginReader } from './token-file';
+import { createTokenLogins } from './token-file';
 
 export interface StartFiles {
   readonly identity: IdentityFile;
@@ -34,13 +34,13 @@ export interface StartFiles {
   readonly storeKey?: StoreKey;
   /** Returns the current PEM contents of the certificate authority file. */
   readonly ca?: () => string;
-  /** Lists the logins that the token file currently allows. */
+  /** Lists the logins that the token currently allows. */
   readonly listLogins?: () => readonly LoginEntry[];
   readonly aliases: AliasRules;
 }
 
 /**
- * Reads all start-up files and removes the store key from the environment. Throws one error that lists every problem.
+ * Reads all start-up files and removes the store key and the token from the environment. Throws one error that lists every problem.
  * @param repair may replace key files that the store key cannot decrypt
  */
 export async function readStartFiles(
@@ -49,7 +49,8 @@ export async function readStartFiles(
   warn: (problem: string) => void = () => undefined,
   repair?: (storeKey: AtRest) => void,
 ): Promise<StartFiles> {
-  const { authorityKeyFile, coordinatorCaFile, tokenFile, parentTokenFile } = config;
+  const { authorityKeyFile, coordinatorCaFile, parentTokenFile } = config;
+  delete environment.SECAGG_TOKEN;
   const faults = new Faults();
   // Read both keys together, because a sealed identity key cannot be checked without the store key.
   const keys = await faults.attempt(() => readKeys(config, environment, warn, repair));
@@ -64,9 +65,7 @@ export async function readStartFiles(
       ? undefined
       : createCertificateReader(named('coordinatorCaFile'), coordinatorCaFile, warn),
   );
-  const listLogins = await faults.attempt(() =>
-    tokenFile === undefined ? undefined : createLoginReader(tokenFile, config, warn),
-  );
+  const listLogins = await faults.attempt(() => createTokenLogins(config, warn));
   if (parentTokenFile !== undefined)
     await faults.attempt(() => readTokenFile(named('parentTokenFile'), parentTokenFile, config.groupAccess));
   const aliases = await faults.attempt(() => readAliases(config.aliasesFile));

@@ -1,4 +1,4 @@
-/** Follows the node's token file, so that a rotation needs no restart. */
+/** Lists the logins of the node's token. A token file is followed, so that a rotation needs no restart. */
 import { hashToken, HostFault, type LoginEntry, readTokenFile, cacheUntilChanged } from '@secagg/host';
 import { type Config, named } from '../config';
 
@@ -7,7 +7,7 @@ import { type Config, named } from '../config';
  * is empty while the file is unusable, because the previous token may have been withdrawn.
  * @throws HostFault if the file is unusable now
  */
-export function createLoginReader(
+function createLoginReader(
   file: string,
   { id, groupAccess }: Pick<Config, 'id' | 'groupAccess'>,
   warn: (problem: string) => void,
@@ -27,4 +27,15 @@ export function createLoginReader(
       return [];
     }
   };
+}
+
+/** Returns undefined if the node has no token. */
+export function createTokenLogins(
+  config: Pick<Config, 'id' | 'groupAccess' | 'token' | 'tokenFile'>,
+  warn: (problem: string) => void,
+): (() => readonly LoginEntry[]) | undefined {
+  const { id, token, tokenFile } = config;
+  if (token === undefined) return tokenFile === undefined ? undefined : createLoginReader(tokenFile, config, warn);
+  const logins: readonly LoginEntry[] = [{ name: id, role: 'operator', tokenHash: hashToken(token) }];
+  return () => logins;
 }

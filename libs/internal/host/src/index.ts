@@ -53,8 +53,11 @@ export {
   isSystemdCredential,
   readKeyFile,
   readTokenFile,
+  tokenText,
 } from './key-file';
 export { type DatabaseRecord, findMachineRoot, readDatabaseRecord, recordDatabase } from './database-record';
+export { findVolumeNode, type VolumeNode } from './node-volume';
+export { readServiceState, writeServiceState } from './backups/backup-service';
 export { backupFailed, backupOverdue, databaseReplaced } from './backups/backup-conditions';
 export {
   type DatabaseIdentity,

@@ -2,6 +2,7 @@
 import { chmodSync, closeSync, fstatSync, openSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal';
+import * as z from 'zod';
 import { createDirectories, isWindows, syncPath } from './disk';
 import { exitCodes, toHostFault, HostFault, describeFileError } from './faults';
 import { describeForeignOwner, formatMode } from './file-owner';
@@ -81,6 +82,11 @@ export function parseKey(setting: string, path: string, content: Uint8Array, als
   throw fileFault(setting, path, `must hold 32 bytes, or 64 hexadecimal digits${also}`);
 }
 
+/** A bearer token that is given as a setting. */
+export const tokenText = z
+  .string()
+  .regex(/^[\x21-\x7e]{16,}$/, { error: 'must have at least 16 printable characters without white space' });
+
 /**
  * Reads the bearer token that a service's clients must present. The token must be printable text without white space,
  * in a file that only its owner can read.
@@ -88,7 +94,7 @@ export function parseKey(setting: string, path: string, content: Uint8Array, als
  */
 export function readTokenFile(setting: string, file: string, groupAccess = false): string {
   const text = decodeKeyText(readKeyFile(setting, file, groupAccess));
-  if (text.length < 16 || !/^[\x21-\x7e]+$/.test(text))
+  if (!tokenText.safeParse(text).success)
     throw fileFault(setting, file, 'must hold a token of at least 16 printable characters without white space');
   return text;
 }

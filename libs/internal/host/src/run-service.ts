@@ -8,7 +8,13 @@ import { Command, CommanderError } from 'commander';
 import { version } from '../package.json';
 import { enableFailpoints } from './failpoint';
 import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
-import { readSettings, type SettingRow, settingRows } from './settings/read-settings';
+import {
+  commonVariables,
+  type OtherVariable,
+  readSettings,
+  type SettingRow,
+  settingRows,
+} from './settings/read-settings';
 import { InvalidValueError, rejectLongDashes } from './settings/text-value';
 import { ProcessContext } from './start-service';
 import { createLogFormatter } from './terminal-log';
@@ -17,6 +23,8 @@ export interface Program<Config> extends Service {
   readonly schema: z.ZodType<Config>;
   /** Set this if `start` installs its own SIGHUP handler. Otherwise the signal is logged and ignored. */
   readonly handlesSighup?: boolean;
+  /** Completes the environment before the settings are read from it. It may change files only if `isStarting`. */
+  prepare?(environment: NodeJS.ProcessEnv, isStarting: boolean): Promise<void>;
   /**
    * Implements `--check-config`: throws any startup error that can be detected from the configuration and its files.
    */
@@ -52,6 +60,7 @@ async function start<Config extends { id: string; logLevel: string }>(
   ignoreBrokenPipe();
   const action = parseServiceArgs(program, process.argv.slice(2), (text) => process.stdout.write(`${text}\n`));
   if (!action) return;
+  await program.prepare?.(process.env, action !== 'check-config');
   const { config, notices } = readSettings(program.schema, process.env);
   if (action === 'check-config') {
     await runConfigCheck(() => program.check(config, process.env));
@@ -113,6 +122,8 @@ export interface Service {
   readonly name: string;
   readonly description: string;
   readonly schema: z.ZodType;
+  /** The variables that `prepare` reads and removes. */
+  readonly variables?: readonly OtherVariable[];
 }
 
 /**
@@ -121,10 +132,11 @@ export interface Service {
  * @throws HostFault with exit code 64 for invalid arguments
  */
 export function parseServiceArgs(
-  { name, description, schema }: Service,
+  { name, description, schema, variables = [] }: Service,
   args: readonly string[],
   print: (text: string) => void,
 ): ServiceAction | undefined {
+  const listRows = (): SettingRow[] => settingRows(schema, [...commonVariables, ...variables]);
   const command = new Command(name)
     .description(
       `${description}\n\nConfigure it with environment variables or a JSON file; see ` +
@@ -137,7 +149,7 @@ export function parseServiceArgs(
     .allowExcessArguments(false)
     .exitOverride()
     .configureOutput({ writeOut: (text) => print(text.trimEnd()), writeErr: () => undefined })
-    .addHelpText('after', () => `\nSettings:\n${settingRows(schema).map(formatSettingHelp).join('\n')}`);
+    .addHelpText('after', () => `\nSettings:\n${listRows().map(formatSettingHelp).join('\n')}`);
   try {
     rejectLongDashes(args);
     command.parse([...args], { from: 'user' });
@@ -152,7 +164,7 @@ export function parseServiceArgs(
   }
   const { checkConfig, settings, json } = command.opts<{ json?: true; checkConfig?: true; settings?: true }>();
   if (settings) {
-    print(JSON.stringify(settingRows(schema), null, 2));
+    print(JSON.stringify(listRows(), null, 2));
     return undefined;
   }
   if (checkConfig) return 'check-config';

@@ -63,3 +63,11 @@ it.each([compose, sharedCompose])('$name never pulls a Secagg image', ({ service
     if (image.startsWith('secagg/'))
       expect([name, policy]).toEqual([name, expect.stringMatching(build ? /^(build|never)$/ : /^never$/)]);
 });
+
+it.each([compose, sharedCompose, ...productionFiles])(
+  '$name limits the log of every lasting service',
+  ({ services }) => {
+    for (const [name, { restart, logging }] of Object.entries(services))
+      if (restart) expect([name, logging]).toEqual([name, { driver: 'local', options: { 'max-size': '10m' } }]);
+  },
+);

@@ -9,6 +9,8 @@ export interface Service {
   readonly entrypoint?: readonly string[];
   readonly command?: readonly string[];
   readonly volumes?: readonly string[];
+  readonly restart?: string;
+  readonly logging?: object;
   readonly cap_drop?: readonly string[];
 }
 

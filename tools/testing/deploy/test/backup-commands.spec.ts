@@ -18,7 +18,7 @@ const STAND_INS = `
   sh() { eval "$2"; }
   docker() {
     [ "$FAILING" != docker ] || return 1
-    if [ "$2" = exec ]; then shift 4 && (cd "$SOURCE" && "$@")
+    if [ "$2" = exec ]; then shift 3 && { [[ $1 != --workdir=* ]] || shift; } && shift && (cd "$SOURCE" && "$@")
     elif [ "$FAILING" = cp ]; then echo partial > "$4" && return 1
     else cp -p "$SOURCE/\${3##*/}" "$4"; fi
   }

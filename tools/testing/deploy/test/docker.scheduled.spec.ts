@@ -5,14 +5,26 @@
 import { type PublishedSignal } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { readCodeBlock, workspace } from '../src/files';
-import { ComposeDeployment, EXTRA_ROUND_MS, PROXIED_MEMBER, REPORT_TRAFFIC } from './support/compose-deployment';
+import {
+  ComposeDeployment,
+  EXTRA_ROUND_MS,
+  HAS_LITELLM,
+  PROXIED_MEMBER,
+  REPORT_TRAFFIC,
+} from './support/compose-deployment';
 import { describeWithDocker } from './support/docker-engine';
 import { MEMBERS, readBlocks, waitFor } from './support/systemd-deployment';
 
 const [startNode, checkNode, backUpNode] = readBlocks('guide/join-a-fleet', 'Run the node in a container');
 const [createFleet, startServer, operate, backUpFleet] = readBlocks('reference/deploy', 'Run a fleet with Compose');
 const [restoreNode, restoreServer, restoreMaintainer] = readBlocks('guide/recover', 'Restore a container');
+const [copyHook] = readBlocks('guide/join-a-fleet', 'Connect LiteLLM in a container');
+const [runNode, installSettings, joinWithOptions] = readBlocks('reference/deploy', "A member's container");
+const [copyMonitorTokens] = readBlocks('reference/deploy', 'Scrape a container');
+const [copyDailyBackup] = readBlocks('reference/deploy', 'Daily backups with Compose');
 const RHO = 0.2;
+
+if (!HAS_LITELLM) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
 
 jest.setTimeout(2_700_000);
 
@@ -46,21 +58,23 @@ describeWithDocker()('the recipes for Docker Compose', () => {
   /** Returns what a node must never lose. */
   async function readState(member: string): Promise<object> {
     const { privacy, observations } = await waitFor(member, () => fleet.readNodeStatus(member));
-    const keys = await fleet.run(member, 'docker compose exec node sha256sum node/identity.key node/store.key');
+    const keys = await fleet.run(
+      member,
+      'docker compose exec -w /var/lib/secagg node sha256sum node/identity.key node/store.key',
+    );
     const stored = observations.waiting + observations.taken;
     const spent = privacy?.spent_rho ?? 0;
     expect(Math.min(stored, spent)).toBeGreaterThan(0);
     return { keys, stored, spent };
   }
 
-  step('starts the gateways while their nodes wait for the coordinator', async () => {
+  step('starts the nodes, which wait for the coordinator', async () => {
     await fleet.follow('maintainer', createFleet);
     for (const member of MEMBERS) {
       await fleet.run(member, `mv ../maintainer/invitations/${member}.txt .`);
-      await fleet.follow(member, `umask 077\n${startNode.replace(/.*$/, 'install -m 644 ca.pem files\n$&')}`);
+      await fleet.follow(member, startNode);
     }
     await waitFor('a node to wait', () => fleet.run('berlin', 'docker compose logs node | grep "waiting for"'));
-    expect(await inspect('berlin', 'gateway', '{{.State.Status}}')).toBe('running');
     await expect(fleet.run('berlin', 'docker compose exec node secagg status')).rejects.toThrow('has joined its fleet');
   });
 
@@ -108,8 +122,35 @@ describeWithDocker()('the recipes for Docker Compose', () => {
       expect(await inspect(machine, service, `${format} ${mounts}`)).toBe(`10001:10001 true [ALL] ${volume}`);
       expect(await inspect(machine, service, '{{json .HostConfig.PortBindings}}')).not.toMatch(/"HostIp":"(?!127\.)/);
     }
-    const withoutToken = `docker compose exec -e ROUTER_NODE_TOKEN= gateway ${REPORT_TRAFFIC}`;
-    await expect(fleet.run('berlin', withoutToken)).rejects.toThrow('status 401');
+    await expect(fleet.reportFromGateway('berlin', '--env ROUTER_NODE_TOKEN=')).rejects.toThrow('status 401');
+  });
+
+  step('lets the user of Prometheus scrape the node and the coordinator', async () => {
+    await fleet.follow('berlin', copyMonitorTokens);
+    for (const [machine, network, target] of [
+      ['berlin', fleet.getNetwork('berlin'), 'node:9500'],
+      ['server', `${engine.prefix}-server_default`, 'coordinator:9400'],
+    ]) {
+      const headers = '{ authorization: "Bearer " + fs.readFileSync("/key", "utf8").trim() }';
+      const scrape = `docker run --rm --user 65534 --network ${network} --volume $PWD/prometheus.key:/key:ro \\
+        --entrypoint node ${engine.prefix}/secagg \\
+        -e 'fetch("http://${target}/metrics", { headers: ${headers} }).then(({ status }) => console.log(status))'`;
+      expect(await fleet.run(machine, scrape)).toBe('200');
+    }
+  });
+
+  step('makes a daily backup, which the coordinator monitors', async () => {
+    await waitFor('the first backup', () => fleet.follow('server', copyDailyBackup));
+    expect(await fleet.run('server', 'stat -c %a coordinator-*-00001.backup && rm coordinator-*.backup')).toBe('600');
+    await fleet.run(
+      'server',
+      `docker compose stop backup
+      docker compose run --rm --no-deps backup sh -c 'touch -d "28 hours ago" /var/lib/secagg-backup/*.backup'`,
+    );
+    await waitFor('the problem', async () => (await fleet.operate('status || true')).includes('backup_overdue'));
+    await fleet.run('server', 'docker compose restart backup');
+    await waitFor('the second backup', () => fleet.run('server', 'docker compose logs backup | grep 00002.backup'));
+    await waitUntilWell();
   });
 
   step('verifies a round whose sums match its traffic', async () => {
@@ -143,9 +184,34 @@ describeWithDocker()('the recipes for Docker Compose', () => {
     for (const machine of ['server', 'maintainer']) await fleet.run(machine, 'docker compose down');
     await fleet.reportTraffic();
     const before = await Promise.all(MEMBERS.map(readState));
-    const recreate = 'rm files/invitation.txt && docker compose down && docker compose up --detach';
+    const recreate = 'sed -i /INVITATION/d node.env && docker compose down && docker compose up --detach';
     await Promise.all(MEMBERS.map((member) => fleet.run(member, recreate)));
     expect(await Promise.all(MEMBERS.map(readState))).toEqual(before);
+  });
+
+  step('repairs a configuration that was copied into the volume', async () => {
+    const before = await readState('lagos');
+    const file = 'node:/var/lib/secagg/node/router-node.json';
+    await fleet.run('lagos', `docker compose cp ${file} . && docker compose cp router-node.json ${file}`);
+    await fleet.run('lagos', 'docker compose restart');
+    await waitFor('the advice', () => fleet.run('lagos', 'docker compose logs node | grep "replace the file as"'));
+    await fleet.follow('lagos', installSettings);
+    expect(await readState('lagos')).toEqual(before);
+  });
+
+  step('runs the same node with docker run', async () => {
+    const { privacy } = await fleet.readNodeStatus('lagos');
+    const name = `${engine.prefix}-node`;
+    await fleet.run('lagos', 'docker compose down');
+    await fleet.follow('lagos', runNode);
+    try {
+      const read = () => engine.run(`docker exec ${name} secagg status --json || [ $? = 2 ]`);
+      expect(JSON.parse(await waitFor('the node', read))).toMatchObject({ privacy: { spent_rho: privacy?.spent_rho } });
+      await engine.run(`docker stop ${name}`);
+    } finally {
+      await engine.run(`docker rm --force ${name}`);
+    }
+    await fleet.run('lagos', 'docker compose up --detach');
   });
 
   step('restarts a killed node with its data', async () => {
@@ -187,12 +253,41 @@ describeWithDocker()('the recipes for Docker Compose', () => {
     expect(await fleet.operate('audit')).toContain('VERIFIED');
   });
 
+  step("accepts the options of join for a member's volume", async () => {
+    const output = await fleet.follow('lima', joinWithOptions.replace(' - ', ' - --max-drawn-epsilon 50 '));
+    expect(output).toContain('/var/lib/secagg/node/router-node.json');
+  });
+
+  (HAS_LITELLM ? it : it.skip)('receives the calls of LiteLLM in another Compose project', async () => {
+    await fleet.addLitellm('lagos');
+    await fleet.follow('lagos', copyHook);
+    await fleet.run('litellm', 'docker compose up --detach');
+    const count = async (): Promise<number> => {
+      const { observations } = await fleet.readNodeStatus('lagos');
+      return observations.waiting + observations.taken;
+    };
+    const before = await count();
+    const body = JSON.stringify({ model: 'gpt-4o', messages: [{ role: 'user', content: 'Hello' }] });
+    const call = `fetch("http://127.0.0.1:4000/v1/chat/completions", { method: "POST", headers: { "content-type": "application/json" }, body: process.argv[1] }).then(({ ok }) => process.exit(ok ? 0 : 1))`;
+    try {
+      await waitFor('LiteLLM', () => fleet.run('litellm', `docker compose exec litellm node -e '${call}' '${body}'`));
+      await waitFor('the report', async () => (await count()) > before);
+      expect(await fleet.run('litellm', 'docker compose exec litellm env')).not.toContain('INVITATION');
+    } catch (error) {
+      await fleet.printLogs();
+      throw error;
+    } finally {
+      await fleet.run('litellm', 'docker compose down');
+    }
+  });
+
   step("lets a gateway reach a node on its host's network", async () => {
     const printed = readCodeBlock('reference/deploy.md', "A node on the gateway's host", 'json');
     const settings = JSON.stringify(JSON.parse(printed.replace('172.17.0.1', fleet.bridgeAddress)));
     const edit = `const file = "node/router-node.json"; fs.writeFileSync(file, JSON.stringify({ ...JSON.parse(fs.readFileSync(file)), ...${settings} }))`;
-    await fleet.run('osaka', `docker compose exec node node -e '${edit}'`);
-    const token = await fleet.run('osaka', "docker compose exec node sh -c 'cp token node/token.key && cat token'");
+    await fleet.run('osaka', `docker compose exec -w /var/lib/secagg node node -e '${edit}'`);
+    const save = 'umask 077 && echo $SECAGG_TOKEN | tee /var/lib/secagg/node/token.key';
+    const token = await fleet.run('osaka', `docker compose exec node sh -c '${save}'`);
     // Like the systemd unit, the CLI's image sets neither the node's address nor its token.
     const [name, image, port] = [`${engine.prefix}-host-node`, `${engine.prefix}/secagg`, await freePort()];
     await fleet.run(

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findContainers, getEnvironment, helm, releasedValues, renderChart, sharedValues, values } from '../src/chart';
 import { sharedCompose } from '../src/compose';
-import { CLI, deployPath, readCodeBlock, readSystemdNodeConfig, workspace } from '../src/files';
+import { CLI, readCodeBlock, readSystemdNodeConfig, workspace } from '../src/files';
 import { getImageEnvironment } from '../src/image-environment';
 
 type Environment = Readonly<Record<string, string>>;
@@ -55,8 +55,8 @@ async function callAsProxy(node: ServiceProcess, proxy: Environment = {}): Promi
 
 beforeAll(async () => {
   const { environment, command = [] } = sharedCompose.services.node;
-  const wrap = (run: readonly string[]) => ['sh', deployPath('compose/shared-node.sh'), ...run, ...command];
-  composeNode = startNode('compose', { ...environment, ROUTER_NODE_TOKEN: TOKEN }, wrap);
+  const wrap = (run: readonly string[]) => [...run, ...command];
+  composeNode = startNode('compose', { ...environment, SECAGG_TOKEN: TOKEN }, wrap);
   await composeNode.port;
   // This recipe runs `secagg start`, so its configuration is the reference for the others.
   const text = readFileSync(join(root, 'compose/var/lib/secagg/secagg-node/router-node.json'), 'utf8');
@@ -100,7 +100,8 @@ describe('the shared node in Compose', () => {
   );
 
   it('reports its status with --token-file', async () => {
-    const token = join(root, 'compose/var/lib/secagg/token');
+    const token = join(root, 'token');
+    writeFileSync(token, TOKEN, { mode: 0o600 });
     const args = [CLI, 'status', `http://127.0.0.1:${await composeNode.port}`, '--token-file', token];
     expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).toMatch(/^node standalone: well/);
   });

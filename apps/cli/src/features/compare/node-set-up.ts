@@ -12,7 +12,8 @@ import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { isWritten, replaceSecret } from '../../base/files';
 import { UsageError } from '../../base/output';
 import { list, rejectValue } from '../../base/parse';
-import { getServiceUrl, readOwnToken, setUpSchema } from '../../node/local-set-up';
+import { readSecretVariables } from '../../base/secret-variables';
+import { getServiceUrl, locateToken, readOwnToken, setUpSchema } from '../../node/local-set-up';
 import { type NodeChanges, type NodeSettingName } from '../../base/configuration-types';
 
 const SETTING_BY_OPTION = {
@@ -113,7 +114,8 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
 
 /** Creates the node's token unless it has one, and returns the setting to change. */
 export function setUpToken(directory: string, before: NodeSettings): NodeChanges {
-  if (before.tokenFile ?? process.env.SECAGG_TOKEN_FILE) return {};
+  if (before.tokenFile ?? before.token ?? process.env.SECAGG_TOKEN_FILE ?? readSecretVariables().SECAGG_TOKEN)
+    return {};
   const path = join(directory, TOKEN_FILE);
   if (!isWritten(path)) replaceSecret(path, Buffer.from(`${randomBytes(24).toString('hex')}\n`));
   return { tokenFile: TOKEN_FILE };
@@ -172,6 +174,6 @@ Merge these lines into LiteLLM's config.yaml, and restart LiteLLM:
 
 ${listCallbackLines(getServiceUrl({ ...config, port }), token).join('\n')}
 
-The token is in ${config.tokenFile}. The node's page and all of its other clients need it too.
+The token is in ${locateToken(config)}. The node's page and all of its other clients need it too.
 `;
 }

@@ -12,7 +12,7 @@ import {
   readGatewayKey,
 } from '../compare/node-set-up';
 import { getConfigPath, readLocalSetUp } from '../../node/node-directory';
-import { getServiceUrl } from '../../node/local-set-up';
+import { getServiceUrl, locateToken } from '../../node/local-set-up';
 import { describeOptIn } from './opt-in';
 
 const ASSUMED_CALL = { inputTokens: 1000, outputTokens: 500 };
@@ -41,7 +41,7 @@ export async function describeSharing(
       describeOptOut(directory),
     ],
     litellm: [
-      `# Merge these lines into LiteLLM's config.yaml. The token is in ${config.tokenFile}.`,
+      `# Merge these lines into LiteLLM's config.yaml. The token is in ${locateToken(config)}.`,
       // JSON output would escape double quotes.
       ...listCallbackLines(getServiceUrl(readLocalSetUp(directory)), '<token>').map((line) =>
         line.replaceAll('"', "'"),

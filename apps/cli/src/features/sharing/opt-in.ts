@@ -18,6 +18,7 @@ import { groupedCount, oneModel, toFlag } from '../../base/parse';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { readJson, replaceSecret } from '../../base/files';
 import { CommandError, UsageError, type Command } from '../../base/output';
+import { readSecretVariables } from '../../base/secret-variables';
 import { type NodeChanges, type NodeSettingName } from '../../base/configuration-types';
 import { retainedFile } from '../../base/parameter-roles';
 
@@ -119,7 +120,7 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
     !key &&
       hasUnusedKey(before) &&
       `the node retains its saved key; to use ${KEY_VARIABLE} instead, also pass --gateway`,
-    !before.tokenFile &&
+    !(before.tokenFile ?? before.token ?? readSecretVariables().SECAGG_TOKEN) &&
       'all clients of the node now need the token in token.key, because a forged log could spend your money',
   ].filter((warning) => typeof warning === 'string');
   const save = (): NodeSettings => {

@@ -4,17 +4,18 @@ import { type BackupReason } from '@secagg/schema/internal';
 import { BACKUP_DIRECTORY } from './backup-timer';
 
 const defineBackupCondition = (reason: BackupReason, summary: string) =>
-  defineCondition<{ readonly detail: string }, BackupReason>({
+  defineCondition<{ readonly detail: string; readonly isCompose?: boolean }, BackupReason>({
     reason,
     summary,
     severity: 'due',
     detail: ({ detail }) => detail,
-    remedies: () => [
+    remedies: ({ isCompose }) => [
       {
         actor: 'operator',
-        text:
-          'correct any error that `journalctl -u secagg-backup` shows on the server, and run ' +
-          '`systemctl start secagg-backup.timer secagg-backup.service` as root',
+        text: isCompose
+          ? 'correct any error that `docker compose logs backup` shows on the server, and run `docker compose restart backup`'
+          : 'correct any error that `journalctl -u secagg-backup` shows on the server, and run ' +
+            '`systemctl start secagg-backup.timer secagg-backup.service` as root',
       },
     ],
   });

@@ -1,7 +1,8 @@
-/** Reads the state of secagg-backup.timer from files, because the coordinator's sandbox may not reach systemd. */
+/** Reads the state of secagg-backup.timer, or of the Compose service that replaces it, from files, because the coordinator's sandbox may not reach systemd. */
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BackupFile, listBackups } from './backup-files';
+import { type BackupServiceState, locateServiceState, readServiceState } from './backup-service';
 
 export const BACKUP_DIRECTORY = '/var/lib/secagg-backup';
 const TIMER_LINK = '/etc/systemd/system/timers.target.wants/secagg-backup.timer';
@@ -18,6 +19,8 @@ export interface BackupTimer {
   readonly isOverdue: boolean;
   /** A sentence about the latest backup. */
   readonly summary: string;
+  /** Present if the Compose service makes the backups. */
+  readonly service?: BackupServiceState;
 }
 
 const findEnabledTime = (root: string): Date | undefined =>
@@ -26,14 +29,16 @@ const findEnabledTime = (root: string): Date | undefined =>
 export const isBackupTimerEnabled = (root: string): boolean => findEnabledTime(root) !== undefined;
 
 /**
- * Returns undefined unless the timer is enabled.
+ * Returns undefined unless the timer is enabled, or the Compose service has run.
  * @param root the root of the machine's file system
  * @throws Error if this user cannot read the backups' directory
  */
 export function readBackupTimer(root: string, nowMs: number): BackupTimer | undefined {
-  const enabledAt = findEnabledTime(root);
-  if (!enabledAt) return undefined;
   const directory = join(root, BACKUP_DIRECTORY);
+  const linkedAt = findEnabledTime(root);
+  const service = linkedAt ? undefined : readServiceState(directory);
+  const enabledAt = service ? statSync(locateServiceState(directory)).mtime : linkedAt;
+  if (!enabledAt) return undefined;
   const backups = existsSync(directory) ? listBackups(directory) : [];
   const latest = backups.at(0)?.name;
   const since = latest ? statSync(join(directory, latest)).mtime : enabledAt;
@@ -41,7 +46,7 @@ export function readBackupTimer(root: string, nowMs: number): BackupTimer | unde
     ? `the latest daily backup is ${BACKUP_DIRECTORY}/${latest}, from ${since.toISOString()}`
     : `the daily timer has made no backup since it was enabled at ${since.toISOString()}`;
   const ageMs = nowMs - since.getTime();
-  return { backups, ageMs, isOverdue: Math.abs(ageMs) > MAX_AGE_MS, summary };
+  return { backups, ageMs, isOverdue: Math.abs(ageMs) > MAX_AGE_MS, summary, service };
 }
 
 /** Returns true if the latest run since the machine booted has failed. */

@@ -6,6 +6,7 @@
  * the timing of rounds and the budget.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
 import { findFreePorts } from '@secagg/test-support/ports';
@@ -18,6 +19,10 @@ import { MEMBERS, MODELS, SHORT_PERIOD, waitFor } from './systemd-deployment';
 /** The traffic that examples/traffic.mjs reports to each node. */
 const REQUESTS_PER_MODEL = 800;
 const SUCCESS_RATES = { 'gpt-4o': 0.9, 'gpt-4o-mini': 0.98 };
+/** `.ci/install-programs` installs LiteLLM's package from PyPI here, with its own Python. */
+const TOOLS = join(homedir(), '.cache/secagg-tools');
+const LITELLM = join(TOOLS, 'litellm-latest/bin/litellm');
+export const HAS_LITELLM = existsSync(LITELLM);
 export const REPORT_TRAFFIC = `sh -c 'node /traffic.mjs --local --models ${MODELS} $ROUTER_NODE_URL'`;
 /** The nodes share the machine with other specs, so they get more time than the default to prepare a contribution. */
 export const EXTRA_ROUND_MS = 20_000;
@@ -62,6 +67,40 @@ export class ComposeDeployment {
     this.addProject('trial', file);
   }
 
+  /** Adds the project `litellm` for a member. Its image runs the package from PyPI, which is mounted to save a copy. */
+  async addLitellm(member: string): Promise<void> {
+    const { directory, prefix } = this.engine;
+    const printed = readCodeBlock('guide/join-a-fleet.md', 'Connect LiteLLM in a container', 'yaml');
+    const file = this.localize(member, printed).replace(/ghcr\.io\S+/, `${prefix}/litellm`);
+    this.addProject('litellm', `name: litellm\n${file}`);
+    const litellm = { volumes: [`${TOOLS}:${TOOLS}:ro`], environment: { LITELLM_LOCAL_MODEL_COST_MAP: 'True' } };
+    writeFileSync(join(directory, 'litellm/compose.override.yml'), stringify({ services: { litellm } }));
+    const models = [
+      { model_name: 'gpt-4o', litellm_params: { model: 'gpt-4o', api_key: 'none', mock_response: 'Hi' } },
+    ];
+    const callback = readCodeBlock('guide/connect-a-gateway.md', 'LiteLLM', 'yaml');
+    writeFileSync(join(directory, 'litellm/config.yaml'), stringify({ model_list: models }) + callback);
+    const container = await this.engine.run(`docker create ${prefix}/secagg`);
+    await this.engine.run(
+      `docker commit --change 'USER 0' --change 'ENTRYPOINT ["${LITELLM}"]' ${container} ${prefix}/litellm
+      docker rm ${container}`,
+    );
+  }
+
+  /** Returns the network that a member's node shares with its gateway. */
+  getNetwork(member: string): string {
+    return `${this.engine.prefix}-${member}-gateway`;
+  }
+
+  /** Reports the example's traffic from a container that has only what the guide gives a gateway. */
+  reportFromGateway(member: string, options: string = ''): Promise<string> {
+    return this.run(
+      member,
+      `docker run --rm --network ${this.getNetwork(member)} --env-file gateway.env ${options} --entrypoint '' \\
+        --volume ${workspace}/examples/traffic.mjs:/traffic.mjs:ro ${this.engine.prefix}/secagg ${REPORT_TRAFFIC}`,
+    );
+  }
+
   /** Runs a script in a machine's directory. */
   run(machine: string, script: string): Promise<string> {
     return this.engine.run(`cd ${join(this.engine.directory, machine)}\n${script}`);
@@ -71,8 +110,7 @@ export class ComposeDeployment {
   async follow(machine: string, block: string): Promise<string> {
     const outputs: string[] = [];
     for (const part of block.split(/^(?=# On the )/m)) {
-      const script = part
-        .replaceAll('https://secagg.example', this.url)
+      const script = this.localize(machine, part)
         .replace(/\bberlin\.txt/, `${machine}.txt`)
         .replace(/--nodes \S+/, `--nodes ${MEMBERS.join()} ${SHORT_PERIOD}`);
       outputs.push(await this.run(/^# On the (server|maintainer)/.exec(part)?.[1] ?? machine, script));
@@ -98,7 +136,7 @@ export class ComposeDeployment {
   }
 
   async reportTraffic(): Promise<void> {
-    await Promise.all(MEMBERS.map((member) => this.run(member, `docker compose exec gateway ${REPORT_TRAFFIC}`)));
+    await Promise.all(MEMBERS.map((member) => this.reportFromGateway(member)));
   }
 
   /**
@@ -132,9 +170,10 @@ export class ComposeDeployment {
 
   /** Deletes the containers, networks and volumes of every project. */
   async removeProjects(): Promise<void> {
-    // A member's file is invalid without its .env.
-    const remove = (name: string) => this.run(name, 'ROUTER_NODE_TOKEN=unused docker compose down --volumes');
+    // A project is invalid without its environment file.
+    const remove = (name: string) => this.run(name, 'touch node.env gateway.env && docker compose down --volumes');
     await Promise.all([...this.projects].map(remove));
+    await this.engine.run(`docker network ls --quiet --filter name=${this.engine.prefix} | xargs -r docker network rm`);
     this.projects.clear();
   }
 
@@ -156,33 +195,47 @@ export class ComposeDeployment {
     return round ?? 0;
   }
 
-  /** The gateway idles until the spec runs the example's traffic in it. */
+  /** Adds the settings from the reference's table to the guide's file. */
   private addMember(member: string): void {
     const image = `${this.engine.prefix}/secagg`;
-    const printed = readCodeBlock('guide/join-a-fleet.md', 'Run the node in a container', 'yaml');
-    const file = enableLines(printed, 'ca.pem').replace('registry.example/your-gateway', image);
+    this.addProject(member, readCodeBlock('guide/join-a-fleet.md', 'Run the node in a container', 'yaml'));
     const isProxied = member === PROXIED_MEMBER;
-    this.addProject(member, isProxied ? enableLines(file, 'HTTPS_PROXY') : file);
-    const volumes = [`${join(workspace, 'examples/traffic.mjs')}:/traffic.mjs:ro`];
-    const gateway = { entrypoint: ['sleep', 'infinity'], init: true, volumes };
+    const rows = ['NODE_EXTRA_CA_CERTS', 'SECAGG_ALIASES_FILE', ...(isProxied ? ['HTTPS_PROXY'] : [])].map(
+      readSettingRow,
+    );
+    writeFileSync(join(this.engine.directory, member, 'aliases.json'), '{ "models": { "openai/*": "*" } }', {
+      mode: 0o644,
+    });
     const proxy = {
       image,
       entrypoint: ['node', '-e', PROXY_SCRIPT, this.bridgeAddress, String(this.firstPort)],
       init: true,
       networks: { default: { aliases: ['proxy.example'] } },
     };
-    const node = { environment: { SECAGG_PREPARE_MS: String(2000 + EXTRA_ROUND_MS) } };
-    const services = { node, gateway, ...(isProxied && { proxy }) };
+    const node = {
+      environment: [`SECAGG_PREPARE_MS=${2000 + EXTRA_ROUND_MS}`, ...rows.map(([variable]) => variable)],
+      volumes: rows.flatMap(([, ...mounts]) => mounts),
+    };
+    const services = { node, ...(isProxied && { proxy }) };
     writeFileSync(join(this.engine.directory, member, 'compose.override.yml'), stringify({ services }));
+  }
+
+  /** Replaces the printed names with those of a machine in this deployment. */
+  private localize(machine: string, printed: string): string {
+    const { prefix } = this.engine;
+    return printed
+      .replace(/registry\.example\/secagg\/(\S+):VERSION/, `${prefix}/$1`)
+      .replaceAll('https://secagg.example', this.url)
+      .replaceAll('secagg-gateway', this.getNetwork(machine))
+      .replace('secagg-member_node', `${prefix}-${machine}_node`)
+      .replace('--name secagg-node', `--name ${prefix}-node`);
   }
 
   /** Lets the engine choose the published ports, because the machine may use the printed ones. */
   private addProject(name: string, printed: string): void {
     const { directory, prefix } = this.engine;
-    const file = printed
+    const file = this.localize(name, printed)
       .replace(/^name: .*/m, `name: ${prefix}-${name}`)
-      .replace(/registry\.example\/secagg\/(\S+):VERSION/, `${prefix}/$1`)
-      .replaceAll('https://secagg.example', this.url)
       .replace(/127\.0\.0\.1:(\d+):\1\b/g, '127.0.0.1::$1');
     mkdirSync(join(directory, name));
     writeFileSync(join(directory, name, 'compose.yml'), file);
@@ -208,6 +261,13 @@ export class ComposeDeployment {
       ${NGINX} ${options.join(' ')} >output.log 2>&1 || { cat output.log; false; }`,
     );
   }
+}
+
+/** Returns the variable's line and any mount from the table in "A member's container". */
+function readSettingRow(variable: string): string[] {
+  const page = readFileSync(join(workspace, 'docs/reference/deploy.md'), 'utf8');
+  const row = page.split('\n').find((line) => line.includes(`| \`${variable}=`)) ?? '';
+  return [...row.matchAll(/`(.*?)`/g)].map(([, cell]) => cell);
 }
 
 /** Removes the comment sign from the settings and mounts that contain a text. */

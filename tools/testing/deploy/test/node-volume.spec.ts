@@ -1,0 +1,189 @@
+/** Runs the node's executable with the variables of its image, on a directory that represents the volume. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+import { needsLinux } from '@secagg/test-support/platform';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { CLI } from '../src/files';
+import { getImageEnvironment } from '../src/image-environment';
+
+type Environment = Readonly<Record<string, string>>;
+
+const NODE = findShippedProgram('router-node');
+const TOKEN = 'the-token-of-the-gateway';
+
+jest.setTimeout(300_000);
+
+needsLinux(describe, '/proc')("the node's image", () => {
+  const root = mkdtempSync(join(tmpdir(), 'secagg-node-volume-'));
+  const volume = join(root, 'volume');
+  /** Represents /app. In `root`, the commands would find the fleet's directory. */
+  const cwd = join(root, 'app');
+  const services: ServiceProcess[] = [];
+  const log: string[] = [];
+  let url: string;
+  let image: Environment;
+  let node: ServiceProcess;
+
+  const readInvitation = (id: string): string => readFileSync(join(root, `fleet/invitations/${id}.txt`), 'utf8').trim();
+  const listLedgers = (): string[] => ['.', 'node/data'].filter((path) => existsSync(join(volume, path, 'router.db')));
+
+  function run(script: string, environment: Environment, ...args: string[]): string {
+    const env = { PATH: process.env.PATH, ...environment };
+    const { stdout, stderr } = spawnSync(process.execPath, [script, ...args], { cwd, env, encoding: 'utf8' });
+    return stdout + stderr;
+  }
+
+  function start(script: string, environment: Environment): ServiceProcess {
+    const onLine = (line: string): void => void log.push(line);
+    services.push(new ServiceProcess({ name: 'service', script, cwd, environment, onLine }));
+    return services[services.length - 1];
+  }
+
+  async function restart(environment: Environment): Promise<void> {
+    await node.stop();
+    node = start(NODE, { ...image, ...environment });
+    await node.port;
+  }
+
+  const call = async (token: string): Promise<number> =>
+    (await fetch(`${await node.url}/v1/rank/usage`, { headers: { authorization: `Bearer ${token}` } })).status;
+
+  beforeAll(async () => {
+    url = `http://127.0.0.1:${await freePort()}`;
+    image = {
+      ...getImageEnvironment('router-node'),
+      SECAGG_DATA_DIR: volume,
+      SECAGG_PORT: String(await freePort()),
+      SECAGG_MONITOR_PORT: '',
+      SECAGG_ALLOWED_HOSTS: 'node',
+      SECAGG_TOKEN: TOKEN,
+    };
+    for (const path of [volume, cwd]) mkdirSync(path);
+    const options = `--owners several --coordinator ${url} --models m --nodes berlin,lagos,lima,osaka`;
+    run(CLI, {}, 'fleet', 'init', 'acme', '--dir', join(root, 'fleet'), ...options.split(' '));
+  });
+  afterAll(async () => {
+    await Promise.all(services.map((service) => service.stop()));
+    rmSync(root, { recursive: true });
+  });
+
+  describe('on an empty volume', () => {
+    const invite = (): Environment => ({ SECAGG_COORDINATOR_URL: url, SECAGG_INVITATION: readInvitation('berlin') });
+
+    it('lists the missing settings if it has no invitation', () =>
+      expect(run(NODE, image)).toContain('no configuration file is set'));
+
+    it.each([
+      [{ SECAGG_COORDINATOR_URL: '' }, 'needs SECAGG_COORDINATOR_URL'],
+      [{ SECAGG_CONFIG: 'own.json' }, 'cannot be combined with SECAGG_CONFIG'],
+      [{ SECAGG_INVITATION: 'secagg2-truncated' }, 'SECAGG_INVITATION, line 1: the invitation is corrupted'],
+    ])('rejects %j', (change, message) => expect(run(NODE, { ...image, ...invite(), ...change })).toContain(message));
+
+    it('does not join for --check-config', () =>
+      expect(run(NODE, { ...image, ...invite() }, '--check-config')).toContain('has not joined its fleet yet'));
+
+    it("waits for the coordinator without secrets in its child's environment or arguments", async () => {
+      node = start(NODE, { ...image, ...invite() });
+      await eventually('the node to wait', () => log.join().includes('waiting for the coordinator'), 120_000);
+      const child = readFileSync(`/proc/${node.pid}/task/${node.pid}/children`, 'utf8').trim();
+      const visible = ['environ', 'cmdline'].map((name) => readFileSync(`/proc/${child}/${name}`, 'utf8')).join();
+      expect(visible).toContain('SECAGG_ALLOWED_HOSTS');
+      for (const secret of [TOKEN, readInvitation('berlin')]) expect(visible).not.toContain(secret);
+    });
+
+    it('joins, and then requires the token', async () => {
+      start(findShippedProgram('coordinator'), {
+        SECAGG_CONFIG: join(root, 'fleet/parties/coordinator/coordinator.json'),
+        SECAGG_PORT: new URL(url).port,
+      });
+      expect([await call(TOKEN), await call('another-token-of-some-length')]).toEqual([200, 401]);
+      expect(listLedgers()).toEqual(['node/data']);
+    });
+
+    it("gives the gateway the node's name and the token's variable", () => {
+      const text = readFileSync(join(volume, 'node/gateway.txt'), 'utf8');
+      expect(text).toContain(`ROUTER_NODE_URL=http://node:${image.SECAGG_PORT}`);
+      expect(text).toContain('SECAGG_TOKEN');
+      expect(text).not.toContain(TOKEN);
+    });
+
+    it('lets the commands find the node, its data and its token', () => {
+      const status = run(CLI, { ...image, ...invite() }, 'status');
+      expect(status).toContain('node berlin');
+      expect(status).not.toContain('no_token');
+      const findings = run(CLI, { ...image, ...invite() }, 'doctor');
+      expect(findings).toContain('the service is running');
+      expect(findings).toContain(join(volume, 'node/data'));
+    });
+
+    it('hides both secrets from a program that a command runs', () => {
+      writeFileSync(join(cwd, 'save.sh'), 'env > seen.txt');
+      run(CLI, { ...image, ...invite() }, 'check-source', '--', 'sh', 'save.sh');
+      const seen = readFileSync(join(cwd, 'seen.txt'), 'utf8');
+      expect(seen).toContain('OTEL_');
+      expect(seen).not.toMatch(/SECAGG_(TOKEN|INVITATION)/);
+    });
+  });
+
+  it('continues with a volume on which secagg join --start has run', async () => {
+    const other = join(root, 'other');
+    const environment = { ...image, SECAGG_PORT: '0', SECAGG_DATA_DIR: join(other, 'node/data') };
+    const args = ['join', url, `@${root}/fleet/invitations/lagos.txt`, '--dir', join(other, 'node'), '--start'];
+    const earlier = new ServiceProcess({ name: 'join', script: CLI, environment, wrap: (cli) => [...cli, ...args] });
+    services.push(earlier);
+    await earlier.port;
+    await earlier.stop();
+    await start(NODE, { ...environment, SECAGG_DATA_DIR: other }).port;
+    expect(existsSync(join(other, 'router.db'))).toBe(false);
+  });
+
+  describe('on a joined volume without the coordinator', () => {
+    beforeAll(() => Promise.all(services.map((service) => service.stop())));
+
+    it.each([
+      ['its invitation', () => ({ SECAGG_INVITATION: readInvitation('berlin') })],
+      ['no invitation', () => ({})],
+      ["another node's invitation", () => ({ SECAGG_INVITATION: readInvitation('lima') })],
+      ['a corrupted invitation', () => ({ SECAGG_INVITATION: 'secagg2-truncated' })],
+      ['the data directory of the earlier recipe', () => ({ SECAGG_DATA_DIR: join(volume, 'node/data') })],
+    ])('starts on its ledger with %s', async (_, getVariables) => {
+      await restart(getVariables());
+      expect(run(CLI, image, 'status')).toContain('node berlin');
+      expect(listLedgers()).toEqual(['node/data']);
+    });
+
+    it("updates the gateway's lines after a change of name", async () => {
+      await restart({ SECAGG_ALLOWED_HOSTS: 'sidecar' });
+      expect(readFileSync(join(volume, 'node/gateway.txt'), 'utf8')).toContain('http://sidecar:');
+    });
+
+    it.each([
+      [{ SECAGG_TOKEN: 'short' }, 'at least 16 printable characters'],
+      [{ SECAGG_TOKEN_FILE: 'token' }, 'must not be set together with tokenFile'],
+    ])('rejects %j', (change, message) =>
+      expect(run(NODE, { ...image, ...change }, '--check-config')).toContain(message),
+    );
+
+    it('rejects a volume with two ledgers', async () => {
+      await node.stop();
+      cpSync(join(volume, 'node/data'), volume, { recursive: true });
+      expect(run(NODE, image, '--check-config')).toContain('contain a privacy ledger');
+    });
+
+    it('continues with a ledger at the top of the volume', async () => {
+      renameSync(join(volume, 'node/data'), join(root, 'moved'));
+      await restart({});
+      expect(listLedgers()).toEqual(['.']);
+    });
+
+    it('has logged neither secret', () => {
+      for (const secret of [TOKEN, readInvitation('berlin'), readInvitation('lima')])
+        expect(log.join('\n')).not.toContain(secret);
+    });
+  });
+});
