@@ -334,6 +334,14 @@ def test_setting_keeps_the_tokens_and_reports_the_billed_cost(rig, switch_on, se
     assert (row["prompt_tokens"], row["completion_tokens"], row["response_cost"]) == (9, 3, pytest.approx(cost))
 
 
+@pytest.mark.parametrize(("excluded", "is_sent"), [([], True), (["response_cost"], False)])
+def test_excluding_the_cost_also_withholds_the_bill(rig, switch_on, excluded, is_sent):
+    switch_on({"standard_logging_payload_excluded_fields": excluded})
+    rig.usage = {"cost": 0.25, "is_byok": True, "cost_details": {"upstream_inference_cost": 5}}
+    usage = report(rig, None, model="reseller", tools=None)["metadata"]["usage_object"]
+    assert usage == (rig.usage if is_sent else {})
+
+
 def test_stream_without_usage_has_no_tokens_if_the_counter_is_disabled(rig, switch_on):
     switch_on({"disable_token_counter": True})
     row = report(rig, answer_with(SECRET, usage=False), stream=True)

@@ -37,3 +37,9 @@ def test_restores_a_finish_reason_only_for_its_own_stream(fields, expected):
     row = build_row({"model_id": "first", "stream": True, "response": {"choices": [{}]}, **fields}, "call", None)
     restore_finish_reasons(row, attempt)
     assert row["response"]["choices"][0]["native_finish_reason"] == expected
+
+
+def test_forwards_only_the_amounts_of_a_bill():
+    usage = {"cost": {"note": "secret"}, "is_byok": True, "cost_details": {"upstream_inference_cost": 2, "a": "secret"}}
+    forwarded = build_row({"metadata": {"usage_object": usage}}, "call", None)["metadata"]["usage_object"]
+    assert forwarded == {"is_byok": True, "cost_details": {"upstream_inference_cost": 2}}

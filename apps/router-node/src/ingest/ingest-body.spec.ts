@@ -62,7 +62,15 @@ it('forwards a body in large steps and counts the outcomes', async () => {
   const { answer, steps, metrics } = sending(
     stream,
     progress({
-      notes: [{ clipped, dropped: {}, bounded: { latency_s: 3 }, sums: [], successes: { priced: 0, unpriced: 3 } }],
+      notes: [
+        {
+          clipped,
+          dropped: {},
+          bounded: { latency_s: 3 },
+          sums: [],
+          successes: [{ model: 'm', priced: 0, unpriced: 3 }],
+        },
+      ],
       isFullOfUnlisted: true,
     }),
     progress({ result: { answer: { ...nothing, accepted: 3, skipped: { duplicate: 1 }, clipped } } }),

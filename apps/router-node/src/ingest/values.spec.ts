@@ -46,7 +46,7 @@ describe('values', () => {
       clipped: { latency_s: { 'm:t': 1, 'm:u': 1 }, cost_usd: { 'm:t': 1 } },
       dropped: { cost_usd: { 'm:t': 2 }, tokens: { 'm:t': 1 }, quality: { 'm:t': 1 } },
       bounded: { latency_s: 8, cost_usd: 2 },
-      successes: { priced: 2, unpriced: 6 },
+      successes: [{ model: 'm', priced: 2, unpriced: 6 }],
       sums: expect.arrayContaining([{ field: 'latency_s', key: 'm:u', count: 1, sum: 61, excess: 1 }]),
     });
   });

@@ -17,6 +17,7 @@ import { type RoundLayout } from '@secagg/schema';
 import { formatNames, type SignalLayout, splitKey, toRecord, isWatchKey } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { ClippedMeans } from './clipped-means';
+import { MissingCosts } from './missing-costs';
 
 type ValueStatus = NonNullable<RouterNodeStatus['values']>;
 
@@ -25,7 +26,6 @@ const MEMORY = 100;
 const MIN_VALUES = 3;
 const SUSPICIOUS_SHARE = 0.9;
 const HARMLESS_SHARE = 0.5;
-const MIN_UNPRICED_CALLS = 20;
 
 const droppedScoresWarning = (count: number): string =>
   `quality: dropped ${count} evaluation ${count === 1 ? 'score' : 'scores'} outside the scale since the node started; ` +
@@ -46,7 +46,7 @@ export class ValueLog {
   private readonly totals = { clipped: new FieldCounts(MAX_KEYS), dropped: new FieldCounts(MAX_KEYS) };
   private readonly recent = new Map<BoundedField, Recent>();
   private readonly means = new ClippedMeans();
-  private readonly successes = { priced: 0, unpriced: 0 };
+  private readonly missingCosts = new MissingCosts();
   private droppedScores = 0;
 
   constructor(
@@ -87,8 +87,7 @@ export class ValueLog {
 
   /** @returns warnings for the client that sent these values */
   add({ clipped, dropped, bounded, sums, successes }: ValueNotes): string[] {
-    this.successes.priced += successes.priced;
-    this.successes.unpriced += successes.unpriced;
+    for (const model of successes) this.missingCosts.add(model);
     for (const pair of sums) this.means.add(pair, this.listed.has(pair.key) ? Infinity : MAX_KEYS);
     this.count('clipped', clipped, this.metrics.valuesClipped);
     this.count('dropped', dropped, this.metrics.valuesDropped);
@@ -119,14 +118,9 @@ export class ValueLog {
     });
   }
 
-  /** Returns a note if the fleet collects costs, and no successful call since the node started has had one. */
+  /** Returns a note about calls without a cost, if the fleet collects costs. */
   describeMissingCosts(): string[] {
-    const { priced, unpriced } = this.successes;
-    if (priced > 0 || unpriced < MIN_UNPRICED_CALLS || this.bounds.cost_usd === undefined) return [];
-    return [
-      `none of your ${unpriced} successful calls has a cost, so the fleet's costs omit them; together with the token ` +
-        'counts, report gen_ai.usage.cost in spans or cost_usd in observations, or set prices in LiteLLM',
-    ];
+    return this.bounds.cost_usd === undefined ? [] : this.missingCosts.describe();
   }
 
   status(): ValueStatus {

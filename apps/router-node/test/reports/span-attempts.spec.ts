@@ -101,6 +101,18 @@ it('notes missing costs until a successful call has one', async () => {
   expect(await readStatus()).not.toContain('has a cost');
 });
 
+it('names a model without costs, although other models have them', async () => {
+  const readStatus = async (): Promise<string> => (await node.call('GET', '/v1/status')).text;
+  const usage = { 'gen_ai.usage.output_tokens': '10' };
+  const priced = { ...usage, 'gen_ai.usage.cost': '0.0001' };
+  const latest = { 'gen_ai.request.model': 'claude-opus-9' };
+  const unpriced = Array.from({ length: 20 }, (_, i) => createSpan(i, undefined, { ...usage, ...latest }));
+  await send('other', [[...unpriced, createSpan(20, undefined, priced)]]);
+  expect(await readStatus()).toMatch(/no successful call to \S+claude-opus-9\S+ has a cost.*input_cost_per_token/);
+  await send('other', [[createSpan(21, undefined, { ...priced, ...latest })]]);
+  expect(await readStatus()).not.toContain('has a cost');
+});
+
 describe('a fallback of Pydantic AI', () => {
   const createFallback = (error: string, answerS: number): object[] => [
     createSpan(0, error, { 'pydantic_ai.model_request.attempt': '0' }),

@@ -27,6 +27,8 @@ export interface RequestExpectations {
   readonly mayBeSilent?: () => boolean;
   /** True if the requested format may never have reached the model, which may then put its JSON in a code block. */
   readonly mayBeFenced?: boolean;
+  /** True if a gateway may have put the model's reasoning before its text, in `<think>` tags. */
+  readonly mayStartWithReasoning?: boolean;
   /** Returns true if the count of tokens shows that the model wrote no text. It is called only for a placeholder. */
   readonly hasNoText?: () => boolean;
 }
@@ -60,6 +62,7 @@ const REASONING_TYPES: ReadonlySet<unknown> = new Set(['reasoning', 'thinking', 
 const REDACTED: ReadonlySet<unknown> = new Set(['redacted-by-litellm', '__REDACTED__']);
 /** Matches a text that is one Markdown code block. The closing fence is optional, because the text may be truncated. */
 const CODE_BLOCK = /^```(?:json)?[ \t]*\r?\n([^]*?)(\n[ \t]*```)?$/i;
+const END_OF_REASONING = '</think>';
 
 /** The fields in which a message can have its answer. */
 const CONTENT_FIELDS = ['content', 'text', 'parts', 'tool_calls', 'function_call', 'refusal'];
@@ -136,7 +139,7 @@ function fails(
 ): boolean {
   // Redaction also replaces an empty text.
   const parts = recorded.map((part) =>
-    isRedacted(part.text) ? { text: expected.hasNoText?.() ? '' : undefined } : part,
+    isRedacted(part.text) ? { text: expected.hasNoText?.() ? '' : undefined } : removeReasoning(part, expected),
   );
   if (parts.some(({ call }) => call && isBadCall(call))) return true;
   if (expected.mayOmitPart || parts.some(({ text }) => text === undefined)) return false;
@@ -144,6 +147,15 @@ function fails(
   const texts = answer.flatMap(({ text }) => (text?.trim() ? text : []));
   if (expected.json) return texts.length === 0 || !hasJson(answer, texts[texts.length - 1], expected);
   return texts.length === 0 && !expected.mayBeSilent?.();
+}
+
+/** Older versions of LiteLLM do not close the tag if no text follows the reasoning. */
+function removeReasoning(part: Part, { mayStartWithReasoning, mayBeShortened, isWhole }: RequestExpectations): Part {
+  const { text } = part;
+  if (!mayStartWithReasoning || !text?.trimStart().startsWith('<think>')) return part;
+  const end = text.indexOf(END_OF_REASONING);
+  if (end >= 0) return { ...part, text: text.slice(end + END_OF_REASONING.length) };
+  return mayBeShortened && !isWhole?.(text) ? UNREAD : { ...part, text: '' };
 }
 
 /** @param last the last text that is not blank */

@@ -43,6 +43,7 @@ const payload = {
   response: { choices: [{ message: { content: 'secret' } }] },
   error_str: null,
 };
+const PASS_THROUGH = { call_type: 'allm_passthrough_route', custom_llm_provider: 'bedrock' };
 const settings = { names, countRateLimits: true };
 const map = (change: Record<string, unknown> = {}) => mapPayload({ ...payload, ...change }, settings);
 const observation = {
@@ -94,10 +95,10 @@ it.each<[string, Record<string, unknown>, Record<string, unknown>]>([
   ['an older call type', { call_type: 'litellm.completion' }, {}],
   ['no call type', { call_type: null }, {}],
   ['text completion', { call_type: 'atext_completion' }, {}],
-  ['a pass-through chat call', { call_type: 'allm_passthrough_route' }, {}],
+  ['a pass-through chat call', PASS_THROUGH, {}],
   [
     'a failed pass-through call',
-    { call_type: 'allm_passthrough_route', status: 'failure', completion_tokens: 0, response_cost: null },
+    { ...PASS_THROUGH, status: 'failure', completion_tokens: 0, response_cost: null },
     { success: false, cost_usd: undefined },
   ],
 ])('accepts %s', (_, change, expected) =>
@@ -142,6 +143,16 @@ it('counts an unusable answer as a failure and retains its cost', () => {
   expect(map(answered('{}'))).toMatchObject({ observation: { success: true } });
 });
 
+it("does not mistake a group's name in the price's key for Claude", () => {
+  const fenced = {
+    model_group: 'claude',
+    model_map_information: { model_map_key: 'claude' },
+    model_parameters: { response_format: { type: 'json_object' } },
+    response: { choices: [{ finish_reason: 'stop', message: { content: '```json\n{}\n```' } }] },
+  };
+  expect(map(fenced)).toMatchObject({ observation: { success: false } });
+});
+
 it('caps an extreme cost at the limit', () => {
   expect(map({ response_cost: 1e300 })).toMatchObject({ observation: { cost_usd: 1e6 }, dropped: [] });
 });
@@ -150,7 +161,11 @@ it.each<[string, Record<string, unknown>]>([
   ['cache_hit', { cache_hit: true }],
   ['cache_hit', { cache_hit: 'True' }],
   ['call_type', { call_type: 'aembedding' }],
-  ['call_type', { call_type: 'pass_through_endpoint', completion_tokens: 0 }],
+  ['call_type', { ...PASS_THROUGH, completion_tokens: 0 }],
+  ['call_type', { call_type: 'pass_through_endpoint', model: 'unknown' }],
+  ['unsupported_route', { ...PASS_THROUGH, call_type: 'pass_through_endpoint' }],
+  ['unsupported_route', { ...PASS_THROUGH, model_id: '' }],
+  ['unsupported_route', { ...PASS_THROUGH, custom_llm_provider: 'gigachat' }],
   ['call_type', { response: { status: 'queued', output: [] } }],
   ['judge_call', { metadata: { user_api_key_auth_metadata: { secagg_judge: true } } }],
   ['health_check', { request_tags: ['litellm-internal-health-check'], model_group: '' }],
@@ -167,9 +182,9 @@ describe('when a caller imitates an internal call', () => {
     { request_tags: ['litellm-internal-health-check'], secagg: { request_id: 'a' } },
     { call_type: 'aresponses', metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
     { call_type: 'aresponses', metadata: { user_api_key_alias: 'litellm-internal-health-check' } },
-    { call_type: 'pass_through_endpoint', request_tags: ['litellm-internal-health-check'], model_group: '' },
-    { call_type: 'pass_through_endpoint', metadata: { user_api_key_alias: 'litellm-internal-health-check' } },
-    { call_type: 'pass_through_endpoint', metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
+    { ...PASS_THROUGH, request_tags: ['litellm-internal-health-check'], model_group: '' },
+    { ...PASS_THROUGH, metadata: { user_api_key_alias: 'litellm-internal-health-check' } },
+    { ...PASS_THROUGH, metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
   ])('counts the call with %j', (change) => expect(map(change).kind).toBe('observation'));
 
   it("keeps a call with an earlier hook's tag out of rounds", () =>

@@ -23,15 +23,17 @@ import {
   toRequestId,
 } from './fields';
 import { findInternalCall } from './internal-calls';
+import { isFree, isFromLitellm, readPriceEntry } from './litellm-prices';
+import { isLoggedByLitellm, judgePayloadRoute } from './litellm-routes';
 import { type Names } from './names';
 import { mayAddTools } from './offered-tools';
-import { isCallType, isInteraction, isPassThrough, nameUnknownOperation } from './operations';
+import { nameUnknownOperation } from './operations';
 import { findFinishStatus } from './provider-codes';
 import { type CallTimes, idsOfLitellm, isCallId, type Row } from './rows';
 import { type FormatSettings } from './settings';
 import { followsToolResult, isEndOfClaudeTurn, namesClaude } from './silent-turns';
 import { epochSeconds } from './timestamps';
-import { hasMediaTokens, readCount, readPayloadCost } from './token-usage';
+import { hasMediaTokens, paysOnlyFee, readCount, readPayloadCost } from './token-usage';
 import { listUnknownReasons } from './unknown-names';
 
 interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'> {
@@ -49,8 +51,9 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }
   const internal = findInternalCall(payload);
   if (internal) return { kind: 'skip', reason: internal };
   if (isTrue(payload.cache_hit)) return { kind: 'skip', reason: 'cache_hit' };
-  if (!isTextCall(payload))
-    return { kind: 'skip', reason: 'call_type', unknownOperation: findUnknownCallType(payload) };
+  const route = judgePayloadRoute(payload);
+  if (route === 'unsupported_route') return { kind: 'skip', reason: route };
+  if (route === 'call_type') return { kind: 'skip', reason: route, unknownOperation: findUnknownCallType(payload) };
   if (isUnfinished(asObject(payload.response)?.status)) return { kind: 'skip', reason: 'call_type' };
 
   const metadata = asObject(payload.metadata);
@@ -116,30 +119,8 @@ const readReturnedIds = (hook: JsonObject | undefined): string[] =>
     .slice(0, MAX_RETURNED_IDS)
     .flatMap((id) => toRequestId(id) ?? []);
 
-const isLoggedByLitellm = (payload: JsonObject): boolean => 'status_fields' in payload;
-
 const invalid = (path: string, what: string) =>
   new SecaggError('invalid', path === '' ? `payload: ${what}` : `payload ${path}: ${what}`, { path });
-
-/** Returns true if the call generates text. A payload without a call type is assumed to do so. */
-function isTextCall(payload: JsonObject): boolean {
-  const { call_type: value, model, model_group: group, status, completion_tokens: written } = payload;
-  const type = asText(value);
-  if (type === undefined || isCallType(type)) return true;
-  if (isInteraction(type)) return logsAllInteractions(payload);
-  const hasAnswered = status === 'failure' ? asText(group) !== undefined : Number(written) > 0;
-  return isPassThrough(type) && model !== 'unknown' && hasAnswered;
-}
-
-/**
- * Before version 1.100, LiteLLM logs a call to Gemini's Interactions API only if it fails, so none may count. The same
- * version added `request_model_access_groups` to the payload.
- */
-function logsAllInteractions(payload: JsonObject): boolean {
-  const hook = asObject(payload.secagg);
-  if (hook) return hook.logs_interactions === true;
-  return !isLoggedByLitellm(payload) || 'request_model_access_groups' in payload;
-}
 
 /** Returns the unknown call type of a skipped row that has a model and output tokens. */
 function findUnknownCallType(payload: JsonObject): string | undefined {
@@ -202,7 +183,8 @@ function readExpectations(payload: JsonObject): RequestExpectations {
       (hasRedactedPrompt(payload.messages) && !isChatCall(payload.call_type)),
     json: formats.length > 0,
     // Claude has no mode for JSON without a schema, so LiteLLM drops that format.
-    mayBeFenced: formats.every((type) => type === 'json_object') && namesClaude([payload.model]),
+    mayBeFenced: formats.every((type) => type === 'json_object') && namesClaude(listProviderModels(payload)),
+    mayStartWithReasoning: isFromLitellm(payload) && isTrue(payload.stream),
     // LiteLLM reports 0 for both counts if the usage is unknown.
     hasNoText: () => asNumber(payload.completion_tokens) === 0 && readCount(payload.prompt_tokens) > 0,
     // Redaction removes audio and images without leaving a placeholder.
@@ -213,11 +195,19 @@ function readExpectations(payload: JsonObject): RequestExpectations {
   };
 }
 
+/** A name such as a Bedrock profile's hides the model. The log has the operator's `base_model` as the price's key. */
+function listProviderModels(payload: JsonObject): unknown[] {
+  const key = asObject(payload.model_map_information)?.model_map_key;
+  // In LiteLLM 1.82, the key can be the group, which is only the operator's label.
+  return [payload.model, payload.base_model, key === payload.model_group ? undefined : key];
+}
+
 /** The rows of the hook and of `@secagg/ai-sdk` omit the conversation, and state the fact instead. */
 function mayBeSilent(payload: JsonObject): boolean {
-  const { model, response, completion_tokens: tokens, secagg, messages, model_parameters: parameters } = payload;
+  const { response, completion_tokens: tokens, secagg, messages, model_parameters: parameters } = payload;
   const finishReasons = listFinishReasons(response);
-  if (!isEndOfClaudeTurn({ models: [model], finishReasons, outputTokens: asNumber(tokens) })) return false;
+  if (!isEndOfClaudeTurn({ models: listProviderModels(payload), finishReasons, outputTokens: asNumber(tokens) }))
+    return false;
   if (hasRedactedPrompt(messages)) return asList(asObject(parameters)?.tools).length > 0;
   return asObject(secagg)?.follows_tool_result === true || followsToolResult(messages);
 }
@@ -232,14 +222,11 @@ function isUnlimited({ secagg, call_type: type, model_parameters: logged }: Json
   return isChatCall(type) && parameters !== undefined && !setsOutputLimit(parameters);
 }
 
-/** LiteLLM reports 0 if it knows no price. A model counts as free only if the price list has an entry with a mode. */
+/** LiteLLM also reports 0 if it knows no price. */
 function readCost(payload: JsonObject, tokens: number | undefined): number | undefined {
-  const cost = readPayloadCost(payload) || asNumber(payload.response_cost);
-  const entry = asObject(asObject(payload.model_map_information)?.model_map_value);
-  if (cost !== 0 || (!tokens && !entry)) return cost;
-  const isFree =
-    entry?.input_cost_per_token === 0 && entry.output_cost_per_token === 0 && asText(entry.mode) !== undefined;
-  return isFree && !payload.response_cost_failure_debug_info ? 0 : undefined;
+  const cost = readPayloadCost(payload) || (paysOnlyFee(payload) ? undefined : asNumber(payload.response_cost));
+  if (cost !== 0 || (!tokens && !readPriceEntry(payload))) return cost;
+  return isFree(payload) ? 0 : undefined;
 }
 
 function readTokens(payload: JsonObject): number | undefined {

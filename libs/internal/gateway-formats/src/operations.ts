@@ -29,7 +29,10 @@ const isOneOf = (types: ReadonlySet<string>) => (value: string) => {
 
 export const isCallType = isOneOf(TEXT_CALLS);
 export const isInteraction = isOneOf(new Set(['create_interaction']));
+export const isTextCompletion = isOneOf(new Set(['text_completion']));
 export const isPassThrough = isOneOf(PASS_THROUGH_CALLS);
+/** Returns true for the pass-through calls that LiteLLM's router can send to a deployment. */
+export const isRoutedPassThrough = isOneOf(new Set(['llm_passthrough_route']));
 
 /** Returns the name under which the status shows a skipped operation, or undefined if the node knows the operation. */
 export const nameUnknownOperation = (operation: string): string | undefined =>

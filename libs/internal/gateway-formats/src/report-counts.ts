@@ -17,6 +17,9 @@ const SKIPPED: Readonly<Record<string, string>> = {
   no_scale: 'are scores outside 0..1: set evaluationScale',
   rate_limit: 'were rate-limited by the provider',
   unlisted: 'were discarded because the catalogue lacks their model or task',
+  unsupported_route:
+    'came through a route of LiteLLM whose outcomes cannot be counted, such as a pass-through route: ' +
+    'use /v1/chat/completions, /v1/messages or /v1/responses',
 };
 
 /** The sender meant these rows to count, and its owner can make them count. */

@@ -131,9 +131,9 @@ describe("an interaction in LiteLLM's reports", () => {
     ['in the background', 'call_type', withStatus('in_progress')],
     ['that the caller cancelled', 'client_gone', withStatus('cancelled')],
     ['that failed', 'failure', { ...current, status: 'failure' }],
-    ['of a version that logs only failures', 'call_type', { status_fields: {}, status: 'failure' }],
+    ['of a version that logs only failures', 'unsupported_route', { status_fields: {}, status: 'failure' }],
     ['from the hook', 'failure', { secagg: { logs_interactions: true }, status: 'failure' }],
-    ['from an earlier hook', 'call_type', { secagg: {}, status: 'failure' }],
+    ['from an earlier hook', 'unsupported_route', { secagg: {}, status: 'failure' }],
   ])('%s counts as %s', (_, expected, change) => {
     expect(describeRow(mapPayload({ call_type: 'acreate_interaction', ...change }))).toBe(expected);
   });

@@ -103,6 +103,9 @@ const findUsage = (payload: JsonObject): JsonObject =>
 export const readPayloadCost = (payload: JsonObject): number =>
   readBilledCost(payload.response_cost, findUsage(payload));
 
+/** Returns true if the user has brought a provider key, so that OpenRouter's own cost is only a fee. */
+export const paysOnlyFee = (payload: JsonObject): boolean => findUsage(payload).is_byok === true;
+
 /** Reads the token counts of a call from LiteLLM's logging payload. */
 export function readPayloadUsage(payload: JsonObject): TokenUsage {
   const usage = findUsage(payload);

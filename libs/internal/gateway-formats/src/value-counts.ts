@@ -43,6 +43,13 @@ export interface PairSum {
   excess: number;
 }
 
+/** The numbers of a model's successful calls with and without a usable cost. */
+export interface ModelSuccesses {
+  readonly model: string;
+  priced: number;
+  unpriced: number;
+}
+
 /** A value counts as at most this multiple of its bound, so that an absurd one cannot dominate a sum for long. */
 const MAX_BOUND_MULTIPLE = 1000;
 
@@ -53,8 +60,7 @@ export interface ValueNotes {
   readonly dropped: ValueCounts;
   readonly bounded: Readonly<Partial<Record<ValueField, number>>>;
   readonly sums: readonly PairSum[];
-  /** The numbers of successful calls with and without a usable cost. */
-  readonly successes: { readonly priced: number; readonly unpriced: number };
+  readonly successes: readonly ModelSuccesses[];
 }
 
 export function countValues(
@@ -64,11 +70,16 @@ export function countValues(
   const clipped = new FieldCounts();
   const dropped = new FieldCounts();
   const bounded: Partial<Record<ValueField, number>> = {};
-  const successes = { priced: 0, unpriced: 0 };
+  const successes = new Map<string, ModelSuccesses>();
   const pairs = toRecord(BOUNDED_VALUES, ({ field }) => [field, new Map<string, PairSum>()]);
   for (const { observation, dropped: lost = [] } of rows) {
     const key = joinKey(observation.model, observation.task);
-    if (observation.success) successes[readMeasure('cost', observation) === undefined ? 'unpriced' : 'priced']++;
+    if (observation.success) {
+      const { model } = observation;
+      let counts = successes.get(model);
+      if (!counts) successes.set(model, (counts = { model, priced: 0, unpriced: 0 }));
+      counts[readMeasure('cost', observation) === undefined ? 'unpriced' : 'priced']++;
+    }
     for (const field of lost) dropped.add(field, key);
     for (const { name, field } of BOUNDED_VALUES) {
       const value = readMeasure(name, observation);
@@ -86,7 +97,7 @@ export function countValues(
     }
   }
   const sums = Object.values(pairs).flatMap((byKey) => [...byKey.values()]);
-  return { clipped: clipped.counts, dropped: dropped.counts, bounded, sums, successes };
+  return { clipped: clipped.counts, dropped: dropped.counts, bounded, sums, successes: [...successes.values()] };
 }
 
 export class FieldCounts {

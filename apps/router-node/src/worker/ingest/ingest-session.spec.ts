@@ -71,7 +71,7 @@ it('reports the outcome of each row separately', async () => {
       clipped: { latency_s: { 'm:t': 1 } },
       dropped: {},
       bounded: { latency_s: 2 },
-      successes: { priced: 0, unpriced: 2 },
+      successes: [{ model: 'm', priced: 0, unpriced: 2 }],
       sums: [expect.objectContaining({ count: 2 })],
     },
   ]);

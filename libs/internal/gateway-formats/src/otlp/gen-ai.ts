@@ -51,6 +51,8 @@ export function mapSpan(value: unknown, settings: GenAiSettings): Row[] {
   const scores = asList(span.events)
     .filter((event) => asObject(event)?.name === EVALUATION)
     .map((event) => readAttributes(asObject(event)?.attributes));
+  if (findSpanRules(attributes).hasUnsupportedRoute?.(attributes))
+    return [skipSpan(span, attributes, 'unsupported_route')];
   if (!isModelCall(span, attributes)) {
     // An evaluation's span is a child of the span that it scores.
     const of = toSpanId(span.traceId, span.parentSpanId);
@@ -86,7 +88,7 @@ function observationRow(
   const outcome = judgeSpan(span, attributes, usage, settings);
   if ('skip' in outcome) return skipSpan(span, attributes, outcome.skip);
   const { success, evidence, unknownReasons, unknownErrorType } = outcome;
-  const { tokens, costUsd: cost } = usage;
+  const { tokens, costUsd } = usage;
   const model = asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes) ?? null;
   const tracer = asText(attributes.get(SCOPE_ATTRIBUTE));
   const place = readPlace(span, attributes);
@@ -95,6 +97,7 @@ function observationRow(
   const task = asText(findScalar(attributes, [...withMetadataPrefixes(taskAttribute), 'gen_ai.prompt.name']));
   const response = asText(attributes.get('gen_ai.response.id'));
   const rules = findSpanRules(attributes);
+  const cost = rules.correctCost ? rules.correctCost(costUsd, attributes) : costUsd;
   const partialDuration = rules.readPartialDuration?.(attributes);
   const times = extendStart(readTimes(span), partialDuration);
   const hasUnknownLatency = endsBeforeEvents(span, times, rules);

@@ -1,5 +1,7 @@
 /** Declares the rules for LiteLLM's own spans, with `USE_OTEL_LITELLM_REQUEST_SPAN` and with `LITELLM_OTEL_V2`. */
 import { asList, asNumber, asObject, asText, isTrue } from '../fields';
+import { judgeSpanRoute, type RouteVerdict } from '../litellm-routes';
+import { readBilledCost } from '../token-usage';
 import { readReasoningTokens } from './conventions';
 import { readFlattenedList } from './flattened-lists';
 import { type Attributes, findScalar, readStructure } from './format';
@@ -11,11 +13,29 @@ const CALL_TYPE = 'litellm.call_type';
 const STREAM_FLAGS = ['litellm.request.streaming', 'llm.is_streaming', 'gen_ai.request.stream'];
 /** The request span has the number of reasoning tokens only in a Python dictionary. */
 const REASONING_ENTRY = /["']reasoning_tokens["']: ?(\d+)/;
+const OWN_KEY_ENTRY = /'is_byok': True/;
+const FEE_ENTRY = /'cost': ([\d.e-]+)[,}]/;
+const UPSTREAM_COST_ENTRY = /'upstream_inference_cost': ([\d.e-]+)[,}]/;
+
+const isStream = (attributes: Attributes): boolean => STREAM_FLAGS.some((name) => isTrue(attributes.get(name)));
+
+/** `LITELLM_OTEL_V2` gives most calls the operation `chat`, so only the call type shows their route. */
+function judgeRoute(attributes: Attributes): RouteVerdict {
+  const type = asText(findScalar(attributes, [CALL_TYPE, 'llm.request.type']));
+  return type === undefined ? 'counts' : judgeSpanRoute(type, isStream(attributes));
+}
+
+/** With the operator's provider key, OpenRouter's cost is only its fee. Only the request span shows such a key. */
+function correctCost(cost: number | undefined, attributes: Attributes): number | undefined {
+  const usage = asText(attributes.get('metadata.usage_object')) ?? '';
+  if (!OWN_KEY_ENTRY.test(usage)) return cost;
+  const details = { upstream_inference_cost: UPSTREAM_COST_ENTRY.exec(usage)?.[1] };
+  return readBilledCost(cost, { is_byok: true, cost: FEE_ENTRY.exec(usage)?.[1], cost_details: details }) || undefined;
+}
 
 /** LiteLLM gives this reason to a chat stream that its caller stopped. Without a stream, it comes from the provider. */
 const isMarkedAsStopped = (attributes: Attributes): boolean =>
-  STREAM_FLAGS.some((name) => isTrue(attributes.get(name))) &&
-  readFinishReasons(attributes)?.includes('finish_reason_unspecified') === true;
+  isStream(attributes) && readFinishReasons(attributes)?.includes('finish_reason_unspecified') === true;
 
 /** The request span has the function calls of a chat message in separate attributes, without the choice's index. */
 function addFunctionCalls(answer: unknown, attributes: Attributes): unknown {
@@ -71,6 +91,10 @@ export const LITELLM: Readonly<Record<string, Instrumentation>> = {
     matches: (attributes) => attributes.has('litellm.call_id') || attributes.has('hidden_params'),
     // It dates a span by its call, but an exception by the time of writing, which is much later in a busy proxy.
     mayEndEarly: false,
+    isAuxiliary: (_, attributes) => attributes.has(CALL_TYPE) && judgeRoute(attributes) === 'call_type',
+    hasUnsupportedRoute: (attributes) => judgeRoute(attributes) === 'unsupported_route',
+    mayStartWithReasoning: isStream,
+    correctCost,
     isMarkedAsStopped,
     mayHaveResponded: (attributes) => hasFirstChunk(attributes) || isMarkedAsStopped(attributes),
     completeAnswer: addFunctionCalls,

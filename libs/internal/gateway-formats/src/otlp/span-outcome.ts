@@ -160,6 +160,7 @@ function readExpectations(
     mayOmitPart: mayOmitPart(reasons, answer, call, rules),
     mayBeSilent: () => mayBeSilent([...reasons, ...listFinishReasons(answer)], call),
     mayBeFenced: readFormatType(attributes) === 'json_object' && namesClaude(listProviderModels(attributes)),
+    mayStartWithReasoning: rules.mayStartWithReasoning?.(attributes) === true,
     hasNoText: () => rules.isEmpty(call),
     mayBeShortened: true,
     isWhole,

@@ -27,6 +27,12 @@ export interface Instrumentation {
   readonly operations?: readonly string[];
   /** Returns true for a span that looks like a model call, but is not one. */
   readonly isAuxiliary?: (span: JsonObject, attributes: Attributes) => boolean;
+  /** Returns true if the source does not export both the answers and the errors of such calls. */
+  readonly hasUnsupportedRoute?: (attributes: Attributes) => boolean;
+  /** Returns true if the answer's text may start with the model's reasoning, in `<think>` tags. */
+  readonly mayStartWithReasoning?: (attributes: Attributes) => boolean;
+  /** Returns the whole cost of a call whose span may state only a part, or undefined if that cost is unknown. */
+  readonly correctCost?: (costUsd: number | undefined, attributes: Attributes) => number | undefined;
   /** Translates what a model call records in its own format. The span's own attributes take precedence. */
   readonly deriveAttributes?: (attributes: Attributes) => DerivedAttributes;
   /** Returns true if the span's error is the caller's cancellation, although it is not named so. */
