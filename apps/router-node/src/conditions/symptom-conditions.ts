@@ -90,23 +90,33 @@ interface Renaming {
   readonly listed: string;
   readonly unlisted: readonly string[];
   readonly requests: number;
-  readonly isOld: boolean;
+  /** The unlisted names that have no alias. */
+  readonly unacknowledged: readonly string[];
+  readonly isDue: boolean;
   readonly mixedNames?: readonly string[];
 }
 
 export const namesStoppedMatching = defineCondition<Renaming>({
   reason: 'names_stopped_matching',
-  summary: "A listed model's traffic [has moved to unlisted names](#symptoms). After seven days, this is a note.",
-  severity: ({ isOld }) => (isOld ? 'note' : 'due'),
+  summary:
+    "A listed model's traffic [has moved to unlisted names](#symptoms). After seven days, this is a note unless most requests use those names.",
+  severity: ({ isDue }) => (isDue ? 'due' : 'note'),
   supersedes: ['names_unlisted'],
   detail: ({ listed, unlisted, requests }) =>
     `the gateway has stopped reporting the model ${formatNames([listed])}, and has instead reported ` +
     `${formatRequests(requests)} for ${formatNames(unlisted)}, which the fleet does not list`,
-  remedies: ({ listed, unlisted, mixedNames = [] }) => {
+  remedies: ({ listed, unlisted, unacknowledged, isDue, mixedNames = [] }) => {
     const aliases = unlisted.map((name) => [name, listed] as const);
+    const successor = unlisted.find((name) => !mixedNames.includes(name));
+    const ownNames = isDue ? unacknowledged.map((name) => [name, name] as const) : [];
     return [
       ...adviseAliases({ aliases, mixedNames }, 'if these are the same model', REPORT_BEHIND_ROUTER),
-      { actor: 'operator', text: 'list the new model otherwise' },
+      {
+        actor: 'operator',
+        text: 'if it is a new model, add it to the fleet, because results lack its requests until then',
+        ...(successor !== undefined && { command: ['cluster', 'add-model', successor] }),
+      },
+      ...adviseAliases({ aliases: ownNames, mixedNames: [] }, 'if these requests should stay out of the results', ''),
     ];
   },
 });

@@ -66,7 +66,14 @@ describe('when several models answer under one name', () => {
   });
 
   it('suggests no alias for the model that it replaced', () => {
-    const facts = { listed: 'gpt-4o', unlisted: ['auto', 'new'], mixedNames: ['auto'], requests: 200, isOld: false };
+    const facts = {
+      listed: 'gpt-4o',
+      unlisted: ['auto', 'new'],
+      mixedNames: ['auto'],
+      requests: 200,
+      unacknowledged: [],
+      isDue: true,
+    };
     expect(namesStoppedMatching(facts).remedies[0].text).toContain('{"models":{"new":"gpt-4o"}}');
   });
 });

@@ -22,7 +22,7 @@ import { type AccountReport } from '../worker/account/account';
 const MIN_LOST = 20;
 /** The smallest share of the lost and contributed requests that is a problem. */
 const MIN_LOST_SHARE = 0.25;
-/** After this time, the owner has presumably changed the model on purpose. */
+/** After this time, a change of model is presumably deliberate, and matters only if it affects most requests. */
 const RENAMING_DUE_MS = 7 * DAY_MS;
 
 type Rounds = Pick<Status, 'participations' | 'last_refusal' | 'periods'> &
@@ -49,8 +49,11 @@ export function listSymptoms(
   const { recent, renamed, lastArrivalMs } = account;
   if (account.wasStoreLost) symptoms.push(storeLost({ file: OBSERVATIONS_FILE }));
   symptoms.push(...checkLosses(account, rounds, failures));
-  if (renamed)
-    symptoms.push(namesStoppedMatching({ ...renamed, mixedNames, isOld: nowMs - renamed.sinceMs > RENAMING_DUE_MS }));
+  if (renamed) {
+    const isOld = nowMs - renamed.sinceMs > RENAMING_DUE_MS;
+    const isDue = renamed.unacknowledged.length > 0 && (!isOld || renamed.isMostTraffic);
+    symptoms.push(namesStoppedMatching({ ...renamed, mixedNames, isDue }));
+  }
   if (recent.before_first_period) symptoms.push(beforeFirstPeriod({ requests: recent.before_first_period }));
   if (lastArrivalMs !== null && nowMs - lastArrivalMs >= periodMs)
     symptoms.push(gatewaySilent({ since: formatMinute(lastArrivalMs) }));

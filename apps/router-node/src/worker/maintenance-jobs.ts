@@ -63,6 +63,7 @@ function expireNextChunk(parts: StoreParts, nowMs: number): boolean {
   }
   if (step.isDone) {
     account.storeEncryptedCounts();
+    account.storeRenaming();
     tables.checkpoint();
   }
   return step.isDone;

@@ -396,8 +396,6 @@ describe('after a period with a listed and a private model', () => {
     await joinRound();
     await joinRound();
     expect(await findSeverity()).toBe('due');
-    store.nowMs += 7 * 24 * HOUR_MS;
-    expect(await findSeverity()).toBe('note');
     await store.restart(SETTINGS, { ...NO_ALIASES, models: { renamed: 'a' } });
     expect(await findSeverity()).toBeUndefined();
   });

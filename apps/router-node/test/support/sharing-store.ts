@@ -87,6 +87,11 @@ export class SharingStore {
     await this.open(...options);
   }
 
+  /** Call this before a round if the clock has passed the end of the epoch. */
+  startEpoch(): void {
+    this.fleet.startEpoch(this.nowMs);
+  }
+
   async report(body: object, source: ReportSource = 'litellm') {
     const start = { source, format: 'json', bounds: DEFAULT_BOUNDS } as const;
     const pieces = [Buffer.from(JSON.stringify(body))];

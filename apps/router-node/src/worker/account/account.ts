@@ -18,11 +18,18 @@ import { countEncrypted } from '../diagnostics/own-rounds';
 import { type VerifiedRounds } from '../rounds/verified-rounds';
 import { type WaitingNames } from '../diagnostics/waiting-names';
 import { OpenPeriods, type PeriodGroup } from './open-periods';
-import { findRenamedModel, type RenamedModel } from './renamed-model';
+import { confirmRenaming, findRenamedModel, hasMostRequests, type RenamedModel } from './renamed-model';
 import { getMissedOutcome, listMissedRounds } from './skipped-spans';
 import { StoredRequests } from './stored-requests';
 
 export type ReportedPeriod = Omit<AccountPeriod, 'models'>;
+
+interface ReportedRenaming extends RenamedModel {
+  /** The unlisted names without an alias. An alias, even to the same name, shows that the owner knows of a name. */
+  readonly unacknowledged: readonly string[];
+  /** True if most of the recent requests use those names. */
+  readonly isMostTraffic: boolean;
+}
 
 export interface AccountReport {
   readonly current: ReportedPeriod;
@@ -30,7 +37,7 @@ export interface AccountReport {
   readonly finished: readonly ReportedPeriod[];
   /** The outcomes that decide whether the node is losing requests now. */
   readonly recent: Outcomes;
-  readonly renamed: RenamedModel | undefined;
+  readonly renamed: ReportedRenaming | undefined;
   readonly lastArrivalMs: number | null;
   /** When the store was created or restored. */
   readonly openedAtMs: number;
@@ -111,6 +118,17 @@ export class Account {
     }
   }
 
+  /** Copies a lasting renaming to the latest settlement, because retention deletes the periods that prove it. */
+  storeRenaming(): void {
+    const { account } = this.tables;
+    const settlements = account.list();
+    const latest = settlements.at(-1);
+    if (!latest || latest.renaming) return;
+    const periods = sortByEnd(settlements.flatMap(listPeriods)).filter(({ round }) => round !== null);
+    const renaming = this.findRenamedModel(periods, settlements);
+    if (renaming) account.update({ ...latest, renaming });
+  }
+
   /** Counts the requests of the current period that have no row in the store. */
   countDiscarded(): Outcomes {
     const startMs = this.open.findCurrentStart();
@@ -131,7 +149,7 @@ export class Account {
       finished: finished.map(omitModels).reverse(),
       recent: sumRecent(settlements, open),
       // A span without a round can last only seconds, so its rates mean nothing.
-      renamed: this.findRenamedModel([...finished.filter(({ round }) => round !== null), current]),
+      renamed: this.describeRenaming([...finished.filter(({ round }) => round !== null), current], settlements),
       lastArrivalMs: account.state.lastArrivalMs,
       openedAtMs: account.state.openedAtMs,
       absences: new Map(
@@ -171,15 +189,30 @@ export class Account {
     return result && countEncrypted(result, this.tables.contributed);
   }
 
+  private describeRenaming(
+    periods: readonly AccountPeriod[],
+    settlements: readonly StoredSettlement[],
+  ): ReportedRenaming | undefined {
+    const renamed = this.findRenamedModel(periods, settlements);
+    if (!renamed) return undefined;
+    const unacknowledged = renamed.unlisted.filter((name) => !this.sources.aliases.hasModel(name));
+    return { ...renamed, unacknowledged, isMostTraffic: hasMostRequests(unacknowledged, periods) };
+  }
+
   /** Without periods, unlisted rows outlast rounds, so every unlisted name would appear to be new. */
-  private findRenamedModel(periods: readonly AccountPeriod[]): RenamedModel | undefined {
+  private findRenamedModel(
+    periods: readonly AccountPeriod[],
+    settlements: readonly StoredSettlement[],
+  ): RenamedModel | undefined {
     const { buckets, catalogue } = this.tables;
     if (!this.tables.periods.terms) return undefined;
     const isListed = (model: string): boolean =>
       buckets.matcher
         ? buckets.matcher.matchModel(model) !== undefined
         : catalogue.list().some((key) => splitSignalKey(key).model === model);
-    return findRenamedModel(periods, (model) => isListed(model) || isListed(this.sources.aliases.model(model)));
+    const isCounted = (model: string): boolean => isListed(model) || isListed(this.sources.aliases.model(model));
+    const stored = settlements.flatMap(({ renaming }) => renaming ?? []).at(-1);
+    return findRenamedModel(periods, isCounted) ?? (stored && confirmRenaming(stored, periods, isCounted));
   }
 }
 

@@ -1,5 +1,5 @@
 /** Detects that the traffic of a listed model has moved to names that the fleet does not list. */
-import { type AccountPeriod } from '../../store/observations/claims/account-table';
+import { type AccountPeriod, type Renaming } from '../../store/observations/claims/account-table';
 
 /** The old name needs this many requests in one period, and the new names together as many since then. */
 const MIN_REQUESTS = 200;
@@ -12,14 +12,9 @@ const MAX_TRIAL_REQUESTS = 20;
 
 type Period = Pick<AccountPeriod, 'sinceMs' | 'untilMs' | 'models'>;
 
-export interface RenamedModel {
-  readonly listed: string;
-  /** The busiest name is first. */
-  readonly unlisted: readonly string[];
-  /** The requests under the unlisted names since `sinceMs`. */
+export interface RenamedModel extends Renaming {
+  /** The requests under the unlisted names since `sinceMs`, in the periods that the account retains. */
   readonly requests: number;
-  /** The end of the last period in which the listed model was busy. */
-  readonly sinceMs: number;
 }
 
 const countRequests = ({ models }: Period, model: string): number => models.find(([name]) => name === model)?.[1] ?? 0;
@@ -53,6 +48,45 @@ export function findRenamedModel(
   }
   return undefined;
 }
+
+/**
+ * Checks whether a renaming still lasts, after the account has deleted the periods that prove it.
+ * @param periods oldest first, and ending with the current period
+ */
+export function confirmRenaming(
+  { listed, unlisted, sinceMs }: Renaming,
+  periods: readonly Period[],
+  isListed: (model: string) => boolean,
+): RenamedModel | undefined {
+  const later = periods.filter((period) => period.untilMs > sinceMs);
+  const names = unlisted.filter((name) => !isListed(name));
+  const requests = sumRequests(later, names);
+  const hasReturned = later.some(
+    (period) =>
+      countRequests(period, listed) >= Math.max(MAX_TRIAL_REQUESTS, STOPPED_SHARE * sumRequests([period], unlisted)),
+  );
+  return requests > 0 && !hasReturned ? { listed, unlisted: names, requests, sinceMs } : undefined;
+}
+
+/** Returns whether these names have most of the requests of the current period and of the last one with traffic. */
+export function hasMostRequests(names: readonly string[], periods: readonly AccountPeriod[]): boolean {
+  const recent = [
+    ...periods
+      .slice(0, -1)
+      .filter(({ models }) => models.length > 0)
+      .slice(-1),
+    ...periods.slice(-1),
+  ];
+  // The store has only a sample of a busy listed model.
+  const counts = recent.flatMap(({ models, outcomes }) => [
+    outcomes.unsampled ?? 0,
+    ...models.map(([, count]) => count),
+  ]);
+  return 2 * sumRequests(recent, names) > counts.reduce((sum, count) => sum + count, 0);
+}
+
+const sumRequests = (periods: readonly Period[], names: readonly string[]): number =>
+  periods.flatMap(({ models }) => models).reduce((sum, [name, count]) => sum + (names.includes(name) ? count : 0), 0);
 
 function hasStopped(model: string, baseline: Period, later: readonly Period[]): boolean {
   const rate = countRequests(baseline, model) / getLength(baseline);

@@ -25,6 +25,15 @@ export interface AccountPeriod {
   readonly isApproximate: boolean;
 }
 
+/** A move of a listed model's traffic to names that the fleet does not list. */
+export interface Renaming {
+  readonly listed: string;
+  /** The busiest name is first. */
+  readonly unlisted: readonly string[];
+  /** The end of the last period in which the listed model was busy. */
+  readonly sinceMs: number;
+}
+
 /** The periods whose requests one claim has consumed. */
 export interface Settlement {
   readonly roundKey: string;
@@ -35,6 +44,8 @@ export interface Settlement {
   readonly own: AccountPeriod;
   /** Undefined until the worker thread has received the round's result. */
   readonly encrypted?: number | undefined;
+  /** A renaming that still lasted in this period. It outlives the periods in which it began. */
+  readonly renaming?: Renaming;
 }
 
 export type StoredSettlement = Settlement & { readonly id: number };
