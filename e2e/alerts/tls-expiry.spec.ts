@@ -180,6 +180,15 @@ needsProgram(describe, 'promtool')('a coordinator behind TLS', () => {
     });
   });
 
+  it('reports a deleted file, although the proxy still serves the certificate', async () => {
+    const site = `server { listen 127.0.0.1:${getPort(proxy)} ssl; ssl_certificate /etc/nginx/tls/fleet.pem; }`;
+    const isReported = async (): Promise<boolean> => (await run('coordinator', 'status')).includes('tls_file_missing');
+    write(fleet.at(NGINX_SITE), site);
+    await eventually('the problem', isReported);
+    write(fleet.at('etc/nginx/tls/fleet.pem'), '');
+    await eventually('the end of the problem', async () => !(await isReported()));
+  });
+
   it('still reports a certificate that has expired', async () => {
     reload(90, -1);
     const series = 'secure_agg_tls_expires_in_seconds{certificate="server"}';

@@ -1,8 +1,12 @@
-import { checkSite } from '@secagg/host';
+import { checkSite, findMissingSiteFile } from '@secagg/host';
 import { findTarget } from '../../test/support/secagg';
 import { examine } from './service';
 
-jest.mock('@secagg/host', () => ({ ...jest.requireActual<object>('@secagg/host'), checkSite: jest.fn() }));
+jest.mock('@secagg/host', () => ({
+  ...jest.requireActual<object>('@secagg/host'),
+  checkSite: jest.fn(),
+  findMissingSiteFile: jest.fn(),
+}));
 
 const DAY_MS = 86_400_000;
 
@@ -24,5 +28,13 @@ describe('on a server whose coordinator is not running', () => {
     expect(findings).toMatchObject([
       { check, state, detail: expect.stringContaining(new Date(expiresMs).toISOString()) },
     ]);
+  });
+
+  it('fails if a file of the site has been deleted', async () => {
+    jest.mocked(checkSite).mockResolvedValue({ cause: 'nginx is not running' });
+    jest.mocked(findMissingSiteFile).mockReturnValueOnce('/etc/nginx/tls/fleet.pem');
+    expect(await examine(findTarget(), [], undefined, false)).toContainEqual(
+      expect.objectContaining({ check: 'tls_file_missing', state: 'fault' }),
+    );
   });
 });

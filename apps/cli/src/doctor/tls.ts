@@ -1,7 +1,16 @@
 /** Reports when the coordinator's TLS certificate expires. */
 import { isDeepStrictEqual } from 'node:util';
 import { renderCondition } from '@secagg/conditions';
-import { checkExpiries, checkSite, describeExpiry, shellQuote, type TlsExpiry, tlsUnchecked } from '@secagg/host';
+import {
+  checkExpiries,
+  checkSite,
+  describeExpiry,
+  findMissingSiteFile,
+  shellQuote,
+  type TlsExpiry,
+  tlsFileMissing,
+  tlsUnchecked,
+} from '@secagg/host';
 import { type Owner } from './conditions';
 import { type Finding, ok, report, toReportedFindings } from './finding';
 
@@ -27,7 +36,11 @@ export function checkTls(expiries: readonly TlsExpiry[], owner: Owner): Finding[
 /** Checks this machine's nginx site, which also works while the coordinator is stopped. */
 export async function checkOwnSite(): Promise<Finding[]> {
   const check = await checkSite('/');
-  return 'expiries' in check ? checkTls(check.expiries, 'operator') : [report(tlsUnchecked(check), 'operator')];
+  const file = findMissingSiteFile('/');
+  return [
+    ...(file === undefined ? [] : [report(tlsFileMissing({ file }), 'operator')]),
+    ...('expiries' in check ? checkTls(check.expiries, 'operator') : [report(tlsUnchecked(check), 'operator')]),
+  ];
 }
 
 /** The doctor can learn of one certificate from the site, from its own connection and from the service. */

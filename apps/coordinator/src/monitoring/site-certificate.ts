@@ -5,7 +5,9 @@ import {
   checkSite,
   type Environment,
   findMachineRoot,
+  findMissingSiteFile,
   type TlsExpiry,
+  tlsFileMissing,
   tlsUnchecked,
 } from '@secagg/host';
 
@@ -16,6 +18,7 @@ export class SiteCertificate {
   /** The result of the latest successful check, so that a stopped nginx does not hide an expiry. */
   expiries: readonly TlsExpiry[] = [];
   private cause: string | undefined;
+  private missingFile: string | undefined;
   private readonly root: string | undefined;
 
   /** Only the coordinator of the shipped unit is behind the site. A trial on the same machine is not. */
@@ -25,6 +28,7 @@ export class SiteCertificate {
 
   async refresh(): Promise<void> {
     if (this.root === undefined) return;
+    this.missingFile = findMissingSiteFile(this.root);
     const check = await checkSite(this.root);
     this.cause = 'cause' in check ? check.cause : undefined;
     if ('expiries' in check) this.expiries = check.expiries;
@@ -32,8 +36,9 @@ export class SiteCertificate {
 
   /** @param withCause whether the reader may see the server's paths and addresses */
   listConditions(nowMs: number, withCause: boolean): Condition[] {
-    const { cause } = this;
+    const { cause, missingFile } = this;
     return [
+      ...(missingFile === undefined ? [] : [tlsFileMissing({ file: withCause ? missingFile : undefined })]),
       ...checkExpiries(this.expiries, nowMs, 'operator'),
       ...(cause !== undefined && withCause ? [tlsUnchecked({ cause })] : []),
     ];

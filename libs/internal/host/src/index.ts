@@ -139,5 +139,6 @@ export {
 } from './tls/certificate-path';
 export { fetchServedChain, findSiteAddress, INSTALLED_CA, NGINX_SITE, type SiteAddress } from './tls/served-chain';
 export { checkSite } from './tls/site-check';
-export { describeExpiry, tlsUnchecked } from './tls/tls-conditions';
+export { findMissingSiteFile } from './tls/site-files';
+export { describeExpiry, tlsFileMissing, tlsUnchecked } from './tls/tls-conditions';
 export { checkExpiries, getExpiry, listExpiries, ReceivedCertificates, type TlsExpiry } from './tls/tls-expiry';

@@ -60,3 +60,22 @@ export const tlsUnchecked = defineCondition<{ readonly cause: string }>({
   detail: ({ cause }) => `cannot check when the TLS certificate of the nginx site expires: ${cause}`,
   remedies: () => [{ actor: 'operator', text: 'check that nginx is running, and that every user can read the site' }],
 });
+
+/** `file` is undefined if the reader may not see the server's paths. */
+export const tlsFileMissing = defineCondition<{ readonly file: string | undefined }>({
+  reason: 'tls_file_missing',
+  summary:
+    "The certificate or key of the coordinator's nginx site [has been deleted](services.md#the-tls-certificate).",
+  severity: 'due',
+  detail: ({ file = 'a TLS file' }) =>
+    `the nginx site needs ${file}, which has been deleted or links to a certificate that certbot no longer has; ` +
+    'nginx cannot start or reload without it',
+  remedies: () => [
+    {
+      actor: 'operator',
+      text:
+        "obtain a certificate, and repeat the coordinator's installation with --host, --cert and --key before nginx " +
+        'restarts (docs/reference/services.md, "The TLS certificate")',
+    },
+  ],
+});
