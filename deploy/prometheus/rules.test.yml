@@ -580,3 +580,50 @@ tests:
       - { series: 'up{job="secagg-coordinator", instance="c"}', values: '0x30' }
     alert_rule_test:
       - { alertname: SecaggCoordinatorDown, eval_time: 2h, exp_alerts: [] }
+
+  - name: raises the coordinator's general ticket after an hour, despite a node's alert
+    interval: 2m
+    input_series:
+      - { series: 'federation_coordinator_well{instance="c"}', values: '0x45' }
+      - { series: 'router_result_overdue{instance="r"}', values: '1x45' }
+    alert_rule_test:
+      - { alertname: SecaggCoordinatorUnwell, eval_time: 58m, exp_alerts: [] }
+      - alertname: SecaggCoordinatorUnwell
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: c }
+            exp_annotations: { summary: The fleet of c has a problem. Run `secagg status`. }
+
+  - name: omits the general ticket during an alert about the fleet
+    interval: 2m
+    input_series:
+      - { series: 'federation_coordinator_well{instance="c"}', values: '0x45' }
+      - { series: 'federation_committee_answering{instance="c"}', values: '3x45' }
+      - { series: 'federation_committee_seats{instance="c"}', values: '4x45' }
+    alert_rule_test:
+      - { alertname: SecaggCoordinatorUnwell, eval_time: 58m, exp_alerts: [] }
+      - { alertname: SecaggCoordinatorUnwell, eval_time: 60m, exp_alerts: [] }
+      - { alertname: SecaggCoordinatorUnwell, eval_time: 80m, exp_alerts: [] }
+
+  - name: omits the general ticket during an alert about the same coordinator
+    interval: 2m
+    input_series:
+      - { series: 'federation_coordinator_well{instance="c"}', values: '0x45' }
+      - { series: 'federation_backup_problem{instance="c", reason="backup_failed"}', values: '1x45' }
+    alert_rule_test:
+      - { alertname: SecaggCoordinatorUnwell, eval_time: 58m, exp_alerts: [] }
+      - { alertname: SecaggCoordinatorUnwell, eval_time: 60m, exp_alerts: [] }
+      - { alertname: SecaggCoordinatorUnwell, eval_time: 80m, exp_alerts: [] }
+
+  - name: accepts an old result until the limit of a quiet fleet
+    interval: 2m
+    input_series:
+      - { series: 'secure_agg_signal_timestamp_seconds{job="secagg-router-node", instance="r"}', values: '-428400x60' }
+      - { series: 'router_result_max_age_seconds{job="secagg-router-node", instance="r"}', values: '432000x60' }
+    alert_rule_test:
+      - { alertname: SecaggSignalOld, eval_time: 1h, exp_alerts: [] }
+      - alertname: SecaggSignalOld
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: secagg-router-node, instance: r }
+            exp_annotations: { summary: The latest fleet result on r is 5d 1h 0m 0s old. }

@@ -123,6 +123,18 @@ groups:
         annotations:
           summary: '{{ $value }} routers in cluster {{ $labels.cluster }} are proven to have sent an invalid input.'
 
+      # This alert covers every problem that has no alert of its own. It follows SecaggCommitteeMemberAway, which
+      # waits equally long. The alerts about the whole fleet have no instance label.
+      - alert: SecaggCoordinatorUnwell
+        expr: |
+          federation_coordinator_well == 0
+            unless on (instance) ALERTS{alertname=~"Secagg.+", alertname!="SecaggCoordinatorUnwell", alertstate="firing"}
+            unless on () ALERTS{alertname=~"Secagg.+", alertstate="firing", instance=""}
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The fleet of {{ $labels.instance }} has a problem. Run `secagg status`.'
+
   - name: secagg-any
     rules:
       - alert: SecaggInstanceDown
@@ -236,7 +248,10 @@ groups:
           summary: "The fleet's next result is overdue on {{ $labels.instance }}. Run `secagg status`."
 
       - alert: SecaggSignalOld
-        expr: time() - secure_agg_signal_timestamp_seconds{job="secagg-router-node"} > 3 * 86400
+        # A node allows for a long period. Nodes before 0.18.0 do not export that limit.
+        expr: |
+          time() - secure_agg_signal_timestamp_seconds{job="secagg-router-node"} > 3 * 86400
+            unless time() - secure_agg_signal_timestamp_seconds <= router_result_max_age_seconds
         for: 15m
         labels: { severity: ticket }
         annotations:

@@ -80,7 +80,7 @@ async function openCoordinator(
   const { replica } = configuration;
   await start(
     // Export the metrics to an embedding application.
-    registry && registration(() => metrics.addTo(registry, monitoring.refreshGauges)),
+    registry && registration(() => metrics.addTo(registry, servers.refreshGauges)),
     // Finish the work that is already in the database.
     replica?.clusters,
     rounds.regressions,

@@ -107,6 +107,18 @@ describe('if two of four routers stop', () => {
     expect((await readOverview()).due).toContainEqual(expect.objectContaining({ reason: 'routers_missing' }));
   });
 
+  it('is not well until a spare router has returned', async () => {
+    const waitForVerdict = (value: number): Promise<unknown> =>
+      until(async () => (await running.client.readMetrics()).includes(`\nfederation_coordinator_well ${value}\n`));
+    await pass(0, 3);
+    expect((await readOverview()).due.filter(({ severity }) => severity !== 'note')).toMatchObject([
+      { reason: 'routers_missing', severity: 'due' },
+    ]);
+    await waitForVerdict(0);
+    await pass(0, 4);
+    await waitForVerdict(1);
+  });
+
   it('remembers them and their last contacts after a restart', async () => {
     const listMinutes = ({ contacts = [] }: Overview): number[] =>
       contacts.map(({ last_seen: seen }) =>

@@ -79,6 +79,8 @@ export class MonitoredFleet extends Fleet {
 
   async record(): Promise<void> {
     const scrapes = new Map<string, Scrape>();
+    // The coordinator's verdict is one scrape late, and a recorded scrape can last for days.
+    for (const url of this.targets.values()) await scrape(url);
     for (const [instance, url] of this.targets) scrapes.set(instance, await scrape(url));
     this.recording.add(this.clock.nowMs, scrapes);
   }

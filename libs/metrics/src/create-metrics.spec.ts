@@ -57,6 +57,7 @@ const ROUTER_ONLY = {
   router_signal_warnings: 'gauge',
   router_rounds_excluded: 'gauge',
   router_result_overdue: 'gauge',
+  router_result_max_age_seconds: 'gauge',
   router_names_mismatched: 'gauge',
   router_node_well: 'gauge',
   router_below_fleet: 'gauge',
@@ -117,6 +118,7 @@ const COORDINATOR_ONLY = {
   federation_routers_quarantined: 'gauge',
   federation_routers_invalid_input: 'gauge',
   federation_results_blocked: 'gauge',
+  federation_coordinator_well: 'gauge',
   federation_rounds_failed_total: 'counter',
 };
 

@@ -50,6 +50,11 @@ export function fleetMetrics(instruments: Instruments) {
     '1 if the next result of a cluster cannot be produced or is overdue, and 0 otherwise',
     ['cluster'],
   );
+  const well = instruments.gauge(
+    'federation_coordinator_well',
+    "1 if the verdict of the coordinator's status was well at the previous scrape, and otherwise 0. A deferral for the budget and a fleet that is forming count as well",
+  );
+  well.remove();
   const seats = instruments.gauge(
     'federation_committee_seats',
     'Committee seats, including an empty one; 0 if there is no epoch',
@@ -63,6 +68,7 @@ export function fleetMetrics(instruments: Instruments) {
     'Members that must agree before a sum is opened; 0 if there is no epoch',
   );
   return {
+    coordinatorWell: (isWell: boolean) => well.set(Number(isWell)),
     nodesActive: (count: number) => active.set(count),
     nodesMissing: (count: number) => missing.set(count),
     participation: (cluster: string, value: number) => rate.set({ cluster }, value),

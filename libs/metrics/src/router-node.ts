@@ -72,12 +72,18 @@ export function ingestMetrics(instruments: Instruments) {
     "1 while the fleet's next result is overdue, and 0 otherwise",
     ['cluster'],
   );
+  const maxAge = instruments.gauge(
+    'router_result_max_age_seconds',
+    "The age up to which the fleet's schedule explains the latest result, from three to seven days",
+    ['cluster'],
+  );
   const mismatched = instruments.gauge(
     'router_names_mismatched',
     '1 while no request matches the catalogue or a name nearly matches, and 0 otherwise',
   );
   return {
     resultOverdue: (cluster: string, isOverdue: boolean) => overdue.set({ cluster }, Number(isOverdue)),
+    resultMaxAge: (cluster: string, seconds: number) => maxAge.set({ cluster }, seconds),
     namesMismatched: (isMismatched: boolean) => mismatched.set(Number(isMismatched)),
     roundsExcluded: (count: number) => excluded.set(count),
     signalReceived: (outcome: 'accepted' | 'retry' | 'rejected', reason: string = '') =>

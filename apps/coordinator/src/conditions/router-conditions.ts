@@ -63,10 +63,11 @@ export const routersConnecting = defineCondition({
 
 export const routersMissing = defineCondition({
   reason: 'routers_missing',
-  summary: 'Some routers are not connected, but rounds continue.',
-  severity: 'note',
-  detail: ({ needed, connected, admitted, missing }: Shortage) =>
-    `${connected} of ${admitted} routers are connected, and a round needs ${needed}${formatMissing(missing)}`,
+  summary: 'Some routers are not connected, but rounds continue. This is a note while a spare router remains.',
+  severity: ({ hasSpare }: Shortage & { readonly hasSpare: boolean }) => (hasSpare ? 'note' : 'due'),
+  detail: ({ needed, connected, admitted, missing, hasSpare }) =>
+    `${connected} of ${admitted} routers are connected, and a round needs ${needed}${formatMissing(missing)}` +
+    (hasSpare ? '' : '; rounds stop if another router fails'),
   remedies: () => [
     { actor: 'node_owner', text: 'start each missing node, because results lack its requests' },
     DIAGNOSE_NODE,

@@ -18,5 +18,6 @@ export function checkAttendance(attendance: Attendance, withNames: boolean): Con
   if (admitted < needed) return [rosterTooSmall({ needed, admitted })];
   if (connected + awaited.length < needed) return [tooFewRouters(describe(missing))];
   if (connected < needed) return [routersConnecting(describe([...missing, ...awaited]))];
-  return missing.length > 0 ? [routersMissing(describe(missing))] : [];
+  const hasSpare = connected + awaited.length > needed;
+  return missing.length > 0 ? [routersMissing({ ...describe(missing), hasSpare })] : [];
 }

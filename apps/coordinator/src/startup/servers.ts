@@ -6,6 +6,9 @@ import { AuthenticationLog } from '../access/authentication-log';
 import { ReadAccess } from '../access/read-access';
 import { ReplayCutoff } from '../access/replay-cutoff';
 import { formatSetting } from '../config';
+import { buildOverview } from '../overview/overview';
+import { VerdictGauge } from '../overview/verdict-gauge';
+import { type RouteParts } from '../route-parts';
 import { HARD_CAP_BYTES } from '../state/contributions';
 import { createOperations } from '../routes';
 import { certifiedLogin } from '../routes/operator-requests';
@@ -25,10 +28,11 @@ interface Subsystems {
 export function createServers(
   shared: SharedParts,
   { rounds, schedule, monitoring, configuration }: Subsystems,
-): HttpServers {
+): HttpServers & Pick<RouteParts, 'refreshGauges'> {
   const { config, runtime, clusters, scores, presence, closing, logger, metrics } = shared;
   const logins = createLogins(shared);
-  const operations = createOperations(runtime, {
+  const verdict = new VerdictGauge(metrics);
+  const parts: RouteParts = {
     ...presence,
     ...rounds,
     config,
@@ -43,16 +47,20 @@ export function createServers(
       ...(shared.backend.listConditions?.() ?? []),
       ...(shared.backups.check()?.conditions ?? []),
     ],
-    refreshGauges: monitoring.refreshGauges,
+    refreshGauges: () => {
+      monitoring.refreshGauges();
+      if (!closing.signal.aborted)
+        verdict.refreshInBackground(async () => (await buildOverview(runtime, parts, true)).due);
+    },
     reload: configuration.reread,
     logins,
     access: new ReadAccess(runtime, logins, presence.contacts.clocks),
     replayCutoff: createReplayCutoff(shared),
     page: new URL('./dashboard/', import.meta.url),
-  });
+  };
   const isOnRoster = (party: string): boolean => runtime.journal.state.view.certificates.has(party as PartyId);
   const authenticationLog = new AuthenticationLog(logger, isOnRoster);
-  return httpServers(operations, config, {
+  const servers = httpServers(createOperations(runtime, parts), config, {
     // A request sees the latest state, and is answered only once the state that it has read is durable.
     fresh: () => runtime.journal.fresh(),
     reading: () => runtime.journal.reading(),
@@ -69,6 +77,7 @@ export function createServers(
     },
     largestBodyBytes: HARD_CAP_BYTES,
   });
+  return { ...servers, refreshGauges: parts.refreshGauges };
 }
 
 function createReplayCutoff({ runtime: { journal } }: SharedParts): ReplayCutoff {

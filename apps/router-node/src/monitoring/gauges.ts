@@ -7,7 +7,7 @@ import { readDisplayedValue } from '@secagg/schema/internal';
 import { updateBudgetGauges } from '../rounds/budget';
 import { type RouterParts } from '../rounds/router-parts';
 import { checkNames } from './name-problems';
-import { describeResults } from '../rounds/result-schedule';
+import { readScheduleFacts } from '../rounds/result-schedule';
 import { type StoreStatus } from '../worker/messages';
 
 /** Updates the metrics that no event drives, whenever they are scraped. */
@@ -32,11 +32,17 @@ export class Gauges {
       metrics.lifetimes(measureLifetimes(known, context.identity.id, now()));
     }
     if (!config.standalone) metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
-    const results = describeResults(this.router);
-    if (results) metrics.resultOverdue(config.cluster, results.is_overdue);
+    if (!config.standalone) this.showSchedule();
     if (!config.standalone && this.router.store.journal.hasBegun) updateBudgetGauges(this.router);
     this.showSignal();
     await this.router.signals.refresh();
+  }
+
+  private showSchedule(): void {
+    const { config, metrics, schedule } = this.router;
+    const facts = readScheduleFacts(this.router);
+    metrics.resultOverdue(config.cluster, schedule.describe(facts).is_overdue);
+    metrics.resultMaxAge(config.cluster, schedule.getMaxAgeMs(facts) / 1000);
   }
 
   private showSignal(): void {

@@ -204,3 +204,31 @@ describe('before the first round', () => {
     expect(describeAt(1, isNew).next_at).toBe(new Date(at(expectedHour)).toISOString());
   });
 });
+
+describe('the age at which a result is old', () => {
+  const getMaxHours = (periodHours: number): number =>
+    schedule.getMaxAgeMs({
+      ...FACTS,
+      periodMs: periodHours * HOUR_MS,
+      joinedAtMs: at(-100),
+      served: { round: 3, timeMs: at(0) },
+      verifiedAtMs: at(0),
+      nowMs: at(80),
+    }) / HOUR_MS;
+
+  it.each([
+    [6, 72],
+    [96, 120],
+    [144, 168],
+  ])('follows a signed period of %i hours', (period, hours) => expect(getMaxHours(period)).toBe(hours));
+
+  it.each([
+    ['low_traffic', 24, 72],
+    ['low_traffic', 96, 120],
+    ['low_traffic', 2000, 168],
+    ['too_few_routers', 96, 72],
+  ])('judges a deferral for %s until hour %i', (reason, until, hours) => {
+    defer(reason, until);
+    expect(getMaxHours(6)).toBe(hours);
+  });
+});

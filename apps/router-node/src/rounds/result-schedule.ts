@@ -26,6 +26,8 @@ const MAX_WAIT_PERIODS = 4;
 const MIN_ROUND_ALLOWANCE_MS = 30 * MINUTE_MS;
 /** Limits how long a coordinator can postpone the alert by claiming a deferral. */
 const MAX_DEFERRAL_MS = 30 * DAY_MS;
+/** The age at which a result is old. A fleet's longest period is six days, so a hint cannot extend this beyond a week. */
+const OLD_RESULT_MS = { min: 3 * DAY_MS, max: 7 * DAY_MS };
 /** A hinted time that is further than this from the present is ignored. An extreme value would not even be a valid date. */
 const MAX_HINT_DISTANCE_MS = 400 * DAY_MS;
 /** The coordinator starts the first period up to this much later, to include more nodes (docs/reference/rounds.md). */
@@ -125,6 +127,12 @@ export class ResultSchedule {
       is_overdue: isOverdue,
       summary: outlook === undefined ? lastResult : `${lastResult} ${outlook}`,
     };
+  }
+
+  /** Returns the age at which the served result is old, which is normally a day after the next round is due. */
+  getMaxAgeMs({ periodMs = 0, served }: ScheduleFacts): number {
+    const deferredMs = served && this.deferral ? this.deferral.untilMs - served.timeMs : 0;
+    return Math.min(Math.max(OLD_RESULT_MS.min, periodMs + DAY_MS, deferredMs + DAY_MS), OLD_RESULT_MS.max);
   }
 
   /** Warns if the fleet has lengthened its period to collect more requests, but this node deletes them too early. */
