@@ -39,7 +39,7 @@ it.each([
 it.each([
   ['adds the cache for Anthropic through ai 5', 'anthropic.messages', 700, 1000],
   ['does not add the cache for other providers', 'openai.chat', 700, 700],
-  ['reports no usage if the counts contradict the convention', 'other', 200, 0],
+  ['adds the cache if it exceeds the input', 'other', 200, 500],
 ])('%s', (_, provider, reported, input) => {
   const span = {
     'ai.operationId': 'ai.generateText.doGenerate',
@@ -48,6 +48,11 @@ it.each([
     'ai.usage.cachedInputTokens': 300,
   };
   expect(readSpanUsage(new Map(Object.entries(span))).input).toBe(input);
+});
+
+it('reports no input if the counts contradict the convention', () => {
+  const span = { 'gen_ai.usage.input_tokens': 200, 'gen_ai.usage.cache_read.input_tokens': 300 };
+  expect(readSpanUsage(new Map(Object.entries(span))).input).toBe(0);
 });
 
 describe('a LiteLLM payload', () => {

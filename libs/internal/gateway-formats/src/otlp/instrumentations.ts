@@ -5,6 +5,7 @@
 import { listFinishReasons } from '../failures';
 import { asNumber, asObject, asText, isTrue } from '../fields';
 import { AGENT_FRAMEWORKS } from './agent-frameworks';
+import { deriveCacheCounts, excludesCachedTokens } from './ai-sdk-cache';
 import { AI_SDK_SCOPE, SCOPE_ATTRIBUTE } from './conventions';
 import { type Attributes, readStructure } from './format';
 import { GATEWAYS } from './gateways';
@@ -57,11 +58,8 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
       finishReasons.includes('other') &&
       asText(call.attributes.get('ai.operationId'))?.endsWith('.doStream') === true &&
       lacksOutput(call),
-    // Version 5 copies Anthropic's counts. Later versions have `inputTokenDetails`.
-    excludesCache: (attributes) =>
-      attributes.has('ai.usage.cachedInputTokens') &&
-      !attributes.has('ai.usage.inputTokenDetails.cacheReadTokens') &&
-      asText(attributes.get('ai.model.provider'))?.startsWith('anthropic') === true,
+    deriveAttributes: deriveCacheCounts,
+    excludesCache: excludesCachedTokens,
     readAttempt: linkByPrompt,
   },
   'Vercel AI SDK 7': {

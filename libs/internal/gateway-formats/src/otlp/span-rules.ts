@@ -65,7 +65,7 @@ export interface Instrumentation {
   readonly mayEndEarly?: boolean;
   /** Returns the seconds that passed before the span started, if those are only the last part of the call. */
   readonly readPartialDuration?: (attributes: Attributes) => number | undefined;
-  /** Returns true if the input count omits cached tokens. The counts themselves cannot show this. */
+  /** Returns true if the input count omits cached tokens. The counts alone often cannot show this. */
   readonly excludesCache?: (attributes: Attributes) => boolean;
   /** True if the output count omits reasoning tokens. */
   readonly excludesReasoning?: boolean;
