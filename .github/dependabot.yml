@@ -3,7 +3,7 @@ version: 2
 
 updates:
   - package-ecosystem: npm
-    directories: [/, /.ci/ai-7, /tools/build/site, /tools/testing/mutation]
+    directories: [/, /.ci/ai-7, /.ci/openai-7, /tools/build/site, /tools/testing/mutation]
     schedule:
       interval: weekly
     # Most compromised releases are withdrawn within days. Security updates are not delayed.

@@ -2,7 +2,7 @@
  * Makes one instrumented model call. Replace the client and the instrumentation with your own.
  *
  *     npm install openai@6 @arizeai/openinference-instrumentation-openai
- *     npm install @opentelemetry/api @opentelemetry/sdk-trace-node @opentelemetry/exporter-trace-otlp-proto
+ *     npm install @opentelemetry/api@1.9 @opentelemetry/sdk-trace-node@2 @opentelemetry/exporter-trace-otlp-proto@0.223
  *     secagg check-source -- node ask.mjs
  */
 import { setImmediate } from 'node:timers/promises';

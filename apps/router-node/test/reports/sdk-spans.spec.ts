@@ -1,5 +1,7 @@
 /** Tests real SDKs and instrumentations, which call a mock provider and export their spans to a real node. */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ScriptedResponse, startProvider } from '@secagg/mock-services/provider';
@@ -8,6 +10,17 @@ import { useTestNode } from '../support/use-test-node';
 
 const node = useTestNode();
 const application = join(__dirname, '../support/sdk-application.mjs');
+
+interface Installation {
+  readonly program: string;
+  /** The directory of the libraries, unless they are the workspace's. */
+  readonly directory?: string;
+}
+
+const tools = join(homedir(), '.cache/secagg-tools');
+const OPENAI_7 = { program: join(tools, 'node-22/bin/node'), directory: join(tools, 'openai-7') };
+const hasOpenAi7 = Object.values(OPENAI_7).every((path) => existsSync(path));
+if (!hasOpenAi7) process.stderr.write('SKIPPED: openai 7 is not installed (.ci/install-programs)\n');
 
 const tokens = { input: 100, output: 20 };
 const TEXT = { text: 'Hello there', tokens };
@@ -48,29 +61,35 @@ const COMMON: Outcomes = {
 /** These SDKs name the task of the model `tagged` in their metadata. */
 const SDKS_WITH_METADATA = ['vercel', 'langfuse'];
 
-async function run(sdk: string, encoding: string, models: readonly string[]) {
+async function run({ program, directory }: Installation, sdk: string, encoding: string, models: readonly string[]) {
   await node.start();
   const provider = await startProvider(({ model }) => {
     if (model === 'abort') running.child.stdin?.write('abort\n');
     return RESPONSES[model];
   });
   const urls = [`${provider.url}/v1`, `${node.url}/v1/traces`];
-  const running = promisify(execFile)(process.execPath, [application, ...urls, encoding, sdk, ...models]);
+  const running = promisify(execFile)(program, [application, ...urls, encoding, sdk, ...models], {
+    env: { ...process.env, SDK_DIRECTORY: directory },
+  });
   await running.finally(() => provider.close());
   const status = (await node.call('GET', '/v1/status')).json as { reports: { skipped: object; rejected: object } };
   await node.stop();
   return { reports: status.reports, sums: await ownSums(node.environment()) };
 }
 
-it.each<[sdk: string, encoding: string, outcomes: Outcomes, aborts: number]>([
+type Case = [sdk: string, encoding: string, outcomes: Outcomes, aborts: number];
+
+const CASES: Case[] = [
   ['vercel', 'protobuf', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
   ['opentelemetry', 'protobuf', { 'stream-abort': 'ignored' }, 2],
   ['openinference', 'json', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
   ['langfuse', 'json', { 'unknown-tool': 'failure' }, 1],
-])('judges the calls of %s, exported as %s', async (sdk, encoding, outcomes, aborts) => {
+];
+
+async function checkCalls(installation: Installation, [sdk, encoding, outcomes, aborts]: Case): Promise<void> {
   const expected = { ...COMMON, ...outcomes };
   const tagged = SDKS_WITH_METADATA.includes(sdk) ? ['tagged'] : [];
-  const { reports, sums } = await run(sdk, encoding, [...Object.keys(expected), ...tagged]);
+  const { reports, sums } = await run(installation, sdk, encoding, [...Object.keys(expected), ...tagged]);
   const outcomeOf = (model: string): unknown => {
     const sum = Object.entries(sums).find(([key]) => key === `${model}:general`)?.[1];
     if (sum?.requests !== 1) return sum ?? 'ignored';
@@ -81,4 +100,20 @@ it.each<[sdk: string, encoding: string, outcomes: Outcomes, aborts: number]>([
   // The ignored calls did arrive, and were skipped for the right reason.
   expect(reports.skipped).toMatchObject({ caller_failure: 1, client_gone: aborts });
   expect(reports.rejected).toEqual({});
+}
+
+it.each(CASES)('judges the calls of %s, exported as %s', (...values) =>
+  checkCalls({ program: process.execPath }, values),
+);
+
+(hasOpenAi7 ? describe : describe.skip)('with openai 7 and the exporter 0.303', () => {
+  it.each<Case>([
+    ['openinference', 'protobuf', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
+    ['langfuse', 'json', { 'unknown-tool': 'failure' }, 1],
+  ])('judges the calls of %s, exported as %s', (...values) => checkCalls(OPENAI_7, values));
+
+  it("receives no span from OpenTelemetry's own instrumentation", async () => {
+    const { reports, sums } = await run(OPENAI_7, 'opentelemetry', 'protobuf', ['text']);
+    expect([sums, reports.skipped, reports.rejected]).toEqual([{}, {}, {}]);
+  });
 });

@@ -3,19 +3,35 @@
  * Any input on stdin aborts the current call.
  *
  *     node sdk-application.mjs <provider's url> <url of /v1/traces> <protobuf or json> <sdk> <model>...
+ *
+ * If `SDK_DIRECTORY` is set, the libraries come from that installation of .ci/openai-7 instead of the workspace.
  */
 import { createRequire } from 'node:module';
-import { metrics } from '@opentelemetry/api';
-import { OTLPTraceExporter as JsonExporter } from '@opentelemetry/exporter-trace-otlp-http';
-import { OTLPTraceExporter as ProtobufExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 
 // The instrumentations patch `openai` when it is loaded with `require`.
-const require = createRequire(import.meta.url);
+const directory = process.env.SDK_DIRECTORY;
+const require = createRequire(directory ? `${directory}/package.json` : import.meta.url);
+const { metrics, trace } = require('@opentelemetry/api');
+const { OTLPTraceExporter: JsonExporter } = require('@opentelemetry/exporter-trace-otlp-http');
+const { OTLPTraceExporter: ProtobufExporter } = require('@opentelemetry/exporter-trace-otlp-proto');
+
+function startVersion2(exporter) {
+  const { BatchSpanProcessor, NodeTracerProvider } = require('@opentelemetry/sdk-trace-node');
+  const tracing = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
+  tracing.register();
+  return tracing;
+}
+
+function startVersion3(exporter) {
+  const { BatchSpanProcessor, TracerProvider } = createRequire(`${directory}/package.json`)('@opentelemetry/sdk-trace');
+  const tracing = new TracerProvider({ spanProcessors: [new BatchSpanProcessor({ exporter })] });
+  trace.setGlobalTracerProvider(tracing);
+  return tracing;
+}
+
 const [baseURL, url, encoding, sdk, ...models] = process.argv.slice(2);
 const exporter = new (encoding === 'protobuf' ? ProtobufExporter : JsonExporter)({ url, timeoutMillis: 60_000 });
-const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
-provider.register();
+const provider = (directory ? startVersion3 : startVersion2)(exporter);
 
 let controller;
 process.stdin.on('data', () => controller.abort());
