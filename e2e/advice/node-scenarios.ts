@@ -1,5 +1,5 @@
 /** The commands that a node's status advises. Usually, only the node that has the conditions runs. */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
@@ -10,6 +10,7 @@ import { listDue, type Scenario } from './advice-case';
 
 const NODE = 'router-0';
 const OTHERS = ['router-1', 'router-2', 'router-3', 'router-4', 'router-5'];
+const HOOK_FILE = 'secagg_router.py';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
@@ -55,6 +56,17 @@ const checkSourceAfter = (reason: string, attributes: Record<string, string>): S
   needsBuild: true,
   isFix: false,
 });
+
+/** Reports a call like the hook in the node's directory, which is outdated unless it states its version. */
+async function reportThroughHook(fleet: Fleet): Promise<void> {
+  const version = /^HOOK_VERSION = "(.+)"/m.exec(readFileSync(fleet.at(NODE, HOOK_FILE), 'utf8'))?.[1];
+  const report = { cache_hit: true, response_cost_failure_debug_info: false, secagg: { hook_version: version } };
+  await fetch(`${fleet.node(NODE).url}/v1/ingest/litellm`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(report),
+  });
+}
 
 async function discardSignal(fleet: Fleet): Promise<void> {
   await fleet.node(NODE).client.putSignal({
@@ -106,6 +118,20 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
       checkSourceAfter('spans_all_skipped', { 'gen_ai.operation.name': 'invoke_agent' }),
       checkSourceAfter('untested_tracers', {}),
       checkSourceAfter('spans_look_cancelled', { 'gen_ai.response.finish_reasons': '[]' }),
+      {
+        reason: 'hook_outdated',
+        node: NODE,
+        commands: ['litellm init'],
+        cause(fleet) {
+          writeFileSync(fleet.at(NODE, HOOK_FILE), '# An earlier hook.');
+          return reportThroughHook(fleet);
+        },
+        async finish(fleet) {
+          await reportThroughHook(fleet);
+          fleet.clock.advanceTo(Date.now() + HOUR_MS / 4);
+        },
+        isFix: true,
+      },
       {
         reason: 'signal_discarded',
         node: NODE,

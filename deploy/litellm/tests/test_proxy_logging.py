@@ -236,7 +236,7 @@ class ModelGuardrail(CustomGuardrail):
             await asyncio.sleep(0.01)
 
 
-@pytest.mark.parametrize("route", ["chat", "generateContent"])
+@pytest.mark.parametrize("route", ["chat", "Anthropic pass-through"])
 @pytest.mark.parametrize("switch", [None, *SWITCHES])
 def test_call_of_a_guardrail_is_redacted_with_its_request(rig, switch_on, monkeypatch, switch, route):
     guardrail, options = ModelGuardrail(rig), switch_on(**SWITCHES.get(switch, {}))
@@ -264,16 +264,18 @@ JSON_FORMATS = {
 }
 
 
-@pytest.mark.parametrize("stream", [False, True])
-@pytest.mark.parametrize(("path", "model"), [(CHAT, "bridged"), (MESSAGES, "gpt"), (MESSAGES, "large")])
+BRIDGED_CALLS = [(*call, stream) for call in ((CHAT, "bridged"), (MESSAGES, "gpt")) for stream in (False, True)]
+
+
+# If a chat provider streams a refusal, its finish reason on /v1/messages decides the outcome.
+@pytest.mark.parametrize(("path", "model", "stream"), [*BRIDGED_CALLS, (MESSAGES, "large", False)])
 def test_redacted_refusal_succeeds_after_a_translation(rig, switch_on, path, model, stream):
     switch_on(OFF)
     row = report(rig, answer_with(refusal=SECRET), path, model, stream=stream, stop=None, **JSON_FORMATS[path])
     assert (read_stand_in(row), LEAK.findall(rig.node_bytes)) == ("{}", [])
 
 
-@pytest.mark.parametrize("stream", [False, True])
-@pytest.mark.parametrize(("path", "model"), [(CHAT, "bridged"), (MESSAGES, "gpt")])
+@pytest.mark.parametrize(("path", "model", "stream"), BRIDGED_CALLS)
 def test_refusal_of_the_responses_api_succeeds_after_a_translation(rig, path, model, stream):
     row = report(rig, answer_with(refusal=SECRET), path, model, stream=stream, stop=None, **JSON_FORMATS[path])
     # LiteLLM 1.82 logs the refusal itself.
@@ -299,6 +301,13 @@ def test_answer_is_judged_if_another_callback_rewrites_the_log(rig, monkeypatch,
     for name in ("callbacks", "_async_success_callback"):
         monkeypatch.setattr(litellm, name, [logger, *getattr(litellm, name)])
     assert read_stand_in(report(rig, answer_with(text), stream=stream, **JSON_OBJECT)) == expected
+
+
+@pytest.mark.parametrize("script", [answer_with(SECRET), fail_with(500, SECRET)])
+@pytest.mark.parametrize("settings", [{}, OFF])
+def test_report_states_the_version_of_the_hook(rig, switch_on, settings, script):
+    switch_on(settings)
+    assert re.fullmatch(r"\d+\.\d+\.\d+", report(rig, script)["secagg"]["hook_version"])
 
 
 def test_excluded_fields_do_not_change_an_outcome(rig, switch_on):

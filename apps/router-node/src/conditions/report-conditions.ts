@@ -131,6 +131,24 @@ export const unknownOperations = defineCondition<NameCounts>({
   ],
 });
 
+export const hookOutdated = defineCondition<{ release: string }>({
+  reason: 'hook_outdated',
+  summary: "LiteLLM's hook [lacks a fix for counting or privacy](../features/litellm.md#upgrade-the-hook).",
+  severity: 'due',
+  detail: ({ release }) =>
+    `a LiteLLM proxy uses a hook from before Secagg ${release}, which can count calls wrongly and send the text of ` +
+    'redacted calls to the node',
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text:
+        "replace the hook in the directory of each proxy's config.yaml, and restart the proxy; the problem clears " +
+        "10 minutes after the earlier hook's last report",
+      command: ['litellm', 'init', '--force'],
+    },
+  ],
+});
+
 const sumCalls = (calls: NameCounts): number => Object.values(calls).reduce((sum, count) => sum + count, 0);
 
 const REPLACE_TRACER: Remedy = {

@@ -138,7 +138,7 @@ async function checkCells(
   expect(status).toHaveProperty('reports.rejected', {});
   expect(status).toHaveProperty('reports.unknown_finish_reasons', {});
   expect(status).toHaveProperty('reports.unknown_operations', {});
-  expect(JSON.stringify(status?.due)).not.toMatch(/untested_tracers|spans_end_early/);
+  expect(JSON.stringify(status?.due)).not.toMatch(/untested_tracers|spans_end_early|hook_outdated/);
   // The AI SDK's spans omit the status of many errors.
   if (!sources[0].startsWith('ai-')) expect(status).toHaveProperty('reports.unknown_error_types', {});
 }

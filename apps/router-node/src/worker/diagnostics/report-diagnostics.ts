@@ -2,6 +2,7 @@
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { UnknownNames } from '@secagg/gateway-formats/unknown-names';
+import { HookVersions } from './hook-versions';
 import { MisnamedModels } from './name-warnings';
 import { TracerProblems } from './tracer-problems';
 
@@ -9,6 +10,7 @@ export class ReportDiagnostics {
   readonly unknownNames = new UnknownNames();
   readonly misnamed = new MisnamedModels();
   readonly tracers = new TracerProblems();
+  readonly hooks = new HookVersions();
 
   /** Records any report of a call, even a duplicate. */
   addReport(row: ReportedRow, nowMs: number): void {

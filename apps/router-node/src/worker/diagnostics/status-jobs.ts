@@ -58,7 +58,7 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
   const { tables, writer, sample, verified, waitingNames, expired, options, aliases, now } = parts;
   const { observations, claims, discards, periods } = tables;
   const { counts } = writer.rows;
-  const { unknownNames, misnamed, tracers } = writer.rows.diagnostics;
+  const { unknownNames, misnamed, tracers, hooks } = writer.rows.diagnostics;
   // The stored totals count a claim's rows as waiting until they are assigned.
   const totals = observations.counts();
   const unassigned = observations.waiting.countUnassigned(totals.waiting);
@@ -84,6 +84,7 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
     failedWrites: writer.failures.describe(),
     ...waitingNames.describe(),
     notes: [
+      ...hooks.check(now()),
       ...tracers.check(now(), tables.account.state.lastArrivalMs),
       ...notes,
       ...checkStoreLimits(tables.buckets.signed, tables.sample.sampler, options.config),

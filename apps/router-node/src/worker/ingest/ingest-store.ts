@@ -3,7 +3,7 @@ import { type StoreParts } from '../store-parts';
 import { type IngestStore } from './open-batch';
 
 export function createIngestStore({ tables, writer, now }: Pick<StoreParts, 'tables' | 'writer' | 'now'>): IngestStore {
-  const { tracers, unknownNames } = writer.rows.diagnostics;
+  const { tracers, unknownNames, hooks } = writer.rows.diagnostics;
   return {
     acceptRows: (rows) => writer.acceptRows(rows),
     withdraw: (attempts) => writer.withdraw(attempts),
@@ -12,7 +12,10 @@ export function createIngestStore({ tables, writer, now }: Pick<StoreParts, 'tab
       const known = tables.requests.known(names);
       return names.find((name) => known.first([name]) !== undefined);
     },
-    readReport: (report) => tables.pairDraws.read(report),
+    readReport(report) {
+      tables.pairDraws.read(report);
+      if (report.source === 'litellm') hooks.add(report.value, now());
+    },
     countUnknownOperation: (row) => unknownNames.add(row),
     countUnansweredCall: (tracer) => tracers.addUnansweredCall(tracer, now()),
     countSkippedSpans: (reason, spans) => tracers.addSkippedSpans(reason, spans, now()),
