@@ -2,6 +2,8 @@
 import { type Condition, type Declaration, defineCondition } from '@secagg/conditions';
 import { formatNames, type SignalWarning } from '@secagg/schema/internal';
 
+export const WRONG_INPUT = 'the fleet has --input requests, so its rounds cannot use a precomputed signal';
+
 export const signalUnused = defineCondition<string>({
   reason: 'signal_unused',
   summary: 'The node has no fleet, or its rounds cannot use signals.',
@@ -178,6 +180,7 @@ export const REPORTED_CONDITIONS = [
     'note',
     'The guarantee does not cover requests that the router routes by its own results.',
   ),
+  defineReported('signal_period_undeclared', 'note', 'A first signal has no `period_start`, which the next one needs.'),
   defineReported('signal_round_decreased', 'note', '`aggregation_round` decreased, as after a restart.'),
   defineReported('signal_overlaps', 'note', 'A signal overlaps one that a round has used.'),
 ];

@@ -11,10 +11,8 @@ import { type ObservationStore } from '../worker/observation-store';
 import { type ValueLog } from './values';
 import { type SignalSubmission } from '../store/observations/signals/accepted-signals';
 import { toWarning } from '../conditions/reader';
-import { signalRejected, signalRequesterLimit, signalUnused } from '../conditions/signal-conditions';
+import { signalRejected, signalRequesterLimit, signalUnused, WRONG_INPUT } from '../conditions/signal-conditions';
 import { type SignalState } from '../worker/signals/describe-signals';
-
-const WRONG_INPUT = 'the fleet has --input requests, so its rounds cannot use a precomputed signal';
 
 const findPolicy = (config: Node['config'], view: FleetView | undefined): ClusterPolicy | undefined =>
   view?.policy.clusters.find(({ cluster }) => cluster === config.cluster);
@@ -45,12 +43,8 @@ export class SignalService {
     try {
       const submission = await read();
       const { config, fleet } = this.node;
-      if (findPolicy(config, fleet.known?.view)?.layout?.input === 'requests')
-        throw new SecaggError(
-          'policy',
-          `${WRONG_INPUT}; report each request to POST /v1/observations, or ask the fleet's operator for --input signals`,
-        );
-      outcome = await this.observations.putSignal(submission);
+      const layout = findPolicy(config, fleet.known?.view)?.layout;
+      outcome = await this.observations.putSignal({ ...submission, layout });
     } catch (error) {
       if (error instanceof SecaggError) await this.recordRejection(error);
       throw error;

@@ -47,6 +47,14 @@ const MAX_WAITING_REQUESTS = 1e15;
 /** The start of a batch that shares no request with any other signal, whatever their timestamps. */
 const DISJOINT_START_MS = Number.MAX_SAFE_INTEGER;
 
+/** A first signal cannot overlap an earlier one, so the node accepts it without this declaration. */
+const UNDECLARED_PERIOD: SignalWarning = {
+  code: 'signal_period_undeclared',
+  detail: 'the latest signal has no period_start, and the node will reject the next signal that has none',
+  action:
+    'send period_start, or declare signalPeriodsDisjoint (--signal-periods-disjoint) if no request is in two signals',
+};
+
 /**
  * @returns the number of requests that were stored, or `retry` for a repeated signal that is not an error
  * @throws SecaggError `policy` if the signal belongs to another cluster, `duplicate` if it could count a request twice,
@@ -60,12 +68,7 @@ export function acceptSignal(
 ): number | 'retry' {
   const { localSignal } = tables;
   const { records, scope } = localSignal;
-  const {
-    signal,
-    warning,
-    nanWarning,
-    notes: omissions,
-  } = parseLocalSignal(parseBody(submission.body), rules, MAX_LAYOUT_KEYS);
+  const { signal, warning, nanWarning, notes: omissions } = parseSubmission(submission, rules);
   checkCluster(signal, rules, scope.cluster, 'policy');
   const digests = localSignal.accepted.computeDigests(submission, signal);
   addDeclaredMeasures(signal, rules);
@@ -89,6 +92,8 @@ export function acceptSignal(
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
   const notes = [...omissions];
   if (!rules.severalSenders) notes.push(...describeOrder(tables, signal, isDisjoint));
+  if (isDisjoint && startMs === undefined && !rules.signalPeriodsDisjoint && !rules.severalSenders)
+    notes.push(UNDECLARED_PERIOD);
 
   return tables.durably('signal-put', () => {
     if (totals) localSignal.add({ ...totals, startMs: isDisjoint ? DISJOINT_START_MS : startMs, endMs }, nowMs);
@@ -116,9 +121,14 @@ export function acceptSignal(
   });
 }
 
-/** Python writes the undefined mean of an idle or unscored pair as a bare `NaN`. */
-function parseBody(body: Uint8Array): unknown {
-  return parseJson(decodeText(quoteBareNumbers(body)), 'the body', MAX_LAYOUT_KEYS);
+/** @throws SecaggError `malformed`, `invalid` or `too_large` */
+export function parseSubmission(
+  { body }: SignalSubmission,
+  declared: DeclaredMeasures,
+): ReturnType<typeof parseLocalSignal> {
+  // Python writes the undefined mean of an idle or unscored pair as a bare `NaN`.
+  const value = parseJson(decodeText(quoteBareNumbers(body)), 'the body', MAX_LAYOUT_KEYS);
+  return parseLocalSignal(value, declared, MAX_LAYOUT_KEYS);
 }
 
 /** Describes the signs that a single sender repeats requests. */

@@ -1,10 +1,18 @@
 /** The store's service for precomputed signals. */
-import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
+import { SecaggError } from '@secagg/schema';
+import { type SignalLayout, type SignalReport, type SignedLayout } from '@secagg/schema/internal';
 import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
 import { LastResult } from '../last-result';
 import { type StoreParts } from '../store-parts';
-import { acceptSignal } from './accept-signal';
+import { acceptSignal, parseSubmission } from './accept-signal';
 import { describeSignals, type SignalState, type WaitingReport } from './describe-signals';
+import { addMissingDeclarations } from './missing-declarations';
+import { WRONG_INPUT } from '../../conditions/signal-conditions';
+
+interface SignalRequest extends SignalSubmission {
+  /** The layout that the fleet's policy signs, if any. */
+  readonly layout?: Pick<SignedLayout, 'input' | 'measures'> | undefined;
+}
 
 export class SignalJobs {
   private readonly lastReport = new LastResult<WaitingReport>();
@@ -12,10 +20,24 @@ export class SignalJobs {
   constructor(private readonly parts: StoreParts) {}
 
   /** Stores a precomputed signal to use instead of observations. Returns and throws like {@link acceptSignal}. */
-  putSignal(submission: SignalSubmission): Promise<number | 'retry'> {
+  putSignal({ layout, ...submission }: SignalRequest): Promise<number | 'retry'> {
     const { jobs, writer, tables, options, aliases, now } = this.parts;
     const rules = { ...options.config, aliases };
-    return jobs.once('routine', () => writer.failures.track(() => acceptSignal(tables, submission, rules, now())));
+    return jobs.once('routine', () => {
+      try {
+        if (layout?.input === 'requests')
+          throw new SecaggError(
+            'policy',
+            `${WRONG_INPUT}; report each request to POST /v1/observations, or ask the fleet's operator for --input signals`,
+          );
+        return writer.failures.track(() => acceptSignal(tables, submission, rules, now()));
+      } catch (error) {
+        if (!(error instanceof SecaggError)) throw error;
+        const { cluster, isPerRequest } = tables.localSignal.scope;
+        const situation = { declared: rules, cluster, isPerRequest, layout };
+        throw addMissingDeclarations(error, () => parseSubmission(submission, rules).signal, situation);
+      }
+    });
   }
 
   recordRejectedSignal(message: string): Promise<void> {
