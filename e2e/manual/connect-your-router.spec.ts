@@ -29,7 +29,7 @@ const fleet = new Fleet();
 const scratch = join(workspace, 'tmp', `connect-your-router-${process.pid}`);
 beforeAll(async () => {
   mkdirSync(scratch, { recursive: true });
-  await fleet.initialise({ options: '--models gpt-4o --tasks writing' });
+  await fleet.initialise({ options: '--models gpt-4o,large --tasks writing,general' });
   await fleet.startCoordinator();
   await fleet.enrol(['router-0']);
   await fleet.startNode('router-0');

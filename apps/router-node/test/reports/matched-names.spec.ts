@@ -1,6 +1,7 @@
 /** Checks under which signed pair each source's calls count, and that the status agrees. */
 import { type NameReport } from '@secagg/client';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { createPayload, createSpan, wrapSpans } from '../support/named-calls';
@@ -47,6 +48,25 @@ describe.each([
     const { counts } = await (prepare.mock.results.at(-1)!.value as ReturnType<typeof store.service.prepare>);
     return [...counts[0].counts].map(Math.round);
   }
+
+  it.each([
+    ['a listed model', 'gpt-4o', 'gpt-4o', undefined],
+    ['an unlisted label with a listed deployment', 'fast', 'openai/gpt-4o-mini', undefined],
+    ['a listed label with an unlisted deployment', 'gpt-4o', 'openai/o3', 1],
+  ])('states in the response whether a call of %s is unlisted', async (_name, group, model, unlisted) => {
+    const { answer } = await store.report([createPayload(group, model, store.nowMs)]);
+    expect([answer.accepted, answer.unlisted]).toEqual([1, unlisted]);
+  });
+
+  it('repeats the count of unlisted observations for a retry', async () => {
+    const rows = ['gpt-4o', 'o3', 'o3'].map((model) => ({ model, success: true, latency_s: 1 }));
+    const send = async () => {
+      const batch = { contentType: 'application/json', atomic: false, bounds: DEFAULT_BOUNDS, idempotencyKey: 'k' };
+      return (await store.service.accept({ ...batch, body: Buffer.from(JSON.stringify(rows)) })).answer;
+    };
+    const expected = { accepted: 3, skipped: {}, rejected: [], unlisted: 2 };
+    expect([await send(), await send()]).toEqual([expected, expected]);
+  });
 
   it.each([
     ['the deployment', 'gpt-4o', 'openai/gpt-4o-mini', {}],

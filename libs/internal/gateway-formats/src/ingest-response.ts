@@ -13,9 +13,18 @@ export class IngestResponseBuilder {
   private readonly skipped = new Map<string, number>();
   private readonly rejected: IngestAnswer['rejected'] = [];
   private notListed = 0;
+  private unlisted = 0;
   private tasks: TaskCounts | undefined;
   private readonly clipped = new FieldCounts(MAX_KEYS);
   private readonly dropped = new FieldCounts(MAX_KEYS);
+
+  /** @param isUnlisted returns true if the fleet's catalogue lacks the name of a report */
+  constructor(private readonly isUnlisted: (row: ReportedRow) => boolean = () => false) {}
+
+  /** Counts a report with an unlisted name whatever its outcome, so that a retry receives the same count. */
+  checkName(row: IncomingRow): void {
+    if (row.kind === 'observation' && this.isUnlisted(row)) this.unlisted += 1;
+  }
 
   skip(reason: SkipReason, count = 1): void {
     if (count > 0) this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + count);
@@ -33,6 +42,7 @@ export class IngestResponseBuilder {
     const accepted: ReportedRow[] = [];
     rows.forEach(({ row }, i) => {
       const outcome = outcomes[i];
+      this.checkName(row);
       if (outcome !== 'accepted') this.skip(outcome === 'taken' ? 'request_taken' : outcome);
       else {
         this.accepted += 1;
@@ -61,6 +71,7 @@ export class IngestResponseBuilder {
       skipped: Object.fromEntries(this.skipped),
       rejected: this.rejected,
       ...(this.notListed > 0 ? { rejected_not_listed: this.notListed } : {}),
+      ...(this.unlisted > 0 ? { unlisted: this.unlisted } : {}),
       ...(this.tasks ? { tasks: this.tasks.report } : {}),
       ...(hasSome(clipped) ? { clipped } : {}),
       ...(hasSome(dropped) ? { dropped } : {}),

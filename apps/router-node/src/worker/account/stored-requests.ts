@@ -36,10 +36,7 @@ export class StoredRequests {
   private readonly claimed = new Map<string, LastResult<Arrivals[]>>();
 
   constructor(
-    private readonly tables: Pick<
-      ObservationTables,
-      'observations' | 'localSignal' | 'buckets' | 'catalogue' | 'claims'
-    >,
+    private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'buckets' | 'claims'>,
     private readonly names: WaitingNames,
   ) {}
 
@@ -81,15 +78,8 @@ export class StoredRequests {
   divide(counts: Iterable<KeyCount>): Record<'listed' | 'unlisted', number> {
     const sums = { listed: 0, unlisted: 0 };
     for (const [key, requests] of counts)
-      if (!isWatchKey(key)) sums[this.isListed(key) ? 'listed' : 'unlisted'] += requests;
+      if (!isWatchKey(key)) sums[this.names.isListed(key) ? 'listed' : 'unlisted'] += requests;
     return sums;
-  }
-
-  /** Every key counts as listed until the node knows the fleet's models. */
-  private isListed(key: string): boolean {
-    const { buckets, catalogue } = this.tables;
-    if (buckets.signed) return !buckets.isUnlisted(key);
-    return (!catalogue.isKnown && !this.names.planned) || this.names.isInCatalogue(key);
   }
 
   /** With signed pairs, the result is cached for as long as `rows` is, because a store can have many unlisted names. */
@@ -97,7 +87,7 @@ export class StoredRequests {
     const { signed } = this.tables.buckets;
     const cached = this.summaries.get(rows);
     if (signed && cached?.signed === signed) return cached;
-    const listedKeys = [...rows].filter(([key]) => !isWatchKey(key) && this.isListed(key));
+    const listedKeys = [...rows].filter(([key]) => !isWatchKey(key) && this.names.isListed(key));
     const summary = { ...this.divide(rows), listedKeys, models: this.sumByModel(rows) };
     this.summaries.set(rows, { ...summary, signed });
     return summary;

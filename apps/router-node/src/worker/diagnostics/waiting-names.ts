@@ -11,11 +11,12 @@
  * A method with `Catalogue` in its name skips the first source.
  */
 import { type Aliases, createAliases, MAX_RULES, parseAliases } from '@secagg/gateway-formats/aliases';
+import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { decodeText, parseJson, type Step } from '@secagg/host';
-import { compareKeys, withoutNulls } from '@secagg/schema';
+import { compareKeys, joinKey, withoutNulls } from '@secagg/schema';
 import { listSignedKeys } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type ServedCount } from '../../store/observations/rows/served-keys';
+import { readServedColumns, type ServedCount } from '../../store/observations/rows/served-keys';
 import { type NearMatch } from '../../conditions/name-conditions';
 import { LastResult } from '../last-result';
 import { type NameCounts, type StoreStatus } from '../messages';
@@ -61,6 +62,19 @@ export class WaitingNames {
     const { catalogue } = this.tables;
     if (catalogue.isKnown) return catalogue.lists(key);
     return this.planned?.has(key) ?? false;
+  }
+
+  /** Returns true if the fleet lists the key. Every key counts as listed until the node knows the fleet's models. */
+  isListed(key: string): boolean {
+    const { buckets, catalogue } = this.tables;
+    if (this.signedPairs) return !buckets.isUnlisted(key);
+    return (!catalogue.isKnown && !this.planned) || this.isInCatalogue(key);
+  }
+
+  /** Returns true if the fleet does not list the name under which a round would count this report. */
+  isUnlistedReport(row: ReportedRow): boolean {
+    const servedKey = this.signedPairs && readServedColumns(row).servedKey;
+    return !this.isListed(servedKey ?? joinKey(row.observation.model, row.observation.task));
   }
 
   /** Returns the part of the store's status that concerns names. */

@@ -52,6 +52,7 @@ export class AtomicBatches {
     private readonly writer: Pick<ReportWriter, 'write'>,
     private readonly now: () => number,
     private readonly aliases?: Aliases,
+    private readonly isUnlisted?: (row: ReportedRow) => boolean,
   ) {}
 
   /**
@@ -85,7 +86,7 @@ export class AtomicBatches {
     const defaultTask = this.tables.buckets.signed && GENERAL_TASK;
     const parsed = parseBatch(contentType, body, this.aliases, defaultTask);
     if (atomic) checkWholeBatch(parsed.length, () => requireAllValid(parsed));
-    const response = new IngestResponseBuilder();
+    const response = new IngestResponseBuilder(this.isUnlisted);
     const validRows: ReportedRow[] = [];
     for (const [index, report] of parsed.entries()) {
       if ('observation' in report) validRows.push(toIncomingRow(report.observation));
@@ -116,6 +117,7 @@ function repeatResponse(
   earlier: Accepted,
   bounds: RawBatch['bounds'],
 ): StoredBatch {
+  for (const row of validRows) response.checkName(row);
   response.accepted = earlier.accepted;
   response.skip('unlisted', earlier.unlisted);
   response.skip('duplicate', validRows.length - earlier.accepted - earlier.unlisted);

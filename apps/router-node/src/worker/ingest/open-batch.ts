@@ -11,6 +11,7 @@ import {
   type CallAttempt,
   type IncomingRow,
   MAX_BATCH,
+  type ReportedRow,
   type Row,
   type RowOutcome,
   type SkippedRow,
@@ -30,6 +31,8 @@ type Mapper = (value: unknown) => Row | readonly Row[];
 
 export interface IngestStore {
   acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]>;
+  /** Returns true if the fleet's catalogue lacks the name of a report. */
+  readonly isUnlisted?: (row: ReportedRow) => boolean;
   /** Keeps the earlier failures of these calls out of rounds. */
   withdraw?(attempts: readonly CallAttempt[]): Promise<void>;
   /** Connects the children of these spans to their parents, and skips the parents that these spans override. */
@@ -93,7 +96,7 @@ const ROWS_PER_COMMIT = 1000;
  * effect only when the body is complete, or in batches of `MAX_BATCH` if there are more, so that memory is bounded.
  */
 export class IngestSession {
-  private readonly answer = new IngestResponseBuilder();
+  private readonly answer = new IngestResponseBuilder((row) => this.store.isUnlisted?.(row) ?? false);
   readonly settled: SettledRow<ByFeature>[] = [];
   private pending: { readonly row: IncomingRow; readonly note: ByFeature | undefined }[] = [];
   /** The skipped rows on which a feature has a note. */

@@ -1,6 +1,7 @@
 /** The store's service for reports: observations, LiteLLM's logs, spans and scores. */
 import { isEmpty } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
+import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { isSignedTask } from '../../store/observations/claims/periods';
 import { type BatchOutcome, type IngestProgress, type IngestState, type IngestStep, type RawBatch } from '../messages';
 import { type StoreParts } from '../store-parts';
@@ -16,14 +17,15 @@ export class ReportJobs {
   constructor(private readonly parts: StoreParts) {
     const { options, tables, aliases, writer, waitingNames } = parts;
     const batchAliases = isEmpty(options.aliases) ? undefined : aliases;
-    this.atomicBatches = new AtomicBatches(tables, writer, () => tables.periods.stamp(), batchAliases);
+    const isUnlisted = (row: ReportedRow): boolean => waitingNames.isUnlistedReport(row);
+    this.atomicBatches = new AtomicBatches(tables, writer, () => tables.periods.stamp(), batchAliases, isUnlisted);
     const names = createNames(
       aliases,
       options.config,
       (key) => isSignedTask(tables.periods.terms ?? tables.buckets.signed, key) ?? waitingNames.isInCatalogue(key),
     );
     const settings = { ...options.config, hasOwnTag: new CallTags(options.identity.secretKey).isTagged };
-    this.openBatches = new OpenBatches(settings, names, createIngestStore(parts), tables.features);
+    this.openBatches = new OpenBatches(settings, names, { ...createIngestStore(parts), isUnlisted }, tables.features);
   }
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `AtomicBatches.accept`. */
