@@ -104,6 +104,7 @@ async function open({ config, logger: log, tasks, start, ownsProcess }: ServiceC
 
   const operations = createOperations({ id, secretKey }, store, cohorts, metrics, logins, tasks);
   const { api, monitors } = httpServers(operations, config, {
+    service: 'parent',
     logins,
     isPrivate: logins !== undefined,
     closing: new AbortController(),

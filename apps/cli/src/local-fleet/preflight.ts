@@ -1,7 +1,7 @@
 /** The checks that run before a local fleet writes a file or starts a process. */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { exitCodes, HostFault } from '@secagg/host';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { isLocked } from '../base/files';
@@ -16,21 +16,23 @@ export async function checkCanStart(directory: FleetDirectory, { coordinator, no
   if (existsSync(lock) && isLocked(lock)) throw new HostFault(exitCodes.inUse, describeRunningFleet(directory));
   const alternative = directory.isInitialised() ? 'create another fleet with --dir and' : 'select other ports with';
   for (const { id, port } of [coordinator, ...nodes])
-    if (await isPortInUse(port))
+    if ((await probePort(port)) === undefined)
       throw new HostFault(
         exitCodes.inUse,
         `port ${port} for ${id} is in use; free it, or ${alternative} --coordinator http://127.0.0.1:PORT`,
       );
 }
 
-async function isPortInUse(port: number): Promise<boolean> {
+/** Returns the port if it is free on 127.0.0.1, and undefined if it is in use. Pass 0 to find any free port. */
+export async function probePort(port: number): Promise<number | undefined> {
   const server = createServer((socket) => socket.destroy());
   try {
     await once(server.listen(port, '127.0.0.1'), 'listening');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return true;
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return undefined;
     throw error;
   }
+  const address = server.address() as AddressInfo;
   await once(server.close(), 'close');
-  return false;
+  return address.port;
 }

@@ -15,6 +15,7 @@ import { joinOnce } from '../joining/join';
 import { getConfigPath, readNodeSettings } from '../node/node-directory';
 import { CommandError, type Output } from '../base/output';
 import { withCoordinator } from '../requests/clients';
+import { chooseMonitor } from './monitor';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout, type LocalParty } from './options';
 import { describeRunningFleet } from './preflight';
 import { hasDeclarations } from './signal-options';
@@ -32,7 +33,7 @@ export async function runLocalFleet(
   directory: FleetDirectory,
   layout: LocalLayout,
   output: Output,
-  onStarted: () => Promise<void>,
+  onStarted: (metricsUrl: string) => Promise<void>,
 ): Promise<void> {
   for (const name of ['nodes', 'logs']) makeDirectory(directory.at(name));
   const run = async (): Promise<void> => {
@@ -60,14 +61,16 @@ export async function runLocalFleet(
   });
 }
 
+/** @returns the URL of the coordinator's metrics */
 async function startServices(
   directory: FleetDirectory,
   { coordinator, nodes, declarations }: LocalLayout,
   supervisor: Supervisor,
-): Promise<void> {
+): Promise<string> {
   const url = formatLocalUrl(coordinator);
   const config = resolvePath(directory.at('parties', 'coordinator', 'coordinator.json'));
-  await supervisor.start(coordinator.id, 'coordinator', config);
+  const { metricsUrl, variables } = await chooseMonitor(config, coordinator);
+  await supervisor.start(coordinator.id, 'coordinator', config, variables);
   for (const node of nodes) await joinIfNeeded(directory, url, node, declarations);
   // Admit the nodes first, so that they need not poll for their certificates. The next pass repeats any warning.
   await withCoordinator(url, { directory }, (client) =>
@@ -76,6 +79,7 @@ async function startServices(
   await Promise.all(
     nodes.map(({ id }) => supervisor.start(id, 'router-node', getConfigPath(directory.at('nodes', id)))),
   );
+  return metricsUrl;
 }
 
 /** Joins a new node, and repeats `join` for a node whose declarations change. */

@@ -18,6 +18,7 @@ const EXAMPLE = { models: 'large,reasoning,small', nodes: 6 };
 export async function formatLocalFleet(
   directory: FleetDirectory,
   layout: LocalLayout,
+  metrics: string,
   { json, isReadable }: { readonly json?: true; readonly isReadable: boolean },
 ): Promise<string> {
   const coordinator = formatLocalUrl(layout.coordinator);
@@ -29,7 +30,7 @@ export async function formatLocalFleet(
   const dashboard = isReadable
     ? await createLoginLink(coordinator, findOperatorDirectory('operator', directory))
     : `${coordinator}/dashboard/`;
-  if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, logs, next });
+  if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, metrics, logs, next });
   const indent = (line: string): string => `  ${line}`;
   // Invented traffic would distort the signals of the router whose hash the user has declared.
   const steps = layout.declarations?.signalClusterHash
@@ -47,10 +48,19 @@ export async function formatLocalFleet(
     `Dashboard (a login link works once, for a minute; \`${formatCommand(directory, 'login link')}\` prints a new one):`,
     indent(dashboard),
     '',
+    "The coordinator's metrics, such as its count of failures:",
+    indent(formatScrape(metrics)),
+    '',
     ...steps,
     '',
     'Press Ctrl-C to stop the fleet.',
   ].join('\n');
+}
+
+function formatScrape(url: string): string {
+  // In Windows PowerShell, `curl` is an alias of another command.
+  const [curl, grep] = process.platform === 'win32' ? ['curl.exe', 'findstr'] : ['curl', 'grep'];
+  return `${curl} -sS ${shellQuote(url)} | ${grep} secure_agg_failures_total`;
 }
 
 function describeLimit(directory: FleetDirectory): string {

@@ -9,6 +9,8 @@ import { type ProgramName, SERVE_FOR_PARENT, STOP_MESSAGE } from '../base/execut
 
 const RESTART_DELAY_MS = 1000;
 
+type Variables = Readonly<Record<string, string>>;
+
 export class Supervisor {
   private readonly children = new Set<ChildProcess>();
   private isStopping = false;
@@ -24,10 +26,10 @@ export class Supervisor {
    * Resolves once the service is listening. From then on, the service is restarted whenever it exits.
    * @throws CommandError if the service exits before it listens
    */
-  async start(id: string, program: ProgramName, config: string): Promise<void> {
+  async start(id: string, program: ProgramName, config: string, variables: Variables = {}): Promise<void> {
     if (this.isStopping) throw new CommandError('the fleet is stopping');
     const logFile = join(this.logDirectory, `${id}.log`);
-    const child = spawnService(program, config, logFile);
+    const child = spawnService(program, { ...variables, SECAGG_CONFIG: config }, logFile);
     this.children.add(child);
     await new Promise<void>((resolve, reject) => {
       let hasListened = false;
@@ -43,7 +45,7 @@ export class Supervisor {
         else if (!this.isStopping) {
           this.warn(`${event}, and is restarting; see ${logFile}`);
           pause(RESTART_DELAY_MS)
-            .then(() => this.start(id, program, config))
+            .then(() => this.start(id, program, config, variables))
             .catch(this.onFailure);
         }
       });
@@ -59,13 +61,13 @@ export class Supervisor {
   }
 }
 
-function spawnService(program: ProgramName, config: string, logFile: string): ChildProcess {
+function spawnService(program: ProgramName, variables: Variables, logFile: string): ChildProcess {
   // A variable such as SECAGG_PORT would override the configuration of every service.
   const inherited = Object.entries(process.env).filter(([name]) => !/^SECAGG_(?!LOG_LEVEL$)/.test(name));
   const log = openSync(logFile, 'a', 0o600);
   try {
     return fork(process.argv[1], [SERVE_FOR_PARENT, program], {
-      env: { ...Object.fromEntries(inherited), SECAGG_CONFIG: config, SECAGG_LOCAL_FLEET: 'true' },
+      env: { ...Object.fromEntries(inherited), ...variables, SECAGG_LOCAL_FLEET: 'true' },
       stdio: ['ignore', log, log, 'ipc'],
       // Ctrl-C must reach only the supervisor, which could otherwise mistake an exit for a crash.
       detached: true,

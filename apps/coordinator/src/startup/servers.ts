@@ -54,13 +54,14 @@ export function createServers(
     },
     reload: configuration.reread,
     logins,
-    access: new ReadAccess(runtime, logins, presence.contacts.clocks),
+    access: new ReadAccess(runtime, logins, presence.contacts.clocks, config),
     replayCutoff: createReplayCutoff(shared),
     page: new URL('./dashboard/', import.meta.url),
   };
   const isOnRoster = (party: string): boolean => runtime.journal.state.view.certificates.has(party as PartyId);
   const authenticationLog = new AuthenticationLog(logger, isOnRoster);
   const servers = httpServers(createOperations(runtime, parts), config, {
+    service: 'coordinator',
     // A request sees the latest state, and is answered only once the state that it has read is durable.
     fresh: () => runtime.journal.fresh(),
     reading: () => runtime.journal.reading(),

@@ -23,6 +23,7 @@ export function createServers(router: RouterParts, monitoring: Monitoring, { lis
   const page = new URL('./dashboard/', import.meta.url);
   const operations = createOperations(monitoring.statusSources, { logins, page }, monitoring.refreshGauges);
   return httpServers(operations, config, {
+    service: 'router-node',
     logins,
     isPrivate: logins !== undefined,
     closing: new AbortController(),

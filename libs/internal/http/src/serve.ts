@@ -17,6 +17,8 @@ import { acceptedType, bodyStream, discardRest, readBody } from './request-body'
 import { sendReply } from './send-reply';
 
 export interface ServeOptions {
+  /** Names the server in the response to an unknown path, such as `this Secagg coordinator`. */
+  readonly name?: string;
   /** Brings the service's state up to date. */
   fresh?(): Promise<void>;
   /**
@@ -68,7 +70,10 @@ export function createListener(operations: readonly Operation[], shared: Shared)
     });
   }
   router.use((request, response) => {
-    const nothing = new SecaggError('not_found', 'no resource exists at this path');
+    const nothing = new SecaggError(
+      'not_found',
+      `${shared.name ?? 'this service'} has no resource at this path; check the path and the port`,
+    );
     return sendReply(response, rejectRequest(shared, nothing, { method: request.method.toLowerCase() }), shared);
   });
   // Four parameters make this the handler for Express's own errors, such as an undecodable path.

@@ -33,6 +33,8 @@ interface ServerSetOptions
   extends
     Pick<Access, 'logins' | 'isPrivate'>,
     Pick<HttpServerOptions, 'fresh' | 'reading' | 'now' | 'largestBodyBytes'> {
+  /** Names the service in the response to an unknown path. */
+  readonly service: 'coordinator' | 'router-node' | 'parent';
   /** Aborted when the servers close, which ends all long polls. */
   readonly closing: AbortController;
   /** How long shutdown waits for requests in progress. */
@@ -65,7 +67,7 @@ export interface HttpServers {
 export function httpServers(
   operations: readonly Operation[],
   config: Settings,
-  { logins, isPrivate, closing, graceMs, log, metrics, onRejected, ...rest }: ServerSetOptions,
+  { service, logins, isPrivate, closing, graceMs, log, metrics, onRejected, ...rest }: ServerSetOptions,
 ): HttpServers {
   metrics.operationsKnown(operations.filter(({ waits }) => waits === undefined).map(({ id }) => id));
   const options = {
@@ -88,7 +90,8 @@ export function httpServers(
   // Every request in progress may add a listener to this signal.
   setMaxListeners(0, closing.signal);
   const serving = (served: readonly Operation[], access: Access, where: Where): ServerPart => {
-    const server = createHttpServer(served, { ...options, access });
+    const name = `this Secagg ${service}${access.isMonitor ? "'s monitor port" : ''}`;
+    const server = createHttpServer(served, { ...options, name, access });
     let address: Address | undefined;
     return {
       start: async () => {

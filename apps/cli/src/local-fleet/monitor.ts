@@ -1,0 +1,35 @@
+/** Chooses where a local fleet's coordinator serves its metrics, because its main port requires a login for them. */
+import { isIPv6 } from 'node:net';
+import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
+import { type CoordinatorConfiguration } from '../base/configuration-types';
+import { readJson } from '../base/files';
+import { formatLocalUrl, type LocalParty } from './options';
+import { probePort } from './preflight';
+
+/** The port that the production recipes use. */
+const DEFAULT_PORT = 9400;
+const LOOPBACK = '127.0.0.1';
+
+export interface Monitor {
+  readonly metricsUrl: string;
+  /** The variables that make the coordinator listen there. */
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/**
+ * Retains a port that the coordinator's configuration sets. Otherwise, a fleet on the default ports uses 9400 if it is
+ * free, and the operating system chooses the port in every other case.
+ */
+export async function chooseMonitor(configFile: string, coordinator: LocalParty): Promise<Monitor> {
+  const { monitorPort, monitorHost = '::' } = readJson(configFile) as CoordinatorConfiguration;
+  if (monitorPort) {
+    const host = ['::', '0.0.0.0'].includes(monitorHost) ? LOOPBACK : monitorHost;
+    return { metricsUrl: `http://${isIPv6(host) ? `[${host}]` : host}:${monitorPort}/metrics`, variables: {} };
+  }
+  const hasDefaultPorts = formatLocalUrl(coordinator) === LOCAL_DEFAULTS.coordinator;
+  const port = (hasDefaultPorts ? await probePort(DEFAULT_PORT) : undefined) ?? (await probePort(0));
+  return {
+    metricsUrl: `http://${LOOPBACK}:${port}/metrics`,
+    variables: { SECAGG_MONITOR_HOST: LOOPBACK, SECAGG_MONITOR_PORT: String(port) },
+  };
+}
