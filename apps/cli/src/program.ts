@@ -14,7 +14,7 @@ import { epochCommand } from './commands/epoch';
 import { evidenceCommand } from './commands/evidence';
 import { fleetCommand } from './commands/fleet';
 import { identityCommand } from './commands/identity';
-import { joinCommand } from './commands/join';
+import { joinCommand, rejectJoinWithoutUrl } from './commands/join';
 import { litellmCommand } from './commands/litellm';
 import { loginCommand } from './commands/login';
 import { namesCommand } from './commands/names';
@@ -105,6 +105,7 @@ export async function runCli(args: readonly string[], terminal: Output, selectio
   try {
     rejectLongDashes(ownArgs);
     const line = CommandLine.parse(program, args);
+    if (line) rejectJoinWithoutUrl(line);
     if (line) ({ target, listWarnings } = bindTarget(line, output, selection));
     await program.parseAsync([...args], { from: 'user' });
     return 0;

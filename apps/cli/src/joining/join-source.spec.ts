@@ -18,6 +18,15 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
+it.each(['@berlin.txt', '@berlin.txt --start', '-', '@berlin.txt https://secagg.example'])(
+  'reports the missing URL of join %s',
+  async (words) =>
+    expect(await secagg('join', ...words.split(' '))).toMatchObject({
+      status: 2,
+      err: expect.stringContaining("the coordinator's URL is missing"),
+    }),
+);
+
 describe('after a node has joined from its own file, and the file was deleted', () => {
   it.each(['berlin', STANDALONE_DIRECTORY])('finds the node in the directory %s', async (name) => {
     writeNodeSettings(resolve(name), { id: 'berlin' });

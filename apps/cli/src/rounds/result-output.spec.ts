@@ -28,25 +28,54 @@ const createResult = (errors: Partial<RewardSignal> = {}): PublishedSignal => ({
 });
 
 it.each([
-  [false, '100,000 for a new node'],
-  [true, "A node's own settings can lower that limit."],
-])("describes a node's own limit if quotas are %s", (quotas, text) => {
-  const fields = buildSignedFields(createSignedLayout({ pairs: { models: ['m'], maxRequests: 2500, quotas } }));
-  const layout = { fields, max_requests_per_router: 2500, max_requests_per_pair: 2500 };
-  expect(formatResultTable(serveSignal(createResult()), layout)).toContain(text);
+  ['requests', 2500, '2,500 requests per pair and round, or fewer with its own settings, so'],
+  ['signals', 2500, '2,500 requests per pair and round, so'],
+  ['requests', 100_000, undefined],
+  ['signals', 5000, undefined],
+] as const)('mentions the limit only if 4,800 %s can have reached %i', (input, limit, text) => {
+  const fields = buildSignedFields(createSignedLayout({ input, pairs: { models: ['m'], maxRequests: limit } }));
+  const layout = { input, fields, max_requests_per_router: limit, max_requests_per_pair: limit };
+  const table = formatResultTable(serveSignal(createResult()), layout);
+  expect(/counts at most (.* so) /.exec(table)?.[1]).toBe(text);
 });
+
+it("mentions the limit if a local node's own can have been reached", () => {
+  const result = createResult();
+  result.signal.reward_signals['m:chat'] = { ...ENTRY, total_samples: 60_000 };
+  const layout = { fields: defaultFields(), max_requests_per_router: 100_000 };
+  expect(formatResultTable(serveSignal(result), layout)).toContain('or fewer with its own settings');
+});
+
+describe('when a pair of the task general is withheld', () => {
+  const withheld = [{ key: 'm:general', reason: 'no_samples' } as const];
+
+  it('does not mention that pair if the routers use other tasks', () =>
+    expect(formatTable({ ...createResult(), withheld })).not.toMatch(/withheld|--rounds/));
+
+  it('mentions that pair if the catalogue has no other task', () => {
+    const { signal, ...rest } = createResult();
+    const result = { ...rest, signal: { ...signal, reward_signals: {} }, details: {}, withheld };
+    expect(formatTable(result)).toContain('1 model–task pair is withheld');
+  });
+});
+
+it('does not suggest pooling after the first round', () => {
+  const result = createResult();
+  expect(formatTable({ ...result, signal: { ...result.signal, aggregation_round: 1 } })).not.toContain('--rounds');
+});
+
+it('does not explain a cost that the table withholds', () =>
+  expect(formatTable(createResult({ cost_efficiency: 3 }))).not.toContain('Cost is'));
 
 it('shows all four measures with their units and errors', () => {
   expect(formatTable(createResult()).split('\n')).toEqual([
     'Round 2, verified: 6 routers, epsilon 0.43',
     'model:task  requests  success %  quality     mean latency s  USD/1M tokens',
     'm:chat      4800 ±62  90.0 ±1.2  0.80 ±0.04  4.5 ±0.6        12.0 ±0.4',
-    'Margins and ranges are 95% intervals.',
-    'Each router counts at most 10,000 requests per round, so counts can be lower than the traffic.',
-    'Values describe the counted requests, so busy routers and busy hours can weigh less than in the traffic.',
-    'Cost is a mean over requests, not the bill divided by the tokens.',
+    'Add --rounds 28 to `round result` to pool recent rounds, which withholds fewer values and costs no budget.',
     '1 model–task pair is withheld: too few requests.',
-    'Add --rounds 28 to pool recent rounds, which withholds fewer values and costs no budget.',
+    'Margins and ranges are 95% intervals.',
+    'Cost is a mean over requests, not the bill divided by the tokens.',
   ]);
 });
 
@@ -81,7 +110,11 @@ it('omits a pair whose success rate is mostly noise', () => {
     formatTable(createResult({ success_rate: 0.3 }))
       .split('\n')
       .slice(1),
-  ).toEqual(['2 model–task pairs are withheld: too few requests.', expect.stringContaining('--rounds 28')]);
+  ).toEqual([
+    "Only the catalogue's models count: idle, m. `secagg names` shows the names that a node has received.",
+    expect.stringContaining('--rounds 28'),
+    '2 model–task pairs are withheld: too few requests.',
+  ]);
 });
 
 describe('with two pooled rounds of histograms', () => {
@@ -103,7 +136,7 @@ describe('with two pooled rounds of histograms', () => {
     ['the pooled rounds', /^2 rounds from 2 to 3, verified/],
     ['the skipped round', /not pooled.*: 1\./],
     ['the limit per pair', /at most 2,500 requests per pair and round/],
-    ["the nodes' own limit", /100,000 for a new node, or 10,000 in a local fleet/],
+    ["the nodes' own limit", /or fewer with its own settings/],
     ['the median first', /median s +p95 s +mean latency s/],
     ["a busy pair's intervals", /busy:t .* 4 \(3.6–4.4\) +4 \(2.8–5.7\) +4.00 ±0.09/],
     ["a small pair's lower bounds", /small:t .* 4 \(2.8–5.7\) +at least 2.8 +at least 3.2/],

@@ -82,6 +82,6 @@ function formatResults(
   );
   return new CommandResult(
     { ...json, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
-    hasTable ? [formatResultTable(served, latest.layout), ...notes, ...latencyNotes].join('\n') : undefined,
+    hasTable ? [formatResultTable(served, latest.layout, latencyNotes), ...notes].join('\n') : undefined,
   );
 }

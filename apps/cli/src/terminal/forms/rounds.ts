@@ -1,5 +1,7 @@
 /** The terminal forms of the commands that run and verify rounds. */
 import { clusterName } from '../../fleet-directory/fleet-lookup';
+import { getExecutable } from '../../base/own-command';
+import { formatLocalUrl, isLocalFleet, planLayout } from '../../local-fleet/options';
 import { type RoundProgress, type StartedRound } from '../../rounds/round-progress';
 import { type ShownResult } from '../../rounds/show-result';
 import { type VerifiedDecision } from '../../verification/decision';
@@ -47,15 +49,22 @@ function listEvidence(invocation: Invocation): Step {
 const isEmpty = ({ vector, signal }: ShownResult): boolean =>
   vector === undefined && Object.keys(signal.reward_signals).length === 0;
 
+/** Only a local fleet's directory knows the address of a node. */
+function checkNames({ target: { fleet }, args }: Invocation): Step {
+  const purpose =
+    'report more traffic, because each request counts in only one round. If you already have, check the names';
+  if (args[0] !== undefined || !isLocalFleet(fleet)) return [`${purpose} with \`secagg names\` on a node's machine`];
+  const [node] = planLayout(fleet.record().init_options).nodes;
+  return [purpose, `${getExecutable()} names ${formatLocalUrl(node)}`];
+}
+
 /** A vector round has no table, so it shows its fields. */
 const verified: TerminalForm<ShownResult> = (result, invocation) => ({
   ...(result.vector !== undefined && {
     title: `Round ${result.signal.aggregation_round}, verified:`,
     fields: hide<ShownResult>('signal', 'details', 'withheld'),
   }),
-  next: isEmpty(result)
-    ? ['report more traffic before the next round, because each request counts in only one round']
-    : auditRound(result, invocation),
+  next: isEmpty(result) ? checkNames(invocation) : auditRound(result, invocation),
 });
 
 export const ROUND_FORMS = {

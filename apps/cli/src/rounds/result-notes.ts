@@ -1,0 +1,121 @@
+/** Selects the notes below the table of a result. Each explains something that the table shows or lacks. */
+import { type PublishedSignal } from '@secagg/client';
+import { type RoundLayout, type Withheld } from '@secagg/schema';
+import {
+  COST_NOTE,
+  describeClosedPairs,
+  type DisplayedQuantity,
+  type DisplayedValue,
+  explainLimits,
+  formatShortList,
+  GENERAL_TASK,
+  LOWER_BOUND_NOTE,
+  SPEED_NOTE,
+  splitKey,
+} from '@secagg/schema/internal';
+import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
+import { type ResultColumn } from './result-columns';
+
+export type Layout = Pick<RoundLayout, 'fields' | 'input' | 'max_requests_per_router' | 'max_requests_per_pair'>;
+
+interface Table {
+  readonly columns: readonly ResultColumn[];
+  /** The cells of each row. A cell is undefined if the table shows a dash. */
+  readonly cells: readonly (readonly (DisplayedValue | undefined)[])[];
+}
+
+/** This is one week at the default interval. */
+const SUGGESTED_ROUNDS = 28;
+const MAX_MODELS_SHOWN = 20;
+
+const isGeneral = (key: string): boolean => splitKey(key).task === GENERAL_TASK;
+const lacksRequests = ({ reason }: Withheld): boolean => reason === 'noise' || reason === 'no_samples';
+const listKeys = ({ signal, withheld }: PublishedSignal): string[] => [
+  ...new Set([...Object.keys(signal.reward_signals), ...withheld.map(({ key }) => key)]),
+];
+
+/** Returns the notes, starting with those that have a remedy. */
+export function listResultNotes(served: PublishedSignal, layout: Layout, table: Table): string[] {
+  const withheld = omitUnusedGeneral(served);
+  const skipped = (served.pooled?.skipped ?? []).map(({ round }) => round);
+  const closed = describeClosedPairs(served);
+  return [
+    ...(table.cells.length === 0 ? describeCatalogue(served) : []),
+    ...suggestPooling(served, withheld),
+    ...describeWithheldPairs(withheld),
+    ...(closed ? [closed] : []),
+    ...(skipped.length > 0
+      ? [`Rounds not pooled because of other settings or robust groups: ${skipped.join(', ')}.`]
+      : []),
+    ...(table.cells.length > 0 ? explainCells(served, layout, table) : []),
+  ];
+}
+
+/** Every signed catalogue has the task `general`, even if its operator listed only other tasks and no router uses it. */
+function omitUnusedGeneral(served: PublishedSignal): readonly Withheld[] {
+  const isUsed = Object.keys(served.signal.reward_signals).some(isGeneral) || listKeys(served).every(isGeneral);
+  return served.withheld.filter((entry) => isUsed || !isGeneral(entry.key) || !lacksRequests(entry));
+}
+
+/** A result cannot distinguish a lack of traffic from traffic under other names. */
+function describeCatalogue(served: PublishedSignal): string[] {
+  const models = [...new Set(listKeys(served).map((key) => splitKey(key).model))].sort();
+  if (models.length === 0) return [];
+  return [
+    `Only the catalogue's models count: ${formatShortList(models, MAX_MODELS_SHOWN)}. ` +
+      '`secagg names` shows the names that a node has received.',
+  ];
+}
+
+function suggestPooling({ pooled, signal }: PublishedSignal, withheld: readonly Withheld[]): string[] {
+  if (pooled || signal.aggregation_round === 1 || !withheld.some(lacksRequests)) return [];
+  return [
+    `Add --rounds ${SUGGESTED_ROUNDS} to \`round result\` to pool recent rounds, which withholds fewer values and costs no budget.`,
+  ];
+}
+
+function describeWithheldPairs(withheld: readonly Withheld[]): string[] {
+  const counts = new Map<string, number>();
+  for (const entry of withheld) {
+    const cause = lacksRequests(entry) ? 'too few requests' : entry.reason;
+    if (entry.measure === undefined && entry.reason !== 'few_routers') counts.set(cause, (counts.get(cause) ?? 0) + 1);
+  }
+  return [...counts].map(
+    ([cause, count]) => `${count} model–task ${count === 1 ? 'pair is' : 'pairs are'} withheld: ${cause}.`,
+  );
+}
+
+function explainCells(served: PublishedSignal, layout: Layout, { columns, cells }: Table): string[] {
+  const listCells = (...quantities: DisplayedQuantity[]): DisplayedValue[] =>
+    cells.flatMap((row) => row.flatMap((cell, c) => (cell && quantities.includes(columns[c].quantity) ? [cell] : [])));
+  const hasLatency = listCells('avg_latency', 'latency_p50', 'latency_p95').length > 0;
+  const dash = cells.flat().includes(undefined) ? ' A dash indicates a value that is withheld or not collected.' : '';
+  const limited = columns.filter((_, c) => cells.some((row) => row[c]?.unlimited));
+  return [
+    `Margins and ranges are 95% intervals.${dash}`,
+    ...describeLimit(layout, listCells('total_samples'), listKeys(served).length),
+    ...(hasLatency && served.latency_of === 'successes' ? ['Latency covers only successful requests.'] : []),
+    ...(cells.flat().some((cell) => cell?.high === Infinity) ? [LOWER_BOUND_NOTE] : []),
+    ...limited.map(({ quantity }) => explainLimits([quantity])),
+    ...(listCells('cost_efficiency').length > 0 ? [COST_NOTE] : []),
+    ...(listCells('speed_p50').length > 0 ? [SPEED_NOTE] : []),
+  ];
+}
+
+/**
+ * Describes the limit on each router's requests, if the counts are high enough for one router to have reached it. A
+ * transcript does not reveal a node's own limit, so this assumes the lowest initial value, divided among the pairs.
+ */
+function describeLimit(layout: Layout, counts: readonly DisplayedValue[], pairs: number): string[] {
+  const { max_requests_per_pair: perPair, max_requests_per_router: perRouter } = layout;
+  // A node's own limit does not apply to signals.
+  const hasOwnLimit = layout.input !== 'signals';
+  const ownLimit = hasOwnLimit ? ROWS_PER_LOCAL_NODE : Infinity;
+  const mayBeReached = perPair
+    ? counts.some(({ high }) => high >= Math.min(perPair, ownLimit / pairs))
+    : counts.reduce((sum, { high }) => sum + high, 0) >= Math.min(perRouter, ownLimit);
+  if (!mayBeReached) return [];
+  const limit = `${(perPair ?? perRouter).toLocaleString('en')} requests per ${perPair ? 'pair and round' : 'round'}`;
+  const own = hasOwnLimit ? ', or fewer with its own settings' : '';
+  return [`Each router counts at most ${limit}${own}, so busy routers and hours can weigh less than in the traffic.`];
+}
