@@ -294,20 +294,6 @@ it('watches models in the running fleet, and lets a member opt in', async () => 
   expect(await runAll(readGuideCommands(REGRESSIONS_GUIDE, 'Check or stop your comparisons'))).toContain('"off"');
 });
 
-it("starts the README's separate services, and admits the sidecar", async () => {
-  const [init, coordinator, maintainer, sidecar] = readGuideCommands('README', 'Run the services separately');
-  fleet?.interrupt();
-  await fleet?.exited;
-  expect(await paste(init).exited).toBe(0);
-  const terminals = [coordinator, maintainer, `${sidecar} --port 8500`].map((command) => paste(command));
-  try {
-    await terminals[1].waitFor(/approved berlin/);
-    await terminals[2].waitFor(/listening/);
-  } finally {
-    await Promise.all(terminals.map((terminal) => terminal.close()));
-  }
-});
-
 const configuration = () => join(folder, 'fleet/parties/coordinator/coordinator.json');
 
 function fetchCatalogue(): ReturnType<CoordinatorClient['catalogue']> {

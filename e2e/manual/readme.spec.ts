@@ -1,0 +1,220 @@
+/**
+ * Runs every block of the README that follows the installation, in order and in one directory with the packed package.
+ * The tests change only the ports, hold each round, and skip the startup time of npx.
+ */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { checkPackagedPrograms } from '@secagg/fixtures/programs';
+import { findFreePorts } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
+import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { Terminal } from '@secagg/testbed/terminal';
+
+const root = resolve(__dirname, '../..');
+const [TRIAL, SIGNAL, REQUESTS, SEPARATE] = [
+  'Start a fleet',
+  'Send your own signal',
+  'Send your own requests',
+  'Run the services separately',
+];
+const NODE_PORTS = [8500, 8501, 8502, 8503, 8504, 8505];
+/** Three printed margins are six standard errors. */
+const MARGINS = 3;
+
+const [signalText] = readGuideBlocks('README', SIGNAL, 'json');
+const clock = new ShiftedClock();
+const directory = mkdtempSync(join(tmpdir(), 'secagg-readme-'));
+let firstPort: number;
+let terminals: Terminal[] = [];
+
+const mapPort = (port: number): number => (port === 8400 ? firstPort : firstPort + 1 + port - NODE_PORTS[0]);
+const getUrl = (port: number): string => `http://127.0.0.1:${mapPort(port)}`;
+
+/** Types a command into an interactive shell, which then exits with the command's status. */
+function paste(command: string): Terminal {
+  const line = command
+    .replace(/fleet up \w+/, '$& --coordinator http://127.0.0.1:8400')
+    .replace('traffic.mjs --local', `$& ${NODE_PORTS.join(' ')}`)
+    .replace('--start', '$& --port 8500')
+    .replace(/\b8[45]0\d\b/g, (port) => String(mapPort(Number(port))))
+    .replace('round start --wait', `$& ${HELD_ROUND_OPTIONS}`)
+    .replace(/(?<=^| )(?:npx )?secagg /, 'node node_modules/secagg/dist/tools/cli/main.js ');
+  const env = { HOME: directory, npm_lifecycle_event: 'npx', ...clock.environment };
+  const terminal = new Terminal(['bash', '--norc', '-i'], { cwd: directory, env });
+  terminal.type(`${line}; exit\n`);
+  terminals.push(terminal);
+  return terminal;
+}
+
+async function run(command: string): Promise<string> {
+  const terminal = paste(command);
+  const status = await terminal.exited;
+  if (status !== 0) throw new Error(`${command} exited with status ${status}:\n${terminal.text}`);
+  return terminal.text;
+}
+
+async function stopAll(): Promise<void> {
+  for (const terminal of terminals) await terminal.close();
+  terminals = [];
+}
+
+async function startTrial(command: string): Promise<Terminal> {
+  const fleet = paste(command);
+  await fleet.waitFor(/is up[^]*Ctrl-C/);
+  // A user needs longer to type the next command than a node needs to fetch the policy.
+  for (const port of NODE_PORTS)
+    await eventually('the node is ready', async () => (await fetch(`${getUrl(port)}/readyz`)).ok, 180_000);
+  return fleet;
+}
+
+async function runRound(command: string, round: number): Promise<string> {
+  const output = run(command);
+  await Promise.all([output, sendContributions(clock, NODE_PORTS.map(getUrl), round)]);
+  return output;
+}
+
+/** Checks values in the row of `gpt-4:code`, by the headings of their columns. */
+function expectRow(output: string, expected: Readonly<Record<string, number>>): void {
+  const [headings, cells] = [/^model:task .*/m, /^gpt-4:code .*/m].map((line) => line.exec(output)?.[0].split(/ {2,}/));
+  for (const [heading, truth] of Object.entries(expected)) {
+    const [value, margin] = String(cells?.[headings?.indexOf(heading) ?? -1])
+      .split(' ±')
+      .map(Number.parseFloat);
+    // The table rounds the value and its margin.
+    expect(Math.abs(value - truth)).toBeLessThanOrEqual(MARGINS * margin + truth / 200);
+  }
+}
+
+async function putSignal(port: number, body: string): Promise<{ status: number; text: string }> {
+  const headers = { 'content-type': 'application/json' };
+  const response = await fetch(`${getUrl(port)}/v1/signal`, { method: 'PUT', headers, body });
+  return { status: response.status, text: await response.text() };
+}
+
+jest.setTimeout(600_000);
+beforeAll(async () => {
+  checkPackagedPrograms();
+  execFileSync(process.execPath, ['tools/build/packages/src/install.mjs', directory, 'secagg'], { cwd: root });
+  firstPort = await findFreePorts(1 + NODE_PORTS.length);
+});
+afterAll(async () => {
+  await stopAll();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+it('has no section with commands that this spec omits', () => {
+  const sections = readFileSync(join(root, 'README.md'), 'utf8').split(/^## /m).slice(1);
+  const headings = sections.filter((text) => /^```\w/m.test(text)).map((text) => text.split('\n')[0]);
+  expect(headings).toEqual([TRIAL, SIGNAL, REQUESTS, SEPARATE]);
+});
+
+it.each([SIGNAL, REQUESTS])('has the same three commands as the guide under "%s"', (heading) => {
+  const commands = readGuideCommands('README', heading).map((command) => command.replace('npx ', ''));
+  expect(commands).toHaveLength(3);
+  expect(readGuideCommands('reward-signals', heading)).toEqual(commands);
+});
+
+describe(`"${TRIAL}"`, () => {
+  const [up, send, round] = readGuideCommands('README', TRIAL);
+  let fleet: Terminal;
+  beforeAll(async () => {
+    fleet = await startTrial(up);
+  });
+  afterAll(stopAll);
+
+  it('prints the documented table', async () => {
+    await run(send);
+    const [documented] =
+      /^Round 1, verified[^]*?(?=^\.\.\.)/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
+    const getShape = (text = ''): string =>
+      text
+        .replace(/[\d.]+/g, 'N')
+        .replace(/ +/g, ' ')
+        .replaceAll('*', '');
+    expect(documented).toContain('large:general');
+    expect(getShape(await runRound(round, 1))).toContain(getShape(documented));
+  });
+
+  it("prints a command that shows the design's metric", async () => {
+    const command = /^ {2}(curl .*)$/m.exec(fleet.text)?.[1];
+    expect(await run(String(command))).toMatch(/^secure_agg_failures_total\{/m);
+  });
+
+  it('directs a scrape of the main port to the port of that command', async () => {
+    const response = await fetch(`${getUrl(8400)}/metrics`);
+    expect(response.status).toBe(401);
+    expect(await response.text()).toContain(`from port ${/:(\d+)\/metrics/.exec(fleet.text)?.[1]} `);
+  });
+
+  it.each([
+    ['coordinator', 8400, '/v1/observations'],
+    ['router-node', 8500, '/v1/enrolments'],
+  ])("names the %s in its response to the other service's path", async (service, port, path) => {
+    const response = await fetch(getUrl(port) + path);
+    expect([response.status, await response.text()]).toEqual([404, expect.stringContaining(`Secagg ${service} has`)]);
+  });
+
+  it('names every option that a plain signal needs in one response', async () => {
+    const { status, text } = await putSignal(8500, signalText);
+    expect(status).toBe(403);
+    expect(text).toMatch(/--input signals.*--signal-cluster-hash.*-disjoint.*--signal-measures latency,quality,cost/);
+  });
+
+  describe('when the requests have an unlisted model', () => {
+    it('counts them in each response', async () => {
+      const output = await run(readGuideCommands('README', REQUESTS)[1]);
+      expect(output.match(/"accepted":1000,"skipped":\{\},"rejected":\[\],"unlisted":1000/g)).toHaveLength(6);
+    });
+
+    it('follows the empty result with the models and a working command', async () => {
+      const output = await runRound(round, 2);
+      expect(output).toContain('models count: large, reasoning, small.');
+      const command = /^ {2}(.*secagg names .*)$/m.exec(output)?.[1];
+      expect(await run(String(command))).toContain('gpt-4:code, the model is not in the catalogue');
+    });
+  });
+});
+
+describe(`"${SIGNAL}"`, () => {
+  const [up, send, round] = readGuideCommands('README', SIGNAL);
+  afterAll(stopAll);
+
+  it("publishes the signal's values", async () => {
+    writeFileSync(join(directory, 'signal.json'), signalText);
+    await startTrial(up);
+    await run(send);
+    const expected = { requests: 12_000, 'success %': 90, quality: 0.7, 'mean latency s': 8, 'USD/1M tokens': 30 };
+    expectRow(await runRound(round, 1), expected);
+  });
+
+  it('accepts a second signal', async () => {
+    const next = { ...(JSON.parse(signalText) as object), aggregation_round: 2, timestamp: new Date().toISOString() };
+    expect(await putSignal(8500, JSON.stringify(next))).toEqual({ status: 204, text: '' });
+  });
+});
+
+describe(`"${REQUESTS}"`, () => {
+  const [up, send, round] = readGuideCommands('README', REQUESTS);
+  afterAll(stopAll);
+
+  it("publishes the requests' values", async () => {
+    await startTrial(up);
+    expect(await run(send)).not.toContain('unlisted');
+    const expected = { requests: 6000, 'success %': 100, quality: 0.7, 'mean latency s': 8, 'USD/1M tokens': 30 };
+    expectRow(await runRound(round, 1), expected);
+  });
+});
+
+describe(`"${SEPARATE}"`, () => {
+  it('starts the three services, and admits the node', async () => {
+    const [init, ...services] = readGuideCommands('README', SEPARATE);
+    await run(init);
+    const [, maintainer, node] = services.map((command) => paste(command));
+    await maintainer.waitFor(/approved berlin/);
+    await node.waitFor(/listening/);
+  });
+});
