@@ -128,15 +128,16 @@ describe(`"${TRIAL}"`, () => {
 
   it('prints the documented table', async () => {
     await run(send);
-    const [documented] =
-      /^Round 1, verified[^]*?(?=^\.\.\.)/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
-    const getShape = (text = ''): string =>
-      text
+    // Noise decides whether the later columns have a mark.
+    const table = /^Round 1, verified.*\nmodel:task.*\nlarge:general( +[\d.]+ ±[\d.]+){3}/m;
+    const getShape = (text: string): string | undefined =>
+      table
+        .exec(text)?.[0]
         .replace(/[\d.]+/g, 'N')
-        .replace(/ +/g, ' ')
-        .replaceAll('*', '');
-    expect(documented).toContain('large:general');
-    expect(getShape(await runRound(round, 1))).toContain(getShape(documented));
+        .replace(/ +/g, ' ');
+    const documented = getShape(readFileSync(join(root, 'README.md'), 'utf8'));
+    expect(documented).toBeDefined();
+    expect(getShape(await runRound(round, 1))).toBe(documented);
   });
 
   it("prints a command that shows the design's metric", async () => {
