@@ -180,12 +180,7 @@ export async function withFileLock<T>(
 ): Promise<T> {
   const directory = statSync(path, { throwIfNoEntry: false })?.isDirectory() ? path : dirname(path);
   const lockFile = join(directory, '.lock');
-  if (!existsSync(lockFile)) {
-    closeSync(openSync(lockFile, 'a'));
-    // Any user who can write to the directory can acquire the lock.
-    chmodSync(lockFile, statSync(directory).mode & 0o666);
-    copyOwner(lockFile, directory);
-  }
+  createLockFile(lockFile);
   const lock = openSqlite(lockFile, { timeout: 0 });
   try {
     for (const sinceMs = performance.now(); !tryLock(lock); await pause(LOCK_POLL_MS))
@@ -195,6 +190,14 @@ export async function withFileLock<T>(
     if (lock.inTransaction) lock.exec('ROLLBACK');
     lock.close();
   }
+}
+
+/** Creates an empty file unless it exists. Any user who can write to its directory can lock it. */
+export function createLockFile(file: string): void {
+  if (existsSync(file)) return;
+  closeSync(openSync(file, 'a'));
+  chmodSync(file, statSync(dirname(file)).mode & 0o666);
+  copyOwner(file, dirname(file));
 }
 
 /** Returns true if another process holds the SQLite lock on a file. */

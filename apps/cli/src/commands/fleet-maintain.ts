@@ -5,6 +5,7 @@ import { command } from './command';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { coordinatorUrl } from '../fleet-directory/fleet-lookup';
 import { runPass } from '../authority/maintainer/pass';
+import { withPresence } from '../authority/maintainer/presence';
 import { CommandResult, ExitWithStatus, type CommandOutput } from '../base/output';
 import { withCoordinator } from '../requests/clients';
 import { EXPIRY_WARNING, createEventOutput, maintainForever } from '../authority/maintainer/loop';
@@ -28,7 +29,8 @@ export const fleetMaintainCommand = () =>
       if (once) return maintainOnce(directory, url, output, json);
       // The directory is changed synchronously, so a handler never interrupts a change.
       for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => process.exit(0));
-      return maintainForever(directory, coordinator, createEventOutput(output, json));
+      const events = createEventOutput(output, json);
+      return withPresence(directory, events, () => maintainForever(directory, coordinator, events));
     });
 
 async function maintainOnce(

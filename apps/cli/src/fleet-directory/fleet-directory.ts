@@ -11,6 +11,7 @@
  * - revocation-history.json: the revocations by name; see revocation-history.ts
  * - own-record.json: what this copy has itself issued and revoked; see own-record.ts
  * - .lock: an empty file that a command locks while it changes the directory
+ * - .maintainer.lock: an empty file that a running maintainer locks; see ../authority/maintainer/presence.ts
  * - freshness.cbor: the latest freshness statement
  * - freshness-key.cbor, freshness.key: the online key's delegation and private key, if there is one
  * - parties/<id>/: files to give to the party: certificate.cbor, authority.pub, and identity.key unless the party

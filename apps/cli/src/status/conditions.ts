@@ -22,6 +22,21 @@ export const maintainerStopped = defineCondition({
   ],
 });
 
+export const maintainerAbsent = defineCondition({
+  reason: 'maintainer_stopped',
+  summary: 'A maintainer has run in this fleet directory without systemd, but none is running now.',
+  severity: 'due',
+  detail: () => 'the maintainer of this fleet directory is not running, so nothing is admitted or renewed here',
+  remedies: ({ file }: { file: string }) => [
+    {
+      actor: 'authority',
+      text:
+        'start the maintainer or its container again, and read its log if it exits; if this directory is a copy, ' +
+        `or you now renew by hand, delete ${file} instead`,
+    },
+  ],
+});
+
 export const maintainerFailing = defineCondition({
   reason: 'maintainer_failing',
   summary: 'The maintainer on this machine keeps exiting, is stuck, or has failed in its latest pass.',

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { needsLinux, removeDirectory } from '@secagg/test-support/platform';
 import { recordPass } from '../authority/maintainer/pass-record';
+import { PRESENCE_FILE } from '../authority/maintainer/presence';
 import { readShipped } from '../system/layout';
 import { checkMaintainer } from './local-units';
 
@@ -37,6 +38,11 @@ needsLinux(describe, 'systemd')('the installed maintainer', () => {
 
   it('is failing while systemd waits to restart it', () =>
     expect(check('activating')).toEqual([expect.stringMatching(/^maintainer_failing.*has exited/)]));
+
+  it('is failing if its unit is active, but no process has the lock', () => {
+    for (const name of ['authority.key', PRESENCE_FILE]) writeFileSync(join(fleet, name), '');
+    expect(check('active')).toEqual([expect.stringMatching(/^maintainer_failing.*keeps exiting/)]);
+  });
 
   it('is failing until a pass succeeds again', () => {
     expect(check('active')).toEqual([]);

@@ -1,14 +1,15 @@
-/** Detects the problems of this machine's units, which the coordinator would notice only hours or days later. */
+/** Detects the problems of this machine's units and maintainer, which the coordinator would notice only hours or days later. */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Overview } from '@secagg/client';
 import { type Condition, renderCondition } from '@secagg/conditions';
 import { backupFailed, isBackupTimerEnabled, shellQuote } from '@secagg/host';
 import { readPassRecord, RUNTIME_DIRECTORY } from '../authority/maintainer/pass-record';
+import { hasMaintainerStopped, PRESENCE_FILE } from '../authority/maintainer/presence';
 import { BACKUP_SERVICE, BACKUP_TIMER, ROLES, UNIT_DIRECTORY } from '../system/layout';
 import { type InstalledTarget } from '../target/selection';
 import { type Target } from '../target/target';
-import { maintainerFailing, maintainerStopped } from './conditions';
+import { maintainerAbsent, maintainerFailing, maintainerStopped } from './conditions';
 
 export type UnitStates = InstalledTarget['states'];
 
@@ -33,18 +34,22 @@ export function addConditions(overview: Overview, conditions: readonly Condition
 }
 
 /**
- * Reports nothing unless `fleetDirectory` belongs to the installed maintainer.
+ * Reports nothing unless `fleetDirectory` belongs to the installed maintainer, or a maintainer has run in it.
  * @param root the root of the machine's file system
  */
 export function checkMaintainer(root: string, fleetDirectory: string, states: UnitStates = {}): Condition[] {
+  const hasStopped = hasMaintainerStopped(fleetDirectory);
   const unit = join(root, UNIT_DIRECTORY, MAINTAINER);
-  if (!existsSync(unit) || !isSameDirectory(fleetDirectory, join(root, ROLES.maintainer.directory, 'fleet'))) return [];
+  if (!existsSync(unit) || !isSameDirectory(fleetDirectory, join(root, ROLES.maintainer.directory, 'fleet')))
+    return hasStopped ? [maintainerAbsent({ file: join(fleetDirectory, PRESENCE_FILE) })] : [];
   const runtime = join(root, RUNTIME_DIRECTORY);
   // The state is unknown if the user has selected the directory. The units of earlier releases leave no other sign.
   const hasLeft = /^RuntimeDirectory=/m.test(readFileSync(unit, 'utf8')) && !existsSync(runtime);
   const state = states[MAINTAINER] ?? (hasLeft ? 'inactive' : 'active');
   if (state === 'activating') return [maintainerFailing({ cause: 'it has exited, and systemd is restarting it' })];
   if (state !== 'active') return [maintainerStopped()];
+  // In a crash loop, systemd considers the unit active while each process is starting.
+  if (hasStopped) return [maintainerFailing({ cause: 'it is still starting, or keeps exiting' })];
   const pass = readPassRecord(runtime);
   if (pass?.error !== undefined) return [maintainerFailing({ cause: pass.error })];
   if (!pass || Date.now() - pass.endedAtMs <= MAX_PASS_INTERVAL_MS) return [];

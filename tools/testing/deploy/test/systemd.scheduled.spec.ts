@@ -210,7 +210,10 @@ describeWithSystemd()('the production deployment', () => {
     const status = await run('maintainer', 'systemctl stop secagg-maintainer && secagg status || true');
     expect(status).toContain('maintainer_stopped');
     await run('maintainer', String(/systemctl start [^`]+/.exec(status)?.[0]));
-    expect(await run('maintainer', 'secagg status || true')).not.toContain('maintainer_');
+    await waitFor(
+      'the maintainer',
+      async () => !(await run('maintainer', 'secagg status || true')).includes('maintainer_'),
+    );
   });
 
   step('makes a missed backup after a reboot', async () => {
