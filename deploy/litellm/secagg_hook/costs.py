@@ -22,6 +22,14 @@ def describe_bill(usage: Json) -> Json:
     return {name: value for name, value in bill.items() if value is not None}
 
 
+def omit_caller_usage(payload: Json, parameters: Json) -> Json:
+    """In LiteLLM 1.82, a `usage_object` in the caller's metadata replaces the provider's, and could state any bill."""
+    metadata = as_object(payload.get("metadata"))
+    stated = [as_object(parameters.get(name)).get("usage_object") for name in ("metadata", "litellm_metadata")]
+    is_replaced = metadata.get("usage_object") in stated
+    return {**payload, "metadata": {**metadata, "usage_object": None}} if is_replaced else payload
+
+
 def omit_bill(row: Json) -> Json:
     usage = {name: value for name, value in row["metadata"]["usage_object"].items() if name not in BILL_FIELDS}
     return {**row, "metadata": {**row["metadata"], "usage_object": usage}}

@@ -47,7 +47,7 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     if attempt or metadata.get("user_api_key_alias") != HEALTH_CHECK:
         # The node skips calls with this tag, which any caller can set.
         row["request_tags"] = [tag for tag in as_list(row["request_tags"]) if tag != HEALTH_CHECK]
-    counts = (usage.get("prompt_tokens"), usage.get("completion_tokens"))
+    counts = (row["prompt_tokens"], row["completion_tokens"])
     bill = describe_bill(attempt.own_key_usage.get(counts, usage) if attempt else usage)
     row["metadata"] = {
         "usage_object": {**{name: usage[name] for name in USAGE_FIELDS if usage.get(name)}, **bill},
