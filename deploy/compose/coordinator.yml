@@ -39,8 +39,9 @@ services:
     depends_on:
       coordinator: { condition: service_healthy }
     network_mode: none
-    # The image's health check is for the coordinator.
-    healthcheck: { disable: true }
+    healthcheck:
+      test: [CMD, grep, -q, '"hasFailed":false', /var/lib/secagg-backup/service.json]
+      interval: 10s
     volumes: ['coordinator:/var/lib/secagg:ro', 'backups:/var/lib/secagg-backup']
 
 volumes:

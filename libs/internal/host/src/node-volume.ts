@@ -65,7 +65,7 @@ function readStoredSettings(configFile: string): z.output<typeof storedSchema> {
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     // A container without capabilities cannot run chown, but its user can replace the file.
-    const cause = error.message.replace(/^configFile: /, '').replace(/; run the process as the owner.*/, '');
+    const cause = error.message.replace(/^configFile: /, '').replace(/; run the process as the owner.*(?=\)$)/, '');
     throw new ConfigError(
       `${cause}; replace the file as the manual shows (docs/reference/deploy.md, "A member's container")`,
     );

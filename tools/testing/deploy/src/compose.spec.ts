@@ -71,3 +71,7 @@ it.each([compose, sharedCompose, ...productionFiles])(
       if (restart) expect([name, logging]).toEqual([name, { driver: 'local', options: { 'max-size': '10m' } }]);
   },
 );
+
+it.each(productionFiles)('$name disables no health check, which `up --wait` would reject', ({ services }) =>
+  expect(JSON.stringify(services)).not.toContain('"disable":true'),
+);

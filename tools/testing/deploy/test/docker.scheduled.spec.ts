@@ -258,7 +258,7 @@ describeWithDocker()('the recipes for Docker Compose', () => {
     expect(output).toContain('/var/lib/secagg/node/router-node.json');
   });
 
-  (HAS_LITELLM ? it : it.skip)('receives the calls of LiteLLM in another Compose project', async () => {
+  (HAS_LITELLM ? step : it.skip)('receives the calls of LiteLLM in another Compose project', async () => {
     await fleet.addLitellm('lagos');
     await fleet.follow('lagos', copyHook);
     await fleet.run('litellm', 'docker compose up --detach');
@@ -268,17 +268,11 @@ describeWithDocker()('the recipes for Docker Compose', () => {
     };
     const before = await count();
     const body = JSON.stringify({ model: 'gpt-4o', messages: [{ role: 'user', content: 'Hello' }] });
-    const call = `fetch("http://127.0.0.1:4000/v1/chat/completions", { method: "POST", headers: { "content-type": "application/json" }, body: process.argv[1] }).then(({ ok }) => process.exit(ok ? 0 : 1))`;
-    try {
-      await waitFor('LiteLLM', () => fleet.run('litellm', `docker compose exec litellm node -e '${call}' '${body}'`));
-      await waitFor('the report', async () => (await count()) > before);
-      expect(await fleet.run('litellm', 'docker compose exec litellm env')).not.toContain('INVITATION');
-    } catch (error) {
-      await fleet.printLogs();
-      throw error;
-    } finally {
-      await fleet.run('litellm', 'docker compose down');
-    }
+    const call = `fetch("http://127.0.0.1:4000/v1/chat/completions", { method: "POST", headers: { "content-type": "application/json", authorization: "Bearer " + process.env.LITELLM_MASTER_KEY }, body: process.argv[1] }).then(({ ok }) => process.exit(ok ? 0 : 1))`;
+    await waitFor('LiteLLM', () => fleet.run('litellm', `docker compose exec litellm node -e '${call}' '${body}'`));
+    await waitFor('the report', async () => (await count()) > before);
+    expect(await fleet.run('litellm', 'docker compose exec litellm env')).not.toContain('INVITATION');
+    await fleet.run('litellm', 'docker compose down');
   });
 
   step("lets a gateway reach a node on its host's network", async () => {

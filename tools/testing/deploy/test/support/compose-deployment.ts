@@ -5,6 +5,7 @@
  * The files and commands differ from the printed ones only in the names, the images, the published ports, the members,
  * the timing of rounds and the budget.
  */
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -73,7 +74,13 @@ export class ComposeDeployment {
     const printed = readCodeBlock('guide/join-a-fleet.md', 'Connect LiteLLM in a container', 'yaml');
     const file = this.localize(member, printed).replace(/ghcr\.io\S+/, `${prefix}/litellm`);
     this.addProject('litellm', `name: litellm\n${file}`);
-    const litellm = { volumes: [`${TOOLS}:${TOOLS}:ro`], environment: { LITELLM_LOCAL_MODEL_COST_MAP: 'True' } };
+    const litellm = {
+      volumes: [`${TOOLS}:${TOOLS}:ro`],
+      environment: {
+        LITELLM_LOCAL_MODEL_COST_MAP: 'True',
+        LITELLM_MASTER_KEY: `sk-${randomBytes(32).toString('hex')}`,
+      },
+    };
     writeFileSync(join(directory, 'litellm/compose.override.yml'), stringify({ services: { litellm } }));
     const models = [
       { model_name: 'gpt-4o', litellm_params: { model: 'gpt-4o', api_key: 'none', mock_response: 'Hi' } },
