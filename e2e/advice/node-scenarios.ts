@@ -91,6 +91,15 @@ async function age(fleet: Fleet, parties: string, hours: number): Promise<void> 
   fleet.clock.advanceTo(Date.now() + hours * HOUR_MS);
 }
 
+/** Runs a round with the listed model, and then reports only its successor for a period. */
+async function retireModel(fleet: Fleet): Promise<void> {
+  for (const id of fleet.ids) await fleet.observe(id, 300);
+  await fleet.runRound();
+  const call = { model: 'successor', task: 'chat', success: true, latency_s: 1 };
+  await fleet.node(NODE).client.postObservations(Array.from({ length: 300 }, () => call));
+  fleet.clock.advance(60_000);
+}
+
 export const NODE_SCENARIOS: readonly Scenario[] = [
   {
     name: 'a member of a fleet',
@@ -213,6 +222,20 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
             .client.postObservations(
               Array.from({ length: 101 }, () => ({ model: 'busy', task: 'general', success: true, latency_s: 1 })),
             ),
+        isFix: true,
+      },
+    ],
+  },
+  {
+    name: 'a member whose model has been retired',
+    createFleet: () => new Fleet(),
+    start: (fleet) => fleet.start({ options: '--models m --tasks chat' }),
+    cases: [
+      {
+        reason: 'names_stopped_matching',
+        node: NODE,
+        commands: ['cluster add-model'],
+        cause: retireModel,
         isFix: true,
       },
     ],
