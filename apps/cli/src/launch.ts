@@ -62,7 +62,8 @@ async function launchHere(args: readonly string[], context: RunContext): Promise
   const isInit = process.pid === 1;
   if (isInit) exitOnUnhandledSignals();
   const service = SERVICES.find((known) => known === name);
-  if (service === 'router-node') restoreSecretVariable('SECAGG_INVITATION');
+  // The node uses both variables. The other services must reject them, rather than start without the intended token.
+  if (service) for (const variable of ['SECAGG_INVITATION', 'SECAGG_TOKEN'] as const) restoreSecretVariable(variable);
   if (service && options.every((option) => option === '--json') && existsSync(locateProgram(service)))
     return runProgram(service, options);
   if (startsNode(args)) return runInChild(args);

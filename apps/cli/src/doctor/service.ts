@@ -137,8 +137,9 @@ const reportNothingSet = (target: Target): Finding =>
 
 /** Runs the service's start command with `--check-config`. */
 function checkSettings([program, ...args]: readonly string[], owner: Owner): Finding[] {
-  // The check needs only the token's form, so the process does not receive its value.
-  const env = { ...process.env, SECAGG_TOKEN: readSecretVariables().SECAGG_TOKEN?.replace(/[\x21-\x7e]/g, 'x') };
+  // The check needs only the token's form, including any quotes around it, so the process does not receive its value.
+  const token = readSecretVariables().SECAGG_TOKEN?.replace(/(?!^["'`]|["'`]$)[\x21-\x7e]/g, 'x');
+  const env = { ...process.env, SECAGG_TOKEN: token };
   const { status, stderr, error } = spawnSync(program, [...args, '--check-config'], { encoding: 'utf8', env });
   if (error)
     return [

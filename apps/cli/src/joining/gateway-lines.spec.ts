@@ -22,6 +22,10 @@ describe('for a node that other containers can reach', () => {
 
   it.each([
     [{ host: '::', allowedHosts: ['*', 'node'] }, 'URL=http://node:8500'],
+    [{ host: '::', allowedHosts: '["node", "sidecar"]' }, 'URL=http://node:8500'],
+    [{ host: '::', allowedHosts: '{node}' }, 'URL=http://node:8500'],
+    [{ host: '::', allowedHosts: '[]' }, 'Set SECAGG_ALLOWED_HOSTS'],
+    [{ host: '::', allowedHosts: '["node]' }, 'Set SECAGG_ALLOWED_HOSTS'],
     [{ host: '172.17.0.1' }, 'URL=http://172.17.0.1:8500'],
     [{ host: 'fd00::1' }, 'http://[fd00::1]:8500'],
     [{ host: '::' }, 'Set SECAGG_ALLOWED_HOSTS'],

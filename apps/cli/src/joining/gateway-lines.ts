@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
-import { detectShell, formatSetVariable, toVariableName } from '@secagg/host';
+import { detectShell, formatSetVariable, InvalidValueError, splitList, toVariableName } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
 import { replaceFile } from '../base/files';
 import { locateToken, type SetUp } from '../node/local-set-up';
@@ -46,10 +46,20 @@ function readAccess(directory: string, settings: NodeSettings): Access {
   return {
     host: read('host') ?? '127.0.0.1',
     port: Number(read('port')) || Number(settings.port ?? NEW_NODE_SETTINGS.port),
-    allowedHosts: read('allowedHosts')?.match(/[^\s,]+/g) ?? [],
+    allowedHosts: parseHostNames(read('allowedHosts') ?? ''),
     token: read('token'),
     tokenFile: tokenFile && resolve(process.env.SECAGG_TOKEN_FILE ? '.' : directory, tokenFile),
   };
+}
+
+/** Returns no names if the list is invalid. */
+function parseHostNames(text: string): string[] {
+  try {
+    return splitList(text).filter((name) => name !== '');
+  } catch (error) {
+    if (error instanceof InvalidValueError) return [];
+    throw error;
+  }
 }
 
 /** A node that other machines or containers can reach rejects every name that `allowedHosts` lacks. */

@@ -72,6 +72,12 @@ needsLinux(describe, '/proc')("the node's image", () => {
     rmSync(root, { recursive: true });
   });
 
+  it.each(['coordinator', 'parent'])('shares neither variable with secagg %s, which rejects them', (service) =>
+    expect(run(CLI, { SECAGG_INVITATION: 'secagg2-a', SECAGG_TOKEN: TOKEN }, service)).toMatch(
+      /SECAGG_INVITATION: unknown variable[^]*SECAGG_TOKEN: unknown variable/,
+    ),
+  );
+
   describe('on an empty volume', () => {
     const invite = (): Environment => ({ SECAGG_COORDINATOR_URL: url, SECAGG_INVITATION: readInvitation('berlin') });
 
@@ -168,6 +174,11 @@ needsLinux(describe, '/proc')("the node's image", () => {
     ])('rejects %j', (change, message) =>
       expect(run(NODE, { ...image, ...change }, '--check-config')).toContain(message),
     );
+
+    it('lets doctor report a token in quotes', () =>
+      expect(run(CLI, { ...image, SECAGG_TOKEN: `"${TOKEN}"` }, 'doctor', '--', process.execPath, NODE)).toContain(
+        'is enclosed in quotes',
+      ));
 
     it('rejects a volume with two ledgers', async () => {
       await node.stop();
