@@ -48,6 +48,7 @@ needsPosix(describe, 'devices')('a command that writes a file', () => {
       'backup --postgres',
       'identity create',
       'login add alice --file',
+      'cluster unwatch --config',
     ].flatMap((line) => [`${line} -`, `${line} device`]),
   )('rejects %s before it acts', async (line) => {
     expect(await secagg(...line.split(' '))).toMatchObject({

@@ -4,8 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../base/failure';
-import { withRole } from '../../base/parameter-roles';
-import { parseText } from '../../base/parse';
+import { parseOutputFile, withRole } from '../../base/parameter-roles';
 import { jsonText, readJson, withFileLock } from '../../base/files';
 import { coordinatorUrl, findOperatorDirectory } from '../../fleet-directory/fleet-lookup';
 import { coordinatorOption, fleetDir, operatorOption } from '../../fleet-directory/fleet-options';
@@ -39,7 +38,7 @@ export const addConfigOptions = <Result, Arguments extends unknown[], Options>(
     .option(
       '--config <file>',
       "the coordinator's configuration file (default: the one in the fleet directory)",
-      withRole(() => ({ kind: 'edit', companion: BEFORE }), parseText),
+      withRole(() => ({ kind: 'edit', companion: BEFORE }), parseOutputFile),
     )
     .option(...coordinatorOption)
     .option(...operatorOption)
