@@ -17,4 +17,4 @@ export const statusCommand = () =>
     .argument('[url]', "URL of the service (default: the fleet's coordinator, or else the local node)", targetUrl)
     .addOption(tokenFile())
     .addOption(fleetDir(FLEET_OR_NODE))
-    .action((url, options, output, target) => fetchStatus(target, url, options.tokenFile, output));
+    .action((url, options, output, target) => fetchStatus(target, url, options, output));

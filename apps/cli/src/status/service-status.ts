@@ -39,7 +39,7 @@ const ifNotFound = (next: () => Promise<CommandResult<ServiceStatus>>) => (error
 export async function fetchStatus(
   target: Target,
   url: string | undefined,
-  file: string | undefined,
+  { tokenFile: file, json: isJson }: { readonly tokenFile?: string; readonly json?: true },
   output: Output,
 ): Promise<CommandResult<ServiceStatus>> {
   const token = file === undefined ? undefined : readToken(file);
@@ -57,6 +57,6 @@ export async function fetchStatus(
     if (stopped && error instanceof Error) error.message += `; also, ${stopped.detail}`;
     throw new ExitWithStatus(1, error);
   });
-  if (ignoresConfig) output.err(`warning: ${CONFIG_IGNORED}`);
+  if (ignoresConfig) output.err(isJson ? JSON.stringify({ warning: CONFIG_IGNORED }) : `warning: ${CONFIG_IGNORED}`);
   return result;
 }
