@@ -5,7 +5,7 @@ import { ignoreBrokenPipe } from '@secagg/host';
 import { describeFailure } from '../base/failure';
 import { createOwnerError } from '../installer/accounts';
 import { EXECUTABLE } from '../system/layout';
-import { SUDO_VARIABLE } from '../base/own-command';
+import { isRunThroughSudo, SUDO_VARIABLE } from '../base/own-command';
 import { CommandError, type Output, sanitiseOutput, UsageError } from '../base/output';
 import { parsePath } from '../base/parse';
 import { createProgram } from '../program';
@@ -82,7 +82,7 @@ async function run(request: Request, { selection, worker }: Resolution, output: 
   const ignore = (): void => undefined;
   for (const signal of STOP_SIGNALS) process.on(signal, ignore);
   try {
-    const usesSudo = /^\S*\/secagg( |$)/.test(host.variables.SUDO_COMMAND ?? '');
+    const usesSudo = isRunThroughSudo(host.variables);
     const variables: Record<string, string | undefined> = { ...selected, [SUDO_VARIABLE]: usesSudo ? '1' : undefined };
     for (const name of INPUT_VARIABLES) {
       const path = host.variables[name];

@@ -95,8 +95,9 @@ export function watchCopy(target: Target): () => string[] {
   return () => {
     if (readVersion(fleet) === before || isInstalledFleet(target, maintainer)) return [];
     if (!tryRead(() => isCopy(fleet, maintainer))) return [];
-    const command = [getExecutable(), ...maintainer.repetition.map(shellQuote)].join(' ');
+    const command = [getExecutable(maintainer.needsSudo), ...maintainer.repetition.map(shellQuote)].join(' ');
     const problem = `${fleet.path} is a copy of the installed fleet, so ${maintainer.unit} will not see this change`;
-    return [`${problem}; to repeat it there, run: ${command}`];
+    const preparation = maintainer.omitsPassword ? "add the URL's user name and password to this command, and " : '';
+    return [`${problem}; to repeat it there, ${preparation}run: ${command}`];
   };
 }

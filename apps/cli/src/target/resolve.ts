@@ -5,6 +5,7 @@
 import { lstatSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { type Environment, exitCodes, HostFault } from '@secagg/host';
+import { isRunThroughSudo } from '../base/own-command';
 import { isUrl } from '../base/parameter-roles';
 import { findControl, locate } from '../system/path-control';
 import { type Host, readUnitStates, type Service } from '../system/installed-services';
@@ -235,13 +236,18 @@ function describe(inputs: Inputs, worker: Worker | undefined, directory: string 
     fleetOrigin: named === undefined ? (variable ? 'variable' : 'default') : 'option',
     acceptsNode: !isMaintainers,
     unit: worker?.service?.isInstalled ? worker.service.service : undefined,
-    maintainer: maintainer && describeMaintainer(line, maintainer),
+    maintainer: maintainer && describeMaintainer(inputs, maintainer),
     warnings: [],
   };
 }
 
-function describeMaintainer(line: CommandLine, { service: unit, directory, account, variables }: Service): Maintainer {
+function describeMaintainer(
+  { line, host }: Inputs,
+  { service: unit, directory, account, variables }: Service,
+): Maintainer {
   const fleet = resolve(directory, variables?.SECAGG_FLEET_DIR || 'fleet');
   const replace = ({ kind, text }: Parameter): string => (kind === 'fleet' ? fleet : hidePassword(text));
-  return { unit, account, fleet, repetition: line.toArguments(replace) };
+  const omitsPassword = line.parameters.some(({ text }) => hidePassword(text) !== text);
+  const needsSudo = isRunThroughSudo(host.variables);
+  return { unit, account, fleet, repetition: line.toArguments(replace), omitsPassword, needsSudo };
 }

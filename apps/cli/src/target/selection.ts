@@ -17,6 +17,10 @@ export interface Maintainer {
   readonly fleet: string;
   /** The arguments that run the same command in that directory. */
   readonly repetition: readonly string[];
+  /** True if those arguments lack the credentials of a URL on the command line. */
+  readonly omitsPassword: boolean;
+  /** True if the user has run the command through `sudo`, and needs it again to reach that directory. */
+  readonly needsSudo: boolean;
 }
 
 export interface Selection {

@@ -154,6 +154,11 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
       expect(new FleetDirectory(installed).listSignedRevocations()).toHaveLength(1);
     });
 
+    it('repeats sudo in that command', async () => {
+      host.variables.SUDO_COMMAND = '/usr/bin/secagg fleet roster';
+      expect((await run('fleet roster')).err).toContain('there, run: sudo secagg fleet roster');
+    });
+
     it('adds the warning to a failure that follows the change', async () => {
       const { status, err } = await run('routers revoke a --json');
       expect([status, JSON.parse(err)]).toEqual([
@@ -168,6 +173,11 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
       );
       expect([err.includes(`${serverUrl}/production`), err.includes('secret')]).toEqual([true, false]);
     });
+
+    it('advises restoring the omitted password', async () =>
+      expect((await run('fleet coordinator https://user:secret@moved.invalid')).err).toContain(
+        "add the URL's user name and password to this command, and run: ",
+      ));
 
     it('reports only the hidden service if nothing changes', async () =>
       expect(JSON.parse((await run('fleet show --json')).err)).toEqual({
