@@ -8,14 +8,7 @@ import { suiteHasRoom } from '@secagg/crypto';
 import { unitsToRho } from '@secagg/dp-noise';
 import { type PolicyTerms } from '@secagg/protocol';
 import { estimateProvenBytes, HEADER_BYTES, MAX_CONTRIBUTIONS_BYTES } from '@secagg/protocol/internal';
-import {
-  type ClusterPolicy,
-  DEFAULT_ROUND_PLAN,
-  MAX_WORD_BITS,
-  requestNorm,
-  SecaggError,
-  wordBitsFor,
-} from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, MAX_WORD_BITS, requestNorm, SecaggError, wordBitsFor } from '@secagg/schema';
 import {
   buildSignedFields,
   clamp,
