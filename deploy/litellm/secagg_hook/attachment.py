@@ -80,7 +80,7 @@ def _record_original_answers() -> None:
 
     def record_and_build(kwargs: Json | None, init_response_obj: Any, *args: Any, **options: Any) -> Any:
         with never_fail("inspect an answer"):
-            record_hidden_answer(find_attempt(kwargs or {}), init_response_obj)
+            record_hidden_answer(kwargs or {}, init_response_obj)
         return build(kwargs, init_response_obj, *args, **options)
 
     replace_internal("build_payload", record_and_build)
@@ -92,7 +92,7 @@ def _record_translated_refusals() -> None:
     def record_and_translate(*args: Any, **options: Any) -> Any:
         with never_fail("inspect an answer"):
             details = getattr(options.get("logging_obj"), "model_call_details", None)
-            record_translated_refusal(details and find_attempt(details), options.get("raw_response"))
+            record_translated_refusal(as_object(details), options.get("raw_response"))
         return translate(*args, **options)
 
     replace_internal("translate_response", record_and_translate)

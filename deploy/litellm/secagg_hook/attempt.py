@@ -122,8 +122,8 @@ class Attempt(ResponseObserver):
         self.sent: Json | None = None
         # True once the request or a log event has shown that the call is redacted.
         self.was_redacted = False
-        # The provider's answer, if neither the log nor the caller's response may show its tool calls or its refusal.
-        self.original_answer: Answer | None = None
+        # Each deployment's answer, if neither the log nor the caller's response may show its tool calls or its refusal.
+        self.original_answers: dict[Any, Answer] = {}
 
     def observe(self, message: Message) -> None:
         super().observe(message)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from .answer import Answer
-from .attempt import Attempt
+from .attempt import Attempt, find_attempt
 from .redaction import PLACEHOLDER, may_rewrite_log
 from .values import Json, as_list, as_object
 
@@ -18,27 +18,38 @@ def _dump_response(response: Any) -> Json:
     return as_object(response.model_dump(warnings=False) if hasattr(response, "model_dump") else response)
 
 
-def _record_answer(attempt: Attempt, response: Json) -> None:
+def _find_deployment_id(response: Any, details: Json) -> Any:
+    """Prefers the id in the response, because LiteLLM can log an answer after the router has selected a fallback."""
+    # The attempt's own metadata can still name the first deployment, so use the metadata from which the log is built.
+    parameters = as_object(details.get("litellm_params"))
+    metadata = {**as_object(parameters.get("litellm_metadata")), **as_object(parameters.get("metadata"))}
+    stated_id = as_object(getattr(response, "_hidden_params", None)).get("model_id")
+    return stated_id or as_object(metadata.get("model_info")).get("id") or None
+
+
+def _record_answer(attempt: Attempt, response: Any, details: Json) -> None:
     """For an answer with only text, the caller's response is the better evidence."""
     answer = Answer()
-    answer.add(response)
+    answer.add(_dump_response(response))
     parts = [part for choice in answer.choices.values() for part in choice.parts]
     if any(part.kind in ("call", "other") for part in parts) and all(part.text != PLACEHOLDER for part in parts):
         # LiteLLM can log an answer again after a callback has changed it.
-        attempt.original_answer = attempt.original_answer or answer
+        attempt.original_answers.setdefault(_find_deployment_id(response, details), answer)
 
 
-def record_hidden_answer(attempt: Attempt | None, response: Any) -> None:
+def record_hidden_answer(details: Json, response: Any) -> None:
     """Records the answer that the log would have had without redaction."""
+    attempt = find_attempt(details)
     # The log of a stream merges its choices.
     if attempt and attempt.data.get("n") in (None, 1) and (attempt.is_redacted or may_rewrite_log()):
-        _record_answer(attempt, _dump_response(response))
+        _record_answer(attempt, response, details)
 
 
-def record_translated_refusal(attempt: Attempt | None, response: Any) -> None:
+def record_translated_refusal(details: Json, response: Any) -> None:
     """Records a refusal of the Responses API, which LiteLLM omits from its log with or without redaction."""
+    attempt = find_attempt(details) if details else None
     if attempt:
         fields = _dump_response(response)
         parts = [part for item in as_list(fields.get("output")) for part in as_list(as_object(item).get("content"))]
         if any(as_object(part).get("refusal") for part in parts):
-            _record_answer(attempt, fields)
+            _record_answer(attempt, fields, details)

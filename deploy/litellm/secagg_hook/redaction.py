@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Mapping
 from contextlib import suppress
 from contextvars import ContextVar
@@ -27,6 +28,12 @@ class RequestRedaction:
 
 
 current_request: ContextVar[RequestRedaction | None] = ContextVar("secagg_request", default=None)
+
+
+def has_lost_context() -> bool:
+    """At exit, LiteLLM logs its queued calls without their context. Any of them may have been redacted or routed."""
+    # Python marks the main thread as stopped before it runs the first `atexit` handler.
+    return current_request.get() is None and not threading.main_thread().is_alive()
 
 
 def list_excluded_fields() -> list[Any]:
@@ -62,7 +69,7 @@ def requests_redaction(body: Json, headers: Mapping[str, Any], key: Any) -> bool
 
 def is_call_redacted(details: Json) -> bool:
     """Checks LiteLLM's details of a call, and the request within which LiteLLM makes that call."""
-    if getattr(current_request.get(), "was_redacted", False):
+    if getattr(current_request.get(), "was_redacted", False) or has_lost_context():
         return True
     # The hook reports a missing function at startup, and its own checks cover the documented settings.
     with suppress(Exception):

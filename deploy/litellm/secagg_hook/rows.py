@@ -39,6 +39,9 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     # The payload's `model_group` is the name that the caller sent, which may be an alias.
     row["model_group"] = find_model_group(payload.get("model_id")) or payload.get("model_group")
     row.update(describe_served_model(payload.get("model_id"), row["model_group"]))
+    if str(row["call_type"]).endswith("llm_passthrough_route"):
+        # The provider decides whether this call counts, and LiteLLM infers it if the deployment names none.
+        row["custom_llm_provider"] = row["custom_llm_provider"] or payload.get("custom_llm_provider")
     metadata = as_object(payload.get("metadata"))
     usage = as_object(metadata.get("usage_object") or as_object(payload.get("response")).get("usage"))
     # On /v1/responses, some versions of LiteLLM let the caller's `metadata` overwrite the logged key.

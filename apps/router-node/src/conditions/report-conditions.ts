@@ -143,7 +143,8 @@ export const hookOutdated = defineCondition<{ release: string }>({
       actor: 'gateway_owner',
       text:
         "replace the hook in the directory of each proxy's config.yaml, and restart the proxy; the problem clears " +
-        "10 minutes after the earlier hook's last report",
+        "10 minutes after the earlier hook's last report if a current hook has reported since then, and otherwise " +
+        'after a day',
       command: ['litellm', 'init', '--force'],
     },
   ],

@@ -16,7 +16,12 @@ async function reportCall(fields: object): Promise<unknown> {
 it('counts the call of an outdated hook, and advises its replacement', async () => {
   expect(await reportCall({ response_cost_failure_debug_info: false, secagg: {} })).toMatchObject({
     severity: 'due',
-    remedies: [{ command: ['litellm', 'init', '--force'] }],
+    remedies: [
+      {
+        command: ['litellm', 'init', '--force'],
+        text: expect.stringMatching(/10 minutes .+ if a current hook has reported .+ otherwise after a day/) as string,
+      },
+    ],
   });
   for (const path of ['/metrics', '/readyz'])
     expect((await node.call('GET', path)).text).not.toContain('hook_outdated');

@@ -35,7 +35,7 @@ function judgePassThrough(type: string, payload: JsonObject): RouteVerdict {
   // An operator can also pass through services that have no models.
   if (payload.model === 'unknown') return 'call_type';
   const hasDeployment = isRoutedPassThrough(type) && asText(payload.model_id) !== undefined;
-  // The hook reports the provider as the operator has configured it, which is usually the prefix of the model.
+  // Earlier hooks report the provider only as the operator has configured it, usually as the prefix of the model.
   const provider = asText(payload.custom_llm_provider) ?? asText(payload.deployment_model)?.split('/', 1)[0];
   if (!hasDeployment || !PASS_THROUGH_PROVIDERS.has(provider)) return 'unsupported_route';
   return payload.status === 'failure' || Number(payload.completion_tokens) > 0 ? 'counts' : 'call_type';
