@@ -18,10 +18,10 @@ export const fleetMaintainCommand = () =>
     'maintain',
     'keep admitting preapproved nodes, and renewing certificates, policy, roster and freshness',
     FLEET_FORMS['fleet maintain'],
-    FLEET_RUNNER,
+    (words) => (words.has('once') ? { ...FLEET_RUNNER, guardsMaintainer: true } : FLEET_RUNNER),
   )
     .option('--once', 'make one pass and exit, with status 1 if the coordinator is unreachable')
-    .option(...createCoordinatorOption('destination'))
+    .option(...createCoordinatorOption((_, words) => ({ kind: words.has('once') ? 'coordinator' : 'destination' })))
     .addOption(fleetDir())
     .action(({ dir: directory, coordinator, once, json }, output) => {
       checkAuthority(directory);

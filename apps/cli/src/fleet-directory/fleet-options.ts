@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TypedOption } from '@secagg/host';
 import { Option } from 'commander';
-import { type Role, selectingFile, targetUrl, withRole } from '../base/parameter-roles';
+import { type Declaration, type Role, selectingFile, targetUrl, withRole } from '../base/parameter-roles';
 import { parseText, serviceUrl } from '../base/parse';
 import { type FleetDirectory } from './fleet-directory';
 import { parseCluster } from './fleet-lookup';
@@ -32,7 +32,7 @@ const URL_HELP = "URL of the coordinator (default: the fleet's coordinator)";
 export const urlArgument = ['[url]', URL_HELP, targetUrl] as const;
 
 /** @param role `coordinator` for a command that changes the fleet */
-export const createCoordinatorOption = (role: Role['kind']) =>
+export const createCoordinatorOption = (role: Role['kind'] | Declaration['chooseRole']) =>
   ['--coordinator <url>', URL_HELP, withRole(role, serviceUrl)] as const;
 export const coordinatorOption = createCoordinatorOption('coordinator');
 

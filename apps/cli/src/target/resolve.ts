@@ -229,7 +229,8 @@ function describe(inputs: Inputs, worker: Worker | undefined, directory: string 
   const variable = (worker ?? host).variables.SECAGG_FLEET_DIR;
   const named = option && worker ? locate(services, toPath(inputs, option)) : option;
   const isMaintainers = line.scope.installed?.join() === 'maintainer';
-  const maintainer = services.find(({ name, isInstalled }) => isMaintainers && isInstalled && name === 'maintainer');
+  const isGuarded = isMaintainers || line.scope.guardsMaintainer;
+  const maintainer = services.find(({ name, isInstalled }) => isGuarded && isInstalled && name === 'maintainer');
   return {
     directory,
     fleet: (named ?? variable) || 'fleet',

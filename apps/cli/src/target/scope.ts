@@ -9,6 +9,8 @@ export interface Scope {
   readonly installed?: readonly RoleName[];
   /** The command reports on each of those roles. */
   readonly coversEach?: true;
+  /** The command never falls back on the maintainer, but has the same checks of its coordinator and of copies. */
+  readonly guardsMaintainer?: true;
   /** The selections in the environment and the working directory that the command uses, in the order of precedence. */
   readonly sources: readonly Source[];
   /**

@@ -19,6 +19,7 @@ const DENIAL = JSON.stringify({
   code: 'bad_token',
   read_denied: true,
 });
+const NOT_FOUND = JSON.stringify({ type: 'about:blank', title: 'not found', status: 404, code: 'not_found' });
 const COPY_WARNING = 'is a copy of the installed fleet, so secagg-maintainer.service will not see this change';
 const HIDDEN_WARNING = './fleet hides the installed secagg-maintainer.service';
 
@@ -31,7 +32,8 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
     const [, name, path] = /^\/([\w-]+)(.*)$/.exec(url) ?? [];
     if (name === 'private') response.writeHead(401, { 'content-type': 'application/problem+json' }).end(DENIAL);
     else if (method !== 'GET') response.writeHead(204).end();
-    else if (path !== '/v1/fleet') response.writeHead(404).end();
+    else if (path !== '/v1/fleet')
+      response.writeHead(404, { 'content-type': 'application/problem+json' }).end(NOT_FOUND);
     else response.end(fleetDocumentsMessage.encode(new FleetDirectory(host.at(`/srv/${name}`)).documents()));
   });
 
@@ -84,6 +86,11 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
       const { status, err } = await run(`${line} --coordinator ${serverUrl}/trial`);
       expect([status, err]).toEqual([1, expect.stringContaining('does not serve the installed fleet acme')]);
       expect(readInstalled()).toEqual(before);
+    });
+
+    it('rejects one pass of the maintainer', async () => {
+      const { err } = await run(`fleet maintain --once --dir ${installed} --coordinator ${serverUrl}/trial`);
+      expect(err).toContain('does not serve the installed fleet acme');
     });
 
     it('also protects the fleet if a link selects it', async () => {
@@ -152,6 +159,11 @@ needsLinux(describe, 'systemd')("on the maintainer's machine", () => {
       const repetition = err.replace(/^[^]*run: .*?secagg (-- )?/, '').replaceAll("'", '');
       expect(await run(repetition)).toEqual({ status: 0, err: '' });
       expect(new FleetDirectory(installed).listSignedRevocations()).toHaveLength(1);
+    });
+
+    it('warns after one pass of the maintainer', async () => {
+      await run('fleet issue e --roles router');
+      expect((await run(`fleet maintain --once --coordinator ${serverUrl}/production`)).err).toContain(COPY_WARNING);
     });
 
     it('repeats sudo in that command', async () => {
