@@ -44,9 +44,10 @@ try {
     exports: { ...manifest.exports, './node_modules/*': null },
     bundleDependencies: names.filter((name) => !UNBUNDLED.includes(name)),
   });
-  // The tarball must not depend on the builder's umask. npm makes the commands in `bin` executable itself.
+  // The tarball must not depend on the builder's umask.
   for (const entry of readdirSync(staging, { recursive: true, withFileTypes: true }))
     if (entry.isFile()) chmodSync(join(entry.parentPath, entry.name), 0o644);
+  for (const path of Object.values(manifest.bin)) chmodSync(join(staging, path), 0o755);
   console.log(pack(staging, '--pack-destination', resolve(process.argv[2])).filename);
 } finally {
   rmSync(staging, { recursive: true, force: true });
