@@ -1,7 +1,7 @@
 /** Starts a container's node from its volume, and first joins the fleet if the environment has an invitation. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ConfigError, findVolumeNode, type VolumeNode } from '@secagg/host';
 
@@ -30,6 +30,7 @@ export async function prepareVolume(environment: NodeJS.ProcessEnv, mayJoin: boo
   if (invitation === undefined && !existsSync(node.configFile)) return;
   environment.SECAGG_DATA_DIR = node.dataDir;
   const hasJoined = node.coordinatorUrl !== undefined;
+  if (!existsSync(node.configFile)) checkSameFileSystem(node);
   if (mayJoin && (hasJoined || invitation !== undefined) && !(await runJoin(node, invitation, environment))) {
     if (!hasJoined) throw new ConfigError('cannot join the fleet with SECAGG_INVITATION; correct the error above');
     process.stderr.write('router-node: starting with the existing membership despite the error above\n');
@@ -37,6 +38,18 @@ export async function prepareVolume(environment: NodeJS.ProcessEnv, mayJoin: boo
   if (!existsSync(node.configFile))
     throw new ConfigError('the node has not joined its fleet yet; start it without --check-config');
   environment.SECAGG_CONFIG = node.configFile;
+}
+
+/** Returns the device on which a directory exists, or would be created. */
+const findDevice = (path: string): number => (existsSync(path) ? statSync(path).dev : findDevice(dirname(path)));
+
+/** If only one of the two file systems were persistent, the node would lose its keys or its ledger. */
+function checkSameFileSystem({ directory, dataDir }: VolumeNode): void {
+  if (findDevice(directory) === findDevice(dataDir)) return;
+  throw new ConfigError(
+    `cannot join with SECAGG_INVITATION, because the keys in ${directory} would be on another file system than the ` +
+      `data in ${dataDir}; mount a single volume at SECAGG_DATA_DIR`,
+  );
 }
 
 /**

@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { ConfigError, type Environment, readSettings } from './settings/read-settings';
 
 const CONFIG_FILE = 'router-node.json';
+const KEY_FILE = 'identity.key';
 const LEDGER_FILE = 'router.db';
 const NODE_DIRECTORY = 'node';
 const DATA_DIRECTORY = 'data';
@@ -35,11 +36,12 @@ export function findVolumeNode(environment: Environment): VolumeNode | undefined
   const configFile = join(directory, CONFIG_FILE);
   const { coordinatorUrl, dataDir = DATA_DIRECTORY } = readStoredSettings(configFile);
   const configured = resolve(directory, dataDir);
-  // `secagg join --start` stores the ledger in SECAGG_DATA_DIR itself.
-  const ledgers = [...new Set([volume, configured])].filter((path) => existsSync(join(path, LEDGER_FILE)));
+  // `secagg join --start` stores the ledger in SECAGG_DATA_DIR itself, which may have been the volume's `data`.
+  const candidates = new Set([volume, join(volume, DATA_DIRECTORY), configured]);
+  const ledgers = [...candidates].filter((path) => existsSync(join(path, LEDGER_FILE)));
   if (ledgers.length > 1)
     throw new ConfigError(
-      `both ${ledgers.join(' and ')} contain a privacy ledger; set SECAGG_CONFIG to ${configFile}, and ` +
+      `${ledgers.join(' and ')} each contain a privacy ledger; set SECAGG_CONFIG to ${configFile}, and ` +
         'SECAGG_DATA_DIR to the directory that the node has used last',
     );
   return { directory, configFile, dataDir: ledgers.at(0) ?? configured, hasLedger: ledgers.length > 0, coordinatorUrl };
@@ -48,7 +50,9 @@ export function findVolumeNode(environment: Environment): VolumeNode | undefined
 function findDirectory(volume: string): string {
   const hasConfig = (path: string): boolean => existsSync(join(path, CONFIG_FILE));
   const parent = dirname(volume);
-  if (basename(volume) === DATA_DIRECTORY && (hasConfig(parent) || basename(parent) === NODE_DIRECTORY)) return parent;
+  // The parent may not be on persistent storage, so use it only if a join has already stored the node's key there.
+  const hasKey = basename(parent) === NODE_DIRECTORY && existsSync(join(parent, KEY_FILE));
+  if (basename(volume) === DATA_DIRECTORY && (hasConfig(parent) || hasKey)) return parent;
   const names = statSync(volume, { throwIfNoEntry: false })?.isDirectory() ? readdirSync(volume).sort() : [];
   const found = [volume, ...names.map((name) => join(volume, name))].filter(hasConfig);
   if (found.length > 1)
