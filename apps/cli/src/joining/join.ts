@@ -1,6 +1,8 @@
 /** Creates a node's configuration from an invitation. */
+import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient, pause } from '@secagg/client';
+import { locateGuarantee } from '@secagg/host';
 import { hex } from '@secagg/protocol';
 import { type InvitationToken, SecaggError } from '@secagg/schema';
 import { parseWatchKeys, type WatchList } from '@secagg/schema/internal';
@@ -36,7 +38,7 @@ import { chooseDirectory } from '../target/local-service';
 import { hasUsed, type JoinSource } from './join-source';
 import { listWarnings } from './join-warnings';
 import { recordLostLedger } from './lost-ledger';
-import { pickLocalSettings, saveSettings } from './member-settings';
+import { chooseSettings, pickLocalSettings, saveSettings } from './member-settings';
 import { describeSignalTerms } from './signal-declarations';
 
 const RETRY_INTERVAL_MS = 2000;
@@ -87,13 +89,22 @@ function join(url: string, token: InvitationToken, options: JoinOptions, whenAdm
   return withCoordinator(url, { node: directory, invitation: token }, async (client) => {
     const { plan, watched, optIn } = await prepareJoin(client, { url, token, directory, options });
     const node = await enrol(client, plan);
-    const settings = saveSettings(plan, node, optIn?.save());
+    const settings = chooseSettings(plan, node, optIn?.save());
+    if (!plan.isMember) recordFirstTexts(plan, settings);
+    saveSettings(directory, settings);
     // The warnings compare the policy with the previous guarantee, which the next step replaces.
     const warnings = listWarnings(plan, node, settings, optIn?.warnings);
     const guarantee = recordGuarantee(plan, settings);
     const gatewayLines = recordGatewayLines(directory, plan.policy?.layout, settings);
     return describeJoin(plan, { node, watched, guarantee, gatewayLines, warnings }, whenAdmitted);
   });
+}
+
+/** Call this before saving a new member's configuration, because a node that has one starts without joining again. */
+function recordFirstTexts(plan: JoinPlan, settings: NodeSettings): void {
+  recordGatewayLines(plan.directory, plan.policy?.layout, settings);
+  // A member that has lost only its configuration must still be warned if the terms have become weaker.
+  if (!existsSync(locateGuarantee(plan.directory))) recordGuarantee(plan, settings);
 }
 
 /** @param whenAdmitted the output's `next` if the node is already on the roster */
