@@ -1,6 +1,16 @@
 /** Runs the node's executable with the variables of its image, on a directory that represents the volume. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/fixtures/processes';
@@ -30,7 +40,8 @@ needsLinux(describe, '/proc')("the node's image", () => {
   let node: ServiceProcess;
 
   const readInvitation = (id: string): string => readFileSync(join(root, `fleet/invitations/${id}.txt`), 'utf8').trim();
-  const listLedgers = (): string[] => ['.', 'node/data'].filter((path) => existsSync(join(volume, path, 'router.db')));
+  const listLedgers = (): string[] =>
+    ['.', 'data', 'node/data'].filter((path) => existsSync(join(volume, path, 'router.db')));
 
   function run(script: string, environment: Environment, ...args: string[]): string {
     const env = { PATH: process.env.PATH, ...environment };
@@ -64,7 +75,7 @@ needsLinux(describe, '/proc')("the node's image", () => {
       SECAGG_TOKEN: TOKEN,
     };
     for (const path of [volume, cwd]) mkdirSync(path);
-    const options = `--owners several --coordinator ${url} --models m --nodes berlin,lagos,lima,osaka`;
+    const options = `--owners several --coordinator ${url} --models m --nodes berlin,lagos,lima,osaka,quito`;
     run(CLI, {}, 'fleet', 'init', 'acme', '--dir', join(root, 'fleet'), ...options.split(' '));
   });
   afterAll(async () => {
@@ -77,6 +88,14 @@ needsLinux(describe, '/proc')("the node's image", () => {
       /SECAGG_INVITATION: unknown variable[^]*SECAGG_TOKEN: unknown variable/,
     ),
   );
+
+  it('has a recipe in the guide that writes no variables without openssl', () => {
+    const guide = readFileSync(join(__dirname, '../../../../docs/guide/join-a-fleet.md'), 'utf8');
+    const recipe = guide.slice(guide.indexOf('token=$(openssl'), guide.indexOf('docker network create'));
+    const { stderr } = spawnSync('/bin/sh', ['-c', recipe], { cwd, env: { PATH: cwd }, encoding: 'utf8' });
+    expect(stderr).toContain('install openssl');
+    expect(['node.env', 'gateway.env'].filter((name) => existsSync(join(cwd, name)))).toEqual([]);
+  });
 
   describe('on an empty volume', () => {
     const invite = (): Environment => ({ SECAGG_COORDINATOR_URL: url, SECAGG_INVITATION: readInvitation('berlin') });
@@ -148,6 +167,58 @@ needsLinux(describe, '/proc')("the node's image", () => {
     expect(existsSync(join(other, 'router.db'))).toBe(false);
   });
 
+  describe('on its first join', () => {
+    const invite = (id: string, dataDir: string): Environment => ({
+      ...image,
+      SECAGG_PORT: '0',
+      SECAGG_DATA_DIR: dataDir,
+      SECAGG_COORDINATOR_URL: url,
+      SECAGG_INVITATION: readInvitation(id),
+    });
+
+    it('stores its keys inside a SECAGG_DATA_DIR that ends in node/data', async () => {
+      const mounted = join(root, 'home/node/data');
+      mkdirSync(mounted, { recursive: true });
+      const joined = start(NODE, invite('osaka', mounted));
+      await joined.port;
+      await joined.stop();
+      expect(['..', 'node'].filter((path) => existsSync(join(mounted, path, 'identity.key')))).toEqual(['node']);
+    });
+
+    it('rejects a data directory on another file system', () => {
+      const split = join(root, 'split');
+      const mounted = mkdtempSync('/dev/shm/secagg-node-volume-');
+      mkdirSync(join(split, 'node'), { recursive: true });
+      symlinkSync(mounted, join(split, 'node/data'));
+      const output = run(NODE, { ...invite('lima', split), SECAGG_COORDINATOR_URL: '' });
+      rmSync(mounted, { recursive: true });
+      expect(output).toContain('would be on another file system');
+    });
+
+    it('has written its texts if it is killed after saving its configuration', () => {
+      const killed = join(root, 'killed');
+      const preload = join(root, 'kill.cjs');
+      writeFileSync(
+        preload,
+        `const fs = require('node:fs');
+        const { renameSync } = fs;
+        fs.renameSync = (from, to) => {
+          renameSync(from, to);
+          if (to.endsWith('router-node.json')) process.kill(process.pid, 'SIGKILL');
+        };`,
+      );
+      const environment = { ...invite('quito', killed), NODE_OPTIONS: `--require ${preload}` };
+      expect(run(NODE, environment)).toContain('cannot join the fleet');
+      const files = ['router-node.json', 'privacy.txt', 'accepted-terms.json', 'gateway.txt'];
+      expect(files.filter((name) => existsSync(join(killed, 'node', name)))).toEqual(files);
+    });
+  });
+
+  it('lets secagg join warn that its printed command would miss the ledger', () => {
+    const args = ['join', url, `@${root}/fleet/invitations/berlin.txt`, '--dir', join(volume, 'node')];
+    expect(run(CLI, image, ...args)).toContain('ignores its existing data');
+  });
+
   describe('on a joined volume without the coordinator', () => {
     beforeAll(() => Promise.all(services.map((service) => service.stop())));
 
@@ -179,6 +250,15 @@ needsLinux(describe, '/proc')("the node's image", () => {
       expect(run(CLI, { ...image, SECAGG_TOKEN: `"${TOKEN}"` }, 'doctor', '--', process.execPath, NODE)).toContain(
         'is enclosed in quotes',
       ));
+
+    it("continues with a ledger in the volume's directory data", async () => {
+      await node.stop();
+      renameSync(join(volume, 'node/data'), join(volume, 'data'));
+      await restart({});
+      await node.stop();
+      expect(listLedgers()).toEqual(['data']);
+      renameSync(join(volume, 'data'), join(volume, 'node/data'));
+    });
 
     it('rejects a volume with two ledgers', async () => {
       await node.stop();
