@@ -40,7 +40,7 @@ const getDirectoryComment = (): string => (detectShell() === 'cmd' ? '' : ' # in
 function readAccess(directory: string, settings: NodeSettings): Access {
   const read = (name: keyof Access): string | undefined => {
     const value = process.env[toVariableName(name)] || settings[name];
-    return value === undefined ? undefined : [value].flat().join();
+    return value === undefined ? undefined : [value].flat().map(String).join();
   };
   const tokenFile = read('tokenFile');
   return {

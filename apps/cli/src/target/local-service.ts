@@ -56,7 +56,7 @@ export function listNodeDirectories({ directory, variables }: Surroundings): str
   return listOwnNodes(directory).filter((path) => !id || readNodeSettings(path)?.id === id);
 }
 
-/** The images set SECAGG_DATA_DIR, which does not describe a service without other settings. Neither does the URL with which a node joins by itself. */
+/** The images set SECAGG_DATA_DIR, and a joining node also has a URL. Those two alone do not describe a service. */
 export const hasOnlyDataDirectory = ({ dataDir, coordinatorUrl: _url, ...others }: SetUp): boolean =>
   dataDir !== undefined && !isConfigured(others) && !isNode(others);
 

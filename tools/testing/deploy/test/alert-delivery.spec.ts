@@ -80,7 +80,7 @@ needsProgram(needsProgram(describe, 'prometheus'), 'prometheus-alertmanager')("t
     await start('prometheus', '127.0.0.1:9090', '--config.file=prometheus.yml', '--storage.tsdb.path=series');
   });
   afterAll(async () => {
-    await Promise.all(children.map((child) => child.kill('SIGKILL') && once(child, 'exit')));
+    await Promise.all(children.filter((child) => child.kill('SIGKILL')).map((child) => once(child, 'exit')));
     for (const server of [target, receiver]) server.close().closeAllConnections();
     rmSync(directory, { recursive: true, force: true });
   });

@@ -22,19 +22,21 @@ async function audit(affected: Record<string, string> | undefined, exceptions: o
       response.setHeader('content-type', 'application/json');
       if (!affected || !request.url?.endsWith('/advisories/bulk')) return response.writeHead(404).end('{}');
       submitted = JSON.parse(gunzipSync(body).toString());
-      const advisories = Object.entries(affected).map(([name, id], i) => [
-        name,
-        [
-          {
-            id: i + 1,
-            url: `https://advisories.example/${id}`,
-            title: 'A bug',
-            severity: 'low',
-            vulnerable_versions: '*',
-          },
-        ],
-      ]);
-      return response.end(JSON.stringify(Object.fromEntries(advisories.filter(([name]) => `${name}` in submitted))));
+      const advisories = Object.entries(affected)
+        .filter(([name]) => name in submitted)
+        .map(([name, id], i) => [
+          name,
+          [
+            {
+              id: i + 1,
+              url: `https://advisories.example/${id}`,
+              title: 'A bug',
+              severity: 'low',
+              vulnerable_versions: '*',
+            },
+          ],
+        ]);
+      return response.end(JSON.stringify(Object.fromEntries(advisories)));
     });
   });
   const cwd = mkdtempSync(join(directory, 'checkout-'));
