@@ -25,7 +25,7 @@ const runNpm = (cwd, ...args) =>
 /** npm 12 returns an object by package name, and earlier versions an array. */
 const pack = (cwd, ...options) => Object.values(JSON.parse(runNpm(cwd, 'pack', '--json', ...options)))[0];
 
-const { scripts: _scripts, ...manifest } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const manifest = { ...JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')), scripts: undefined };
 const staging = mkdtempSync(join(tmpdir(), 'secagg-pack-'));
 const writeManifest = (content) =>
   writeFileSync(join(staging, 'package.json'), `${JSON.stringify(content, null, 2)}\n`);
@@ -36,10 +36,11 @@ try {
   runNpm(staging, 'ci', '--omit=dev', '--include=optional', '--prefer-offline', '--no-audit', '--no-fund');
   for (const { path } of pack(root, '--dry-run').files) cpSync(join(root, path), join(staging, path));
 
-  const { devDependencies: _development, overrides: _overrides, ...published } = manifest;
   const names = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
   writeManifest({
-    ...published,
+    ...manifest,
+    devDependencies: undefined,
+    overrides: undefined,
     // Node.js never exports these paths, but publint would check every bundled file as a match of "./*".
     exports: { ...manifest.exports, './node_modules/*': null },
     bundleDependencies: names.filter((name) => !UNBUNDLED.includes(name)),
