@@ -52,6 +52,8 @@ jest.setTimeout(2_700_000);
 describeWithSystemd().each(RELEASES)('an installation of $version', (release) => {
   const { fleet, step } = useDeployment();
   let first: PublishedSignal;
+  /** Earlier releases made every login shell trust the fleet's certificate authority. */
+  const hasGlobalTrust = release.version < '0.17.0';
   const run = (machine: string, script: string): Promise<string> => fleet.machines.run(machine, script);
   const [findIgnoredRestore] = readBlocks(UPGRADE, 'A server from before 0.15.0');
 
@@ -106,10 +108,10 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
     expect(await run('server', 'cat /etc/nginx/conf.d/secagg.conf')).toContain('proxy_max_temp_file_size');
     if (!release.hasInstaller) await run('server', readBlocks(UPGRADE, 'A server from before 0.16.0')[0]);
     for (const member of MEMBERS) {
-      expect(await upgrade(member)).toContain('NODE_EXTRA_CA_CERTS');
+      expect((await upgrade(member)).includes('NODE_EXTRA_CA_CERTS')).toBe(hasGlobalTrust);
       await waitFor(`${member} to be ready`, () => run(member, 'curl -fsS 127.0.0.1:9500/readyz'));
     }
-    expect(await upgrade('maintainer')).toContain('NODE_EXTRA_CA_CERTS');
+    expect((await upgrade('maintainer')).includes('NODE_EXTRA_CA_CERTS')).toBe(hasGlobalTrust);
     await fleet.expectNewRound();
     await fleet.expectHealthy(first);
     expect(await readVersions()).toEqual([version]);
@@ -130,7 +132,7 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
 
   step("trusts the fleet's certificate authority only in Secagg's commands", async () => {
     for (const machine of ['maintainer', ...MEMBERS])
-      expect(await run(machine, `. ${PROFILE}; echo "[$NODE_EXTRA_CA_CERTS]"`)).toBe('[]');
+      expect(await run(machine, `[ ! -f ${PROFILE} ] || . ${PROFILE}; echo "[$NODE_EXTRA_CA_CERTS]"`)).toBe('[]');
     expect(await run('berlin', 'echo $OWN')).toBe('retained');
     const request = `node -e "fetch('https://${HOST}/healthz').then(() => console.log('trusted'), (error) => console.log(error.cause.code))"`;
     expect(await run('berlin', request)).toBe('UNABLE_TO_VERIFY_LEAF_SIGNATURE');
