@@ -230,13 +230,13 @@ async function passAnHour(running: readonly string[]): Promise<void> {
         ({ clusters, epoch }) =>
           clusters[0].next !== null && epoch?.members.filter(({ answers }) => answers).length === 2,
       );
-      const [problem] = (await expectStatus(SURVIVORS, ['members_silent'], DEAD)).due;
+      const [problem] = (await expectStatus(SURVIVORS, ['members_silent', 'routers_missing'], DEAD)).due;
       expect(problem).toMatchObject({ severity: 'broken', detail: expect.stringContaining(DEAD.join(', ')) });
       const remedy = /members_silent.*\n.*\(secagg (.+)\)/.exec((await secagg('status')).out)?.[1];
       await fleet.operate(String(remedy).replace('NAMES', SURVIVORS.slice(0, 4).join()));
       // A round needs all seven survivors, so the replaced node must have some budget left.
       await expectResult(SURVIVORS, MODELS);
-      await expectStatus(SURVIVORS, [], DEAD);
+      await expectStatus(SURVIVORS, ['routers_missing'], DEAD);
     }),
   );
 });
