@@ -132,7 +132,12 @@ describe('when a model has degraded', () => {
 
   it('recomputes the same report from the transcripts', async () => {
     const audit = await fleet.operate('audit --regressions');
-    expect({ ...(audit.report as object), rounds: audit.rounds, unavailable_rounds: [] }).toEqual(report);
+    // Only the services add the hint about a change of members.
+    const regressions = report.regressions.map((regression) => ({ ...regression, members_changed: undefined }));
+    expect({ ...(audit.report as object), rounds: audit.rounds, unavailable_rounds: [] }).toEqual({
+      ...report,
+      regressions,
+    });
   });
 
   it.each([

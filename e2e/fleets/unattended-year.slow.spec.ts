@@ -183,5 +183,8 @@ it('publishes after 200 and 400 days, when the original documents have expired',
   }
   expect(fleet.clock.nowMs).toBeGreaterThan(originalEndMs);
   const { due } = await fleet.client.overview();
-  expect(due.filter(({ severity }) => severity !== 'note').map(({ reason }) => reason)).toEqual(['seat_empty']);
+  expect(due.filter(({ severity }) => severity !== 'note').map(({ reason }) => reason)).toEqual([
+    'seat_empty',
+    'routers_missing',
+  ]);
 });
