@@ -29,8 +29,8 @@ function measureRecorded(volume: number, ...args: string[]): Record<string, numb
 }
 
 it('publishes accurate values for generated traffic', () => {
-  const result = measure('--repetitions', '5');
-  expect(result.pairs_published).toBeGreaterThan(0.7);
+  const result = measure('--repetitions', '20');
+  expect(result.pairs_published).toBeGreaterThan(0.75);
   expect(result.pairs_dominated).toBe(0);
   expect(result.published_speed_error).toBeLessThan(0.06);
   expect(result.attacked_latency_error).toBeLessThan(100);
