@@ -72,6 +72,12 @@ describe('the release workflow', () => {
     },
   );
 
+  it('builds on the base image that Dependabot updates', () => {
+    const dockerfile = readDeployText('docker/Dockerfile');
+    const [, image] = /^FROM (\S+) AS dependabot$/m.exec(dockerfile) ?? [];
+    expect(dockerfile).toContain(`\nARG BASE_IMAGE=${image}\n`);
+  });
+
   it('publishes every image of the Dockerfile', () => {
     const targets = readDeployText('docker/Dockerfile').match(/(?<= AS )\S+(?=\nLABEL \S+title)/g);
     expect(workflow.env.IMAGES.split(' ')).toEqual(targets);
