@@ -33,6 +33,7 @@ services:
       SECAGG_LIMITS_TRUSTED_PROXIES: '1'
 
   # Backs up the database once a day, and retains the latest seven files.
+  # It supports only SQLite. With PostgreSQL, remove this service and the coordinator's mount of `backups`.
   backup:
     <<: *service
     command: [secagg, --back-up-daily, /var/lib/secagg/data, /var/lib/secagg-backup]

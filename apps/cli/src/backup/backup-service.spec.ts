@@ -39,6 +39,20 @@ it.each([
   expect(listBackups(directory)).toHaveLength(count);
 });
 
+it('replaces a damaged state file, and makes a backup', () => {
+  writeFileSync(join(directory, 'service.json'), '');
+  createService().runIfDue();
+  expect(listBackups(directory)).toHaveLength(1);
+  expect(readServiceState(directory)?.hasFailed).toBe(false);
+});
+
+it('explains that it needs SQLite if the database is missing', () => {
+  const log = jest.spyOn(process.stderr, 'write');
+  new BackupService(join(directory, 'data'), directory).runIfDue();
+  expect(log).toHaveBeenCalledWith(expect.stringContaining('this service backs up only SQLite'));
+  expect(readServiceState(directory)?.hasFailed).toBe(true);
+});
+
 describe('when the job fails', () => {
   beforeEach(() => void (isBroken = true));
 

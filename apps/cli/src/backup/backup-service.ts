@@ -1,9 +1,10 @@
 /** The service `backup` of deploy/compose/coordinator.yml, which repeats the daily job because Compose has no timer. */
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pause } from '@secagg/client';
 import { listBackups, readServiceState, writeServiceState } from '@secagg/host';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { CommandError } from '../base/output';
 import { backUpDatabase, printFailure } from './daily-backup';
 
 const CHECK_INTERVAL_MS = 60_000;
@@ -26,16 +27,15 @@ export class BackupService {
   constructor(
     private readonly dataDir: string,
     private readonly directory: string,
-    private readonly backUp: typeof backUpDatabase = backUpDatabase,
+    private readonly backUp: typeof backUpSqlite = backUpSqlite,
   ) {
-    this.record(readServiceState(directory)?.hasFailed ?? false);
+    this.record(hasLastRunFailed(directory));
   }
 
   /** Returns the time until the next call, which doubles after each failure, up to an hour. */
   runIfDue(): number {
     try {
-      if (this.isDue())
-        this.backUp({ dataDir: this.dataDir, variables: {}, workingDirectory: this.directory }, this.directory);
+      if (this.isDue()) this.backUp(this.dataDir, this.directory);
       this.record(false);
       this.failures = 0;
       return CHECK_INTERVAL_MS;
@@ -63,5 +63,25 @@ export class BackupService {
 
   private record(hasFailed: boolean): void {
     writeServiceState(this.directory, { dataDir: this.dataDir, hasFailed });
+  }
+}
+
+/** Checks for the database first, because `secagg backup` would advise an option that this service lacks. */
+function backUpSqlite(dataDir: string, directory: string): void {
+  if (!existsSync(join(dataDir, 'coordinator.db')))
+    throw new CommandError(
+      `cannot find coordinator.db in ${dataDir}; this service backs up only SQLite, so if the coordinator uses ` +
+        'PostgreSQL, see docs/reference/deploy.md, "Daily backups with Compose"',
+    );
+  backUpDatabase({ dataDir, variables: {}, workingDirectory: directory }, directory);
+}
+
+/** A damaged state file must not prevent backups, so it counts as a failure until the next check. */
+function hasLastRunFailed(directory: string): boolean {
+  try {
+    return readServiceState(directory)?.hasFailed ?? false;
+  } catch (error) {
+    if (error instanceof SyntaxError) return true;
+    throw error;
   }
 }

@@ -1,10 +1,13 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BACKUP_DIRECTORY, formatBackupName, writeServiceState } from '@secagg/host';
+import { BACKUP_DIRECTORY, formatBackupName, readServiceState, writeServiceState } from '@secagg/host';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { type RuntimeState } from '../state/runtime-state';
 import { DailyBackups } from './daily-backups';
+
+// A coordinator without a unit reads the state from a fixed path.
+jest.mock('@secagg/host', () => ({ ...jest.requireActual<object>('@secagg/host'), readServiceState: jest.fn() }));
 
 describe('with the volume of the Compose service', () => {
   const identity = { id: '0000000a', startedEmpty: true, sinceMs: Date.now() };
@@ -28,11 +31,29 @@ describe('with the volume of the Compose service', () => {
     [26, { dataDir: '/data', hasFailed: false }, []],
     [28, { dataDir: '/data', hasFailed: false }, ['backup_overdue']],
     [0, { dataDir: '/data', hasFailed: true }, ['backup_failed']],
-    [0, { dataDir: '/other', hasFailed: false }, ['backup_failed']],
   ])('after %i hours in the state %j reports %j', (hours, state, reasons) => {
     writeServiceState(directory, state);
     const remedies = [{ text: expect.stringContaining('docker compose logs backup') as string }];
     expect(check(hours)?.conditions).toMatchObject(reasons.map((reason) => ({ reason, remedies })));
+  });
+
+  it.each([
+    [undefined, 'remove the service `backup` and the mounts of `backups`'],
+    ['/other', "change the first path in the `command` of the service `backup` to the coordinator's data directory"],
+  ])("explains the fix if the coordinator's data directory is %s", (dataDir, advice) => {
+    writeServiceState(directory, { dataDir: '/data', hasFailed: false });
+    expect(new DailyBackups(root, identity, { store, now: Date.now }, dataDir).check()?.conditions).toMatchObject([
+      { reason: 'backup_failed', remedies: [{ text: expect.stringContaining(advice) as string }] },
+    ]);
+  });
+
+  it('gives the remedy for Compose if the state is unreadable', () => {
+    jest.mocked(readServiceState).mockImplementationOnce(() => {
+      throw new Error('permission denied');
+    });
+    expect(new DailyBackups(undefined, identity, { store, now: Date.now }, '/data').check()?.conditions).toMatchObject([
+      { reason: 'backup_failed', remedies: [{ text: expect.stringContaining('docker compose') as string }] },
+    ]);
   });
 
   it('reports the backup of a lost database', () => {

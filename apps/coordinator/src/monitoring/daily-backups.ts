@@ -45,7 +45,8 @@ export class DailyBackups {
       const conditions = [...this.checkDatabase(timer), ...this.checkLatestRun(timer, root)];
       return { conditions, ageSeconds: timer.ageMs / 1000 };
     } catch (error) {
-      return { conditions: [backupFailed({ detail: `cannot read the daily backups: ${getErrorMessage(error)}` })] };
+      const detail = `cannot read the daily backups: ${getErrorMessage(error)}`;
+      return { conditions: [backupFailed({ detail, setup: this.root === undefined ? 'compose' : 'timer' })] };
     }
   }
 
@@ -62,13 +63,13 @@ export class DailyBackups {
   }
 
   private checkLatestRun({ isOverdue, summary, service }: BackupTimer, root: string): Condition<BackupReason>[] {
-    const isCompose = service !== undefined;
     if (service && service.dataDir !== this.dataDir) {
       const detail = `the service backs up ${service.dataDir}, but the coordinator uses ${this.dataDir ?? 'PostgreSQL'}`;
-      return [backupFailed({ detail, isCompose })];
+      return [backupFailed({ detail, setup: this.dataDir ? 'composeWithOtherDirectory' : 'composeWithPostgres' })];
     }
+    const setup = service ? 'compose' : 'timer';
     if (service?.hasFailed ?? hasBackupFailed(root))
-      return [backupFailed({ detail: `the daily backup has failed; ${summary}`, isCompose })];
-    return isOverdue ? [backupOverdue({ detail: summary, isCompose })] : [];
+      return [backupFailed({ detail: `the daily backup has failed; ${summary}`, setup })];
+    return isOverdue ? [backupOverdue({ detail: summary, setup })] : [];
   }
 }

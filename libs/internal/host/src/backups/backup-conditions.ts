@@ -3,21 +3,27 @@ import { defineCondition } from '@secagg/conditions';
 import { type BackupReason } from '@secagg/schema/internal';
 import { BACKUP_DIRECTORY } from './backup-timer';
 
+const REMEDIES = {
+  timer:
+    'correct any error that `journalctl -u secagg-backup` shows on the server, and run ' +
+    '`systemctl start secagg-backup.timer secagg-backup.service` as root',
+  compose:
+    'correct any error that `docker compose logs backup` shows on the server, and run `docker compose restart backup`',
+  composeWithPostgres:
+    'schedule `secagg backup --postgres FILE` yourself, because the service supports only SQLite; then remove the ' +
+    'service `backup` and the mounts of `backups` from compose.yml, and run `docker compose up --detach --remove-orphans`',
+  composeWithOtherDirectory:
+    "in compose.yml, change the first path in the `command` of the service `backup` to the coordinator's data " +
+    'directory, and run `docker compose up --detach`',
+};
+
 const defineBackupCondition = (reason: BackupReason, summary: string) =>
-  defineCondition<{ readonly detail: string; readonly isCompose?: boolean }, BackupReason>({
+  defineCondition<{ readonly detail: string; readonly setup?: keyof typeof REMEDIES }, BackupReason>({
     reason,
     summary,
     severity: 'due',
     detail: ({ detail }) => detail,
-    remedies: ({ isCompose }) => [
-      {
-        actor: 'operator',
-        text: isCompose
-          ? 'correct any error that `docker compose logs backup` shows on the server, and run `docker compose restart backup`'
-          : 'correct any error that `journalctl -u secagg-backup` shows on the server, and run ' +
-            '`systemctl start secagg-backup.timer secagg-backup.service` as root',
-      },
-    ],
+    remedies: ({ setup = 'timer' }) => [{ actor: 'operator', text: REMEDIES[setup] }],
   });
 
 export const backupFailed = defineBackupCondition(
