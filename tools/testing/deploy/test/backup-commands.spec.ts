@@ -96,3 +96,46 @@ for (const { page, heading, files, failures } of RECIPES)
       expect(after).toHaveLength(files + added);
     });
   });
+
+needsLinux(describe, 'bash')('the command of "Daily backups with Compose"', () => {
+  const LATEST = 'coordinator-20270102T000000Z-0000000a-00010.backup';
+
+  it.each([
+    ['a clock that was ahead', 'coordinator-20280101T000000Z-0000000a-00009.backup'],
+    ['an unrelated file', 'manual.backup'],
+  ])('copies the latest backup despite %s', (_, other) => {
+    const cwd = join(directory, 'root');
+    for (const name of [LATEST, other]) writeFileSync(join(directory, name), name);
+    const [command] = readBlocks('reference/deploy', 'Daily backups with Compose');
+    const script = command.replace('cd /var/lib/secagg-backup', 'cd .');
+    spawnSync('bash', ['-c', `${STAND_INS}\n${script}`], { cwd, env: { PATH: process.env.PATH, SOURCE: directory } });
+    expect(readdirSync(cwd)).toEqual([LATEST]);
+  });
+});
+
+needsLinux(describe, 'bash')('when a step of a recovery fails', () => {
+  /** Each program prints its command line, and the one that `$FAILING` names fails. */
+  const TRACERS = ['secagg', 'systemctl', 'mv', 'cp', 'rm', 'tar', 'mktemp']
+    .map((name) => `${name}() { echo "${name} $*"; [[ "${name} $*" != "$FAILING"* ]]; }`)
+    .join('\n');
+
+  it.each([
+    ['Restore the embedded database', 'secagg restore', 'guide/recover'],
+    ['Restore PostgreSQL', 'secagg restore', 'guide/recover'],
+    ['Move to PostgreSQL', 'secagg backup', 'guide/recover'],
+    ['Move to PostgreSQL', 'secagg restore', 'guide/recover'],
+    ['A node is locked out', 'secagg backup', 'guide/recover'],
+    ['A node is locked out', 'secagg restore', 'guide/recover'],
+    ['Restore the fleet directory', 'cp', 'guide/recover'],
+    ['Restore a node', 'secagg restore', 'guide/recover'],
+    ['A damaged journal', 'secagg backup', 'reference/upgrading'],
+  ])('"%s" stops after %s', (heading, failing, page) => {
+    const [firstMachine] = readBlocks(page, heading)[0].split('\n# On the ');
+    const { stdout } = spawnSync('bash', ['-c', `${TRACERS}\n${firstMachine}`], {
+      cwd: directory,
+      env: { PATH: process.env.PATH, FAILING: failing },
+      encoding: 'utf8',
+    });
+    expect(stdout.trim().split('\n').at(-1)).toMatch(new RegExp(`^${failing} `));
+  });
+});
