@@ -18,7 +18,7 @@ import { countEncrypted } from '../diagnostics/own-rounds';
 import { type VerifiedRounds } from '../rounds/verified-rounds';
 import { type WaitingNames } from '../diagnostics/waiting-names';
 import { OpenPeriods, type PeriodGroup } from './open-periods';
-import { confirmRenaming, findRenamedModel, hasMostRequests, type RenamedModel } from './renamed-model';
+import { findRenamedModel, hasMostRequests, type Names, type RenamedModel } from './renamed-model';
 import { getMissedOutcome, listMissedRounds } from './skipped-spans';
 import { StoredRequests } from './stored-requests';
 
@@ -74,6 +74,11 @@ export class Account {
   readonly stored: StoredRequests;
   private readonly open: OpenPeriods;
   private unlistedAtStartup = 0;
+  private readonly modelNames: Names = {
+    isListed: (model) => this.isListedModel(model) || this.isListedModel(this.sources.aliases.model(model)),
+    // Stored requests already have the name of their alias's target.
+    hasAlias: (model) => this.sources.aliases.hasModel(model) || this.sources.aliases.isModelTarget(model),
+  };
 
   constructor(
     private readonly tables: ObservationTables,
@@ -195,8 +200,9 @@ export class Account {
   ): ReportedRenaming | undefined {
     const renamed = this.findRenamedModel(periods, settlements);
     if (!renamed) return undefined;
-    const unacknowledged = renamed.unlisted.filter((name) => !this.sources.aliases.hasModel(name));
-    return { ...renamed, unacknowledged, isMostTraffic: hasMostRequests(unacknowledged, periods) };
+    const unacknowledged = renamed.unlisted.filter((name) => !this.modelNames.hasAlias(name));
+    const isMostTraffic = hasMostRequests(unacknowledged, periods, this.modelNames.isListed);
+    return { ...renamed, unacknowledged, isMostTraffic };
   }
 
   /** Without periods, unlisted rows outlast rounds, so every unlisted name would appear to be new. */
@@ -204,15 +210,16 @@ export class Account {
     periods: readonly AccountPeriod[],
     settlements: readonly StoredSettlement[],
   ): RenamedModel | undefined {
-    const { buckets, catalogue } = this.tables;
     if (!this.tables.periods.terms) return undefined;
-    const isListed = (model: string): boolean =>
-      buckets.matcher
-        ? buckets.matcher.matchModel(model) !== undefined
-        : catalogue.list().some((key) => splitSignalKey(key).model === model);
-    const isCounted = (model: string): boolean => isListed(model) || isListed(this.sources.aliases.model(model));
-    const stored = settlements.flatMap(({ renaming }) => renaming ?? []).at(-1);
-    return findRenamedModel(periods, isCounted) ?? (stored && confirmRenaming(stored, periods, isCounted));
+    const stored = settlements.flatMap(({ renaming }) => renaming ?? []);
+    return findRenamedModel(periods, stored, this.modelNames);
+  }
+
+  private isListedModel(model: string): boolean {
+    const { buckets, catalogue } = this.tables;
+    return buckets.matcher
+      ? buckets.matcher.matchModel(model) !== undefined
+      : catalogue.list().some((key) => splitSignalKey(key).model === model);
   }
 }
 
