@@ -79,7 +79,7 @@ export function ingestMetrics(instruments: Instruments) {
   );
   const mismatched = instruments.gauge(
     'router_names_mismatched',
-    '1 while no request matches the catalogue or a name nearly matches, and 0 otherwise',
+    '1 while no request matches the catalogue or a name nearly matches, unless names_stopped_matching explains it, and 0 otherwise',
   );
   return {
     resultOverdue: (cluster: string, isOverdue: boolean) => overdue.set({ cluster }, Number(isOverdue)),

@@ -101,7 +101,6 @@ export const namesStoppedMatching = defineCondition<Renaming>({
   summary:
     "A listed model's traffic [has moved to unlisted names](#symptoms). After seven days, this is a note unless most requests use those names.",
   severity: ({ isDue }) => (isDue ? 'due' : 'note'),
-  supersedes: ['names_unlisted'],
   detail: ({ listed, unlisted, requests }) =>
     `the gateway has stopped reporting the model ${formatNames([listed])}, and has instead reported ` +
     `${formatRequests(requests)} for ${formatNames(unlisted)}, which the fleet does not list`,

@@ -6,7 +6,6 @@ import { splitSignalKey } from '@secagg/schema';
 import { readDisplayedValue } from '@secagg/schema/internal';
 import { updateBudgetGauges } from '../rounds/budget';
 import { type RouterParts } from '../rounds/router-parts';
-import { checkNames } from './name-problems';
 import { readScheduleFacts } from '../rounds/result-schedule';
 import { type StoreStatus } from '../worker/messages';
 
@@ -71,10 +70,8 @@ export class Gauges {
   }
 
   private showObservations(held: StoreStatus): void {
-    const { metrics, store } = this.router;
+    const { metrics } = this.router;
     const { names, taken, unlistedSkipped, unlistedExpired, expired } = held;
-    const participations = store.journal.hasBegun ? store.journal.state.participations.values() : [];
-    metrics.namesMismatched(checkNames(held, participations).some(({ severity }) => severity !== 'note'));
     const { catalogue, listed, unlisted } = names;
     metrics.observationsHeld({
       waiting: catalogue === null ? { unknown: listed + unlisted } : { listed, unlisted },

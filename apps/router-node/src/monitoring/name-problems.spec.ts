@@ -42,6 +42,14 @@ it.each([
   expect([severity, remedies[0].text]).toEqual([expected, expect.stringContaining(advice)]);
 });
 
+it.each([
+  ['qwen25', 0],
+  ['successor', 1],
+])('judges a misspelling if the successor is %s', async (successor, problems) => {
+  await report('qwen25', 'successor');
+  expect(checkNames(await store.service.status(), [], [successor])).toHaveLength(problems);
+});
+
 it('separates the unlisted requests that a round discards', async () => {
   const startMs = store.nowMs;
   await report('gpt-4o', 'acme', 'acme');

@@ -8,8 +8,15 @@ import { namesUnlisted } from '../conditions/name-conditions';
 type Names = Pick<StoreStatus, 'waiting' | 'names' | 'missingKeys' | 'nearMatch' | 'mixedNames'>;
 type PastRound = Pick<Participation, 'outcome' | 'observations'>;
 
-/** @param participations the node's rounds, oldest first */
-export function checkNames(held: Names, participations: Iterable<PastRound>): Condition[] {
+/**
+ * @param participations the node's rounds, oldest first
+ * @param successors the names that `names_stopped_matching` reports, which hides all but another name's misspelling
+ */
+export function checkNames(
+  held: Names,
+  participations: Iterable<PastRound>,
+  successors?: readonly string[],
+): Condition[] {
   const { waiting, names, missingKeys, mixedNames = [] } = held;
   // Unlisted pairs in signals have their own warning.
   if (waiting === 0 || names.catalogue === null || names.unlisted === 0) return [];
@@ -19,5 +26,6 @@ export function checkNames(held: Names, participations: Iterable<PastRound>): Co
   const hasMatches = names.listed > 0 || counted > 0;
   const isMixed = held.nearMatch && mixedNames.includes(splitSignalKey(held.nearMatch.key).model);
   const nearMatch = isMixed ? undefined : held.nearMatch;
+  if (successors && (!nearMatch?.isSpelling || successors.includes(splitSignalKey(nearMatch.key).model))) return [];
   return [namesUnlisted({ requests: names.unlisted, mostCommon: mostCommon?.[0], nearMatch, hasMatches })];
 }

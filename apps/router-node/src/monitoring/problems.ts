@@ -93,7 +93,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     ...checkResults(status),
     ...router.schedule.checkRetention(readScheduleFacts(router), config.observationRetentionHours),
     ...checkBudgetMode(policy, status.privacy),
-    ...checkNames(held, state?.participations.values() ?? []),
+    ...checkNames(held, state?.participations.values() ?? [], findings.account?.renamed?.unlisted),
     ...router.exposure.listProblems(),
     ...held.notes,
     ...(missingPeriods ? [noPeriods(missingPeriods)] : []),

@@ -4,7 +4,8 @@ function createGauge() {
   const nodeWell = jest.fn();
   const buildStatus = jest.fn().mockResolvedValue({ due: [] });
   const now = jest.fn(() => 0);
-  return { nodeWell, buildStatus, now, gauge: new VerdictGauge({ nodeWell, differencesFromFleet: jest.fn() }, now) };
+  const metrics = { nodeWell, namesMismatched: jest.fn(), differencesFromFleet: jest.fn() };
+  return { nodeWell, buildStatus, now, gauge: new VerdictGauge(metrics, now) };
 }
 
 it.each([

@@ -7,14 +7,16 @@ import { type RouterNodeStatus } from '@secagg/client';
 import { getVerdict } from '@secagg/conditions';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 
-type Metrics = Pick<RouterNodeMetrics, 'nodeWell' | 'differencesFromFleet'>;
+type Metrics = Pick<RouterNodeMetrics, 'nodeWell' | 'namesMismatched' | 'differencesFromFleet'>;
 type Status = Pick<RouterNodeStatus, 'due' | 'below_fleet' | 'slower_than_fleet'>;
 
 /** Scrapes within this interval share one status, because building it occupies the worker that serves the send slot. */
 const MAX_AGE_MS = 10_000;
 
 export function showVerdict(metrics: Metrics, status: Status): void {
-  metrics.nodeWell(getVerdict(status.due ?? []) === 'well');
+  const { due = [] } = status;
+  metrics.nodeWell(getVerdict(due) === 'well');
+  metrics.namesMismatched(due.some(({ reason, severity }) => reason === 'names_unlisted' && severity !== 'note'));
   metrics.differencesFromFleet(status);
 }
 
