@@ -24,11 +24,16 @@ export class MonitoredFleet extends Fleet {
   private readonly targets = new Map<string, string>();
 
   /** Creates the fleet, starts its coordinator, and admits the nodes without starting them. */
-  async create({ options, environment }: Setup = {}): Promise<void> {
+  async create(setup?: Setup): Promise<void> {
+    await this.createCoordinator(setup);
+    await this.enrol();
+  }
+
+  /** Creates the fleet and starts its coordinator. */
+  async createCoordinator({ options, environment }: Setup = {}): Promise<void> {
     const policy = `--owners several --nodes ${this.ids.join()} --models m --tasks chat`;
     await this.initialise({ policy, options, isScheduled: true });
     await this.addCoordinator(environment);
-    await this.enrol();
   }
 
   async addCoordinator(environment?: Environment): Promise<void> {

@@ -52,7 +52,7 @@ export function fleetMetrics(instruments: Instruments) {
   );
   const well = instruments.gauge(
     'federation_coordinator_well',
-    "1 if the verdict of the coordinator's status was well at the previous scrape, and otherwise 0. A deferral for the budget and a fleet that is forming count as well",
+    "1 if the verdict of the coordinator's status was well at the previous scrape, and otherwise 0. It disregards a deferral for the budget, the wait for a new fleet's nodes, and a new router that waits for the next result",
   );
   well.remove();
   const seats = instruments.gauge(

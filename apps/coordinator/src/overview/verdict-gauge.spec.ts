@@ -1,32 +1,50 @@
 import { setImmediate } from 'node:timers/promises';
-import { deferredForBudget, deferredForRequests, lowTraffic } from '../conditions/schedule-conditions';
-import { approval, fleetForming, noEpoch, noRouters } from '../conditions/fleet-conditions';
+import { deferredForRequests, lowTraffic } from '../conditions/schedule-conditions';
+import { noEpoch } from '../conditions/fleet-conditions';
 import { VerdictGauge } from './verdict-gauge';
 
 const deferral = { cluster: 'a', canStart: false, cause: '' };
-const firstSteps = { routers: 1, needed: 3, absent: [] };
-const waiting = approval({ names: ['tokyo'] });
 
-async function refreshTwice(listProblems: Parameters<VerdictGauge['refreshInBackground']>[0]): Promise<unknown[]> {
-  const coordinatorWell = jest.fn<void, [boolean]>();
-  const gauge = new VerdictGauge({ coordinatorWell });
-  gauge.refreshInBackground(listProblems);
+let verdicts: boolean[];
+let gauge: VerdictGauge;
+
+beforeEach(() => {
+  verdicts = [];
+  gauge = new VerdictGauge({ coordinatorWell: (isWell) => void verdicts.push(isWell) });
+});
+afterEach(() => jest.restoreAllMocks());
+
+async function refresh(listProblems: Parameters<VerdictGauge['refreshInBackground']>[0]): Promise<void> {
   gauge.refreshInBackground(listProblems);
   await setImmediate();
-  return coordinatorWell.mock.calls.flat();
 }
 
 it.each([
   ['a note', [lowTraffic(deferral)], true],
   ['a problem that is due', [deferredForRequests(deferral)], false],
   ['a broken fleet', [noEpoch({ missing: [], needed: 3 })], false],
-  ['a deferral for the budget', [deferredForBudget(deferral)], true],
-  ['another problem during that deferral', [deferredForBudget(deferral), waiting], false],
-  ['a fleet without routers', [noRouters(firstSteps), waiting], true],
-  ['a fleet that is forming', [fleetForming(firstSteps), waiting], true],
-])('judges %s once for concurrent scrapes', async (_, problems, isWell) =>
-  expect(await refreshTwice(() => Promise.resolve(problems))).toEqual([isWell]),
-);
+])('judges %s once for concurrent scrapes', async (_, problems, isWell) => {
+  await Promise.all([1, 2].map(() => refresh(() => Promise.resolve(problems))));
+  expect(verdicts).toEqual([isWell]);
+});
 
-it('is not well if the overview fails', async () =>
-  expect(await refreshTwice(() => Promise.reject(new Error('no database')))).toEqual([false]));
+it('is not well if the overview fails', async () => {
+  await refresh(() => Promise.reject(new Error('no database')));
+  expect(verdicts).toEqual([false]);
+});
+
+it('is not well while the overview has hung for over a minute', async () => {
+  const now = jest.spyOn(performance, 'now').mockReturnValue(5000);
+  let finish = (_problems: []): void => undefined;
+  const hang = () => new Promise<[]>((resolve) => (finish = resolve));
+  await refresh(hang);
+  now.mockReturnValue(65_000);
+  await refresh(hang);
+  expect(verdicts).toEqual([]);
+  now.mockReturnValue(65_001);
+  await refresh(hang);
+  finish([]);
+  await setImmediate();
+  await refresh(() => Promise.resolve([]));
+  expect(verdicts).toEqual([false, true, true]);
+});

@@ -3,29 +3,31 @@ import { getVerdict } from '@secagg/conditions';
 import { type Due } from '@secagg/coordinator-api';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 
-type Problem = Pick<Due, 'reason' | 'severity'>;
-
-/** Disregards the states that a healthy fleet passes through, in which the operator can only wait. */
-function isWell(problems: readonly Problem[]): boolean {
-  const isForming = problems.some(({ reason }) => reason === 'no_routers' || reason === 'fleet_forming');
-  return isForming || getVerdict(problems.filter(({ reason }) => reason !== 'budget')) === 'well';
-}
+/** If the overview takes longer, the earlier verdict no longer counts. */
+const MAX_REFRESH_MS = 60_000;
 
 export class VerdictGauge {
-  private isRefreshing = false;
+  /** When the refresh in progress started, on the monotonic clock. */
+  private startedAtMs: number | undefined;
 
   constructor(private readonly metrics: Pick<CoordinatorMetrics, 'coordinatorWell'>) {}
 
   /** Updates the gauge for the next scrape, because the overview reads the store, and a scrape must not wait for it. */
-  refreshInBackground(listProblems: () => Promise<readonly Problem[]>): void {
-    if (this.isRefreshing) return;
-    this.isRefreshing = true;
+  refreshInBackground(listProblems: () => Promise<readonly Pick<Due, 'severity'>[]>): void {
+    if (this.startedAtMs !== undefined) {
+      if (performance.now() - this.startedAtMs > MAX_REFRESH_MS) this.metrics.coordinatorWell(false);
+      return;
+    }
+    this.startedAtMs = performance.now();
     void listProblems()
-      // `GET /v1/overview` reports the error.
-      .then(isWell, () => false)
-      .then((verdict) => {
-        this.metrics.coordinatorWell(verdict);
-        this.isRefreshing = false;
+      .then(
+        (problems) => getVerdict(problems) === 'well',
+        // `GET /v1/overview` reports the error.
+        () => false,
+      )
+      .then((isWell) => {
+        this.metrics.coordinatorWell(isWell);
+        this.startedAtMs = undefined;
       });
   }
 }

@@ -7,6 +7,7 @@ import { ReadAccess } from '../access/read-access';
 import { ReplayCutoff } from '../access/replay-cutoff';
 import { formatSetting } from '../config';
 import { buildOverview } from '../overview/overview';
+import { omitPassingStates } from '../overview/passing-states';
 import { VerdictGauge } from '../overview/verdict-gauge';
 import { type RouteParts } from '../route-parts';
 import { HARD_CAP_BYTES } from '../state/contributions';
@@ -50,7 +51,9 @@ export function createServers(
     refreshGauges: () => {
       monitoring.refreshGauges();
       if (!closing.signal.aborted)
-        verdict.refreshInBackground(async () => (await buildOverview(runtime, parts, true)).due);
+        verdict.refreshInBackground(async () =>
+          omitPassingStates(await buildOverview(runtime, parts, true), runtime.journal.state, runtime.now()),
+        );
     },
     reload: configuration.reread,
     logins,
