@@ -74,7 +74,7 @@ export function ingestMetrics(instruments: Instruments) {
   );
   const maxAge = instruments.gauge(
     'router_result_max_age_seconds',
-    "The age up to which the fleet's schedule explains the latest result, from three to seven days",
+    "The age up to which the fleet's schedule explains the latest result, from 3 to 13 days",
     ['cluster'],
   );
   const mismatched = instruments.gauge(

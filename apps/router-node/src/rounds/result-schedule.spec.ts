@@ -206,13 +206,13 @@ describe('before the first round', () => {
 });
 
 describe('the age at which a result is old', () => {
-  const getMaxHours = (periodHours: number): number =>
+  const getMaxHours = (periodHours: number, verifiedHour = 0): number =>
     schedule.getMaxAgeMs({
       ...FACTS,
       periodMs: periodHours * HOUR_MS,
       joinedAtMs: at(-100),
       served: { round: 3, timeMs: at(0) },
-      verifiedAtMs: at(0),
+      verifiedAtMs: at(verifiedHour),
       nowMs: at(80),
     }) / HOUR_MS;
 
@@ -230,5 +230,18 @@ describe('the age at which a result is old', () => {
   ])('judges a deferral for %s until hour %i', (reason, until, hours) => {
     defer(reason, until);
     expect(getMaxHours(6)).toBe(hours);
+  });
+
+  describe('after a verified round that opened no pair', () => {
+    it.each([
+      ['low_traffic', 96, 240, 264],
+      ['low_traffic', 96, 2000, 264],
+      ['low_traffic', 500, 644, 312],
+      ['all_withheld', 96, 240, 168],
+      ['budget', 96, 240, 168],
+    ])('judges a deferral for %s from hour %i to %i', (reason, verified, until, hours) => {
+      defer(reason, until, verified);
+      expect(getMaxHours(6, verified)).toBe(hours);
+    });
   });
 });

@@ -9,7 +9,7 @@
 import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
-import { MINUTE_MS, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { clamp, MINUTE_MS, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type PeriodService } from './period-service';
 import { type RouterStore } from '../store/router/router-store';
@@ -26,8 +26,10 @@ const MAX_WAIT_PERIODS = 4;
 const MIN_ROUND_ALLOWANCE_MS = 30 * MINUTE_MS;
 /** Limits how long a coordinator can postpone the alert by claiming a deferral. */
 const MAX_DEFERRAL_MS = 30 * DAY_MS;
-/** The age at which a result is old. A fleet's longest period is six days, so a hint cannot extend this beyond a week. */
-const OLD_RESULT_MS = { min: 3 * DAY_MS, max: 7 * DAY_MS };
+/** The earliest age at which a result is old. */
+const OLD_RESULT_MS = 3 * DAY_MS;
+/** The longest period of a quiet fleet, which limits how far a hint can extend that age. */
+const MAX_PERIOD_MS = 6 * DAY_MS;
 /** A hinted time that is further than this from the present is ignored. An extreme value would not even be a valid date. */
 const MAX_HINT_DISTANCE_MS = 400 * DAY_MS;
 /** The coordinator starts the first period up to this much later, to include more nodes (docs/reference/rounds.md). */
@@ -77,6 +79,8 @@ type Hint = Partial<Pick<LatestRound, 'round' | 'phase' | 'next' | 'manual'>>;
 interface Deferral {
   /** Why the fleet waits. It is undefined if the fleet's regular interval is simply longer than the signed period. */
   readonly purpose: string | undefined;
+  /** True if the coordinator expects the longer period to collect enough requests. */
+  readonly isQuiet: boolean;
   readonly untilMs: number;
   readonly seenAtMs: number;
 }
@@ -130,9 +134,13 @@ export class ResultSchedule {
   }
 
   /** Returns the age at which the served result is old, which is normally a day after the next round is due. */
-  getMaxAgeMs({ periodMs = 0, served }: ScheduleFacts): number {
-    const deferredMs = served && this.deferral ? this.deferral.untilMs - served.timeMs : 0;
-    return Math.min(Math.max(OLD_RESULT_MS.min, periodMs + DAY_MS, deferredMs + DAY_MS), OLD_RESULT_MS.max);
+  getMaxAgeMs({ periodMs = 0, served, verifiedAtMs = 0 }: ScheduleFacts): number {
+    const { deferral } = this;
+    const deferredMs = served && deferral ? deferral.untilMs - served.timeMs : 0;
+    // A quiet fleet sometimes tries a shorter period, whose round opens no pair. Only verified rounds add that time.
+    const trialMs = served && deferral?.isQuiet ? clamp(verifiedAtMs - served.timeMs, 0, MAX_PERIOD_MS) : 0;
+    const waitMs = Math.min(Math.max(periodMs, deferredMs), trialMs + MAX_PERIOD_MS);
+    return Math.max(OLD_RESULT_MS, waitMs + DAY_MS);
   }
 
   /** Warns if the fleet has lengthened its period to collect more requests, but this node deletes them too early. */
@@ -247,16 +255,16 @@ function readDeferral(
   periodMs: number | undefined,
   nowMs: number,
 ): Deferral | undefined {
-  const times = { untilMs: next.at_ms, seenAtMs: nowMs };
+  const claim = { isQuiet: next.put_off?.reason === 'low_traffic', untilMs: next.at_ms, seenAtMs: nowMs };
   if (next.put_off) {
     const purpose = DEFERRAL_PURPOSES.get(next.put_off.reason);
-    return purpose === undefined ? undefined : { purpose, ...times };
+    return purpose === undefined ? undefined : { purpose, ...claim };
   }
 
   // The policy signs only the shortest period, so a working fleet may have a much longer interval. A round that is
   // merely late is never due more than a period ahead, so it does not count as such an interval.
   const isLongInterval = periodMs !== undefined && next.at_ms - nowMs > periodMs + MIN_ROUND_ALLOWANCE_MS;
-  return isLongInterval ? { purpose: undefined, ...times } : undefined;
+  return isLongInterval ? { purpose: undefined, ...claim } : undefined;
 }
 
 /**
