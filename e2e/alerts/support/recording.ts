@@ -78,6 +78,13 @@ export class Recording {
     return this.expectAlerts(expected, 'severity="page"');
   }
 
+  /** Checks that an alert with these labels has fired at every step, from `elapsedMs` after the first scrape. */
+  expectFiringSince(elapsedMs: number, matchers: string): Promise<void> {
+    const steps = this.steps.length - Math.ceil(elapsedMs / (this.stepMinutes * MINUTE_MS));
+    const range = `[${steps * this.stepMinutes - 1}m:${this.stepMinutes}m]`;
+    return this.expectValue(`count_over_time(group(ALERTS{alertstate="firing",${matchers}})${range})`, steps);
+  }
+
   /** Checks the value of a query without labels at the end of the recording. */
   expectValue(query: string, value: number): Promise<void> {
     return this.replay(query, [{ labels: '{}', value }]);
