@@ -40,7 +40,7 @@ const UNITS = ['maintainer', 'coordinator', 'join', 'router-node'].map((name) =>
 export async function launch(args: readonly string[]): Promise<void> {
   hideSecretVariables();
   if (args[0] === RUN_AS_WORKER) {
-    const context = (await import('./change-of-user/worker-process')).becomeWorker(args[1]);
+    const context = await (await import('./change-of-user/worker-process')).becomeWorker(args[1]);
     process.argv.splice(2, 2);
     return launchHere(args.slice(2), context);
   }

@@ -10,6 +10,7 @@ import { CommandError, type Output, sanitiseOutput, UsageError } from '../base/o
 import { parsePath } from '../base/parse';
 import { createProgram } from '../program';
 import { createProcessOutput } from '../run';
+import { readSecretVariables } from '../base/secret-variables';
 import { STOP_SIGNALS } from '../base/stop-signals';
 import { CommandLine, type Parameter } from '../target/command-line';
 import { type Inputs, listFiles, type Resolution, resolveTargets } from '../target/resolve';
@@ -82,8 +83,14 @@ async function run(request: Request, { selection, worker }: Resolution, output: 
   const ignore = (): void => undefined;
   for (const signal of STOP_SIGNALS) process.on(signal, ignore);
   try {
+    // An installed service has its own settings. For any other target, the shell's settings include its secrets.
+    const secrets = selection.installed ? {} : readSecretVariables();
     const usesSudo = isRunThroughSudo(host.variables);
-    const variables: Record<string, string | undefined> = { ...selected, [SUDO_VARIABLE]: usesSudo ? '1' : undefined };
+    const variables: Record<string, string | undefined> = {
+      ...secrets,
+      ...selected,
+      [SUDO_VARIABLE]: usesSudo ? '1' : undefined,
+    };
     for (const name of INPUT_VARIABLES) {
       const path = host.variables[name];
       if (path && path === variables[name]) variables[name] = files.addInput(path);

@@ -26,10 +26,11 @@ export interface Job {
 /** Returns the command's exit status. The files that it has written are in place before its result is printed. */
 export async function runWorker(job: Job, output: Output): Promise<number> {
   const { account, files } = job;
+  const { SECAGG_INVITATION, SECAGG_TOKEN, ...env } = job.variables;
   const child = spawn(process.execPath, [job.script, RUN_AS_WORKER, JSON.stringify(job.context), ...job.args], {
     // The kernel applies the user before it loads the program, so no variable affects a process of root.
     ...(account.uid !== process.getuid?.() && { uid: account.uid, gid: account.gid }),
-    env: job.variables,
+    env,
     cwd: '/',
     // In a session of its own, and with only pipes, the process has no access to root's terminal.
     detached: true,
@@ -50,6 +51,8 @@ export async function runWorker(job: Job, output: Output): Promise<number> {
   let failure: unknown;
   const channel = child.stdio[3] as Duplex;
   channel.on('error', () => undefined);
+  // Unlike the environment, this line is not visible in /proc.
+  channel.write(`${JSON.stringify({ SECAGG_INVITATION, SECAGG_TOKEN })}\n`);
   channel.on('data', () => {
     try {
       files.deliver();

@@ -1,8 +1,12 @@
 /** Runs the built command as real users. The tests need root, and a checkout that other users can read. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, lchownSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import { once } from 'node:events';
+import { chownSync, existsSync, lchownSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { type AddressInfo } from 'node:net';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { openSqlite } from '@secagg/journal/sqlite';
+import { adoptSecretVariables } from '../../src/base/secret-variables';
 import { dispatch } from '../../src/change-of-user/dispatch';
 import { json } from '../support/secagg';
 import { TestHost, USERS } from './test-host';
@@ -126,6 +130,33 @@ jest.setTimeout(120_000);
       expect([statSync(hook).uid, statSync(hook).mode & 0o777]).toEqual([0, 0o644]);
       expect((await run('litellm', 'init', host.at('/root'))).out).toContain('already up to date');
       expect((await run('check-source', '--signals', host.at('/root/secret'))).err).toMatch(/secret.* JSON/);
+    });
+
+    it.each(['unit', 'shell'])("passes the %s's token to the command outside its environment", async (source) => {
+      const token = 'the-token-of-the-gateway';
+      const headers: unknown[] = [];
+      const environments: string[] = [];
+      const server = createServer((request, response) => {
+        headers.push(request.headers.authorization);
+        for (const pid of readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8').trim().split(' '))
+          environments.push(readFileSync(`/proc/${pid}/environ`, 'utf8'));
+        response.writeHead(400).end();
+      }).listen(0, '127.0.0.1');
+      await once(server, 'listening');
+      const settings = { standalone: true, dataDir: 'data', port: (server.address() as AddressInfo).port };
+      chownSync(host.write(`${NODE}/router-node.json`, JSON.stringify(settings)), USERS.secagg, USERS.secagg);
+      if (source === 'unit') host.properties = `Environment=SECAGG_TOKEN=${token}`;
+      else {
+        host.variables.SECAGG_CONFIG = host.at(`${NODE}/router-node.json`);
+        adoptSecretVariables({ SECAGG_TOKEN: token });
+      }
+      await run('names').finally(() => {
+        adoptSecretVariables({});
+        server.close();
+      });
+      expect(headers).toContain(`Bearer ${token}`);
+      expect(environments.join()).toContain('PATH=');
+      expect(environments.join()).not.toContain(token);
     });
 
     it('prints only JSON with --json and several roles', async () => {

@@ -200,7 +200,7 @@ export class TracedMachine {
   }
 
   private replaceWorker(run: (uid: number | undefined, variables: NodeJS.ProcessEnv, args: string[]) => Promise<void>) {
-    const channel = { on: () => undefined };
+    const channel = { on: () => undefined, write: () => undefined };
     this.replace(childProcess, 'spawn', () => (_: string, args: string[], { uid, env }: childProcess.SpawnOptions) => {
       const child = Object.assign(new childProcess.ChildProcess(), { stdio: [null, null, null, channel] });
       const directory = process.cwd();
