@@ -1,5 +1,5 @@
 /** Lets a command in a node's container use the same data directory as the node. */
-import { basename, dirname } from 'node:path';
+import { join, resolve } from 'node:path';
 import { findVolumeNode } from '@secagg/host';
 import { replaceDataVariable } from '../node/data-override';
 import { NEW_NODE_SETTINGS } from '../node/node-directory';
@@ -10,9 +10,10 @@ export function selectVolumeData(variables: NodeJS.ProcessEnv): void {
   try {
     const node = findVolumeNode(variables);
     if (!node || !node.hasLedger || !isOwnFile(node.configFile)) return;
-    // The commands find a node from its data only if that directory has its default name.
-    if (dirname(node.dataDir) === node.directory && basename(node.dataDir) === NEW_NODE_SETTINGS.dataDir)
-      replaceDataVariable(variables, node.dataDir);
+    if (node.dataDir === resolve(variables.SECAGG_DATA_DIR as string)) return;
+    replaceDataVariable(variables, node.dataDir);
+    // The commands find a node from its data only if that directory is in its default place.
+    if (node.dataDir !== join(node.directory, NEW_NODE_SETTINGS.dataDir)) variables.SECAGG_CONFIG = node.configFile;
   } catch {
     // The node reports an ambiguous or unreadable volume, and most commands do not depend on it.
   }

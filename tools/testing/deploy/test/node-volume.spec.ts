@@ -255,9 +255,12 @@ needsLinux(describe, '/proc')("the node's image", () => {
       await node.stop();
       renameSync(join(volume, 'node/data'), join(volume, 'data'));
       await restart({});
+      const [status, findings] = ['status', 'doctor'].map((command) => run(CLI, image, command));
       await node.stop();
       expect(listLedgers()).toEqual(['data']);
       renameSync(join(volume, 'data'), join(volume, 'node/data'));
+      expect(status).toContain('node berlin');
+      expect(findings).toContain(`${join(volume, 'data')} is writable`);
     });
 
     it('rejects a volume with two ledgers', async () => {
