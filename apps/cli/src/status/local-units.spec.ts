@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { needsLinux, removeDirectory } from '@secagg/test-support/platform';
 import { recordPass } from '../authority/maintainer/pass-record';
-import { PRESENCE_FILE } from '../authority/maintainer/presence';
+import { PRESENCE_FILE, withPresence } from '../authority/maintainer/presence';
 import { readShipped } from '../system/layout';
 import { checkMaintainer } from './local-units';
 
@@ -43,6 +43,17 @@ needsLinux(describe, 'systemd')('the installed maintainer', () => {
     for (const name of ['authority.key', PRESENCE_FILE]) writeFileSync(join(fleet, name), '');
     expect(check('active')).toEqual([expect.stringMatching(/^maintainer_failing.*keeps exiting/)]);
   });
+
+  it('is failing until the process with the lock has finished a pass', () =>
+    withPresence({ at: (name: string) => join(fleet, name) } as never, console as never, async () => {
+      writeFileSync(join(fleet, 'authority.key'), '');
+      expect(check('active')).toEqual([expect.stringMatching(/^maintainer_failing.*keeps exiting/)]);
+      installUnit(shipped.replace(/^RuntimeDirectory.*\n/gm, ''));
+      expect(check('active')).toEqual([]);
+      installUnit(shipped);
+      finishPass();
+      expect(check('active')).toEqual([]);
+    }));
 
   it('is failing until a pass succeeds again', () => {
     expect(check('active')).toEqual([]);

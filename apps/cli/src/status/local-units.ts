@@ -44,13 +44,15 @@ export function checkMaintainer(root: string, fleetDirectory: string, states: Un
     return hasStopped ? [maintainerAbsent({ file: join(fleetDirectory, PRESENCE_FILE) })] : [];
   const runtime = join(root, RUNTIME_DIRECTORY);
   // The state is unknown if the user has selected the directory. The units of earlier releases leave no other sign.
-  const hasLeft = /^RuntimeDirectory=/m.test(readFileSync(unit, 'utf8')) && !existsSync(runtime);
+  const hasRuntime = /^RuntimeDirectory=/m.test(readFileSync(unit, 'utf8'));
+  const hasLeft = hasRuntime && !existsSync(runtime);
   const state = states[MAINTAINER] ?? (hasLeft ? 'inactive' : 'active');
   if (state === 'activating') return [maintainerFailing({ cause: 'it has exited, and systemd is restarting it' })];
   if (state !== 'active') return [maintainerStopped()];
-  // In a crash loop, systemd considers the unit active while each process is starting.
-  if (hasStopped) return [maintainerFailing({ cause: 'it is still starting, or keeps exiting' })];
   const pass = readPassRecord(runtime);
+  // In a crash loop, systemd considers the unit active while each process loads, and during its first pass.
+  const isInFirstPass = !pass && hasRuntime && existsSync(join(fleetDirectory, PRESENCE_FILE));
+  if (hasStopped || isInFirstPass) return [maintainerFailing({ cause: 'it is still starting, or keeps exiting' })];
   if (pass?.error !== undefined) return [maintainerFailing({ cause: pass.error })];
   if (!pass || Date.now() - pass.endedAtMs <= MAX_PASS_INTERVAL_MS) return [];
   return [maintainerFailing({ cause: `it has finished no pass since ${new Date(pass.endedAtMs).toISOString()}` })];

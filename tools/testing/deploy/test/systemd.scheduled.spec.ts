@@ -216,6 +216,24 @@ describeWithSystemd()('the production deployment', () => {
     );
   });
 
+  step('reports a maintainer in a crash loop at every check', async () => {
+    const unit = '/etc/systemd/system/secagg-maintainer.service.d';
+    // The unit is active while each process loads, and activating between two processes.
+    await run(
+      'maintainer',
+      `mkdir -p ${unit}
+      printf '[Service]\\nRestartSec=1\\nExecStart=\\nExecStart=/opt/secagg/bin/secagg fleet maintain --dir missing\\n' > ${unit}/crash.conf
+      systemctl daemon-reload && systemctl restart secagg-maintainer`,
+    );
+    for (let check = 0; check < 5; check++)
+      expect(await run('maintainer', 'secagg status || true')).toContain('maintainer_failing');
+    await run('maintainer', `rm ${unit}/crash.conf && systemctl daemon-reload && systemctl restart secagg-maintainer`);
+    await waitFor(
+      'the maintainer',
+      async () => !(await run('maintainer', 'secagg status || true')).includes('maintainer_'),
+    );
+  });
+
   step('makes a missed backup after a reboot', async () => {
     await run('server', `rm ${BACKUPS}/* && systemctl stop secagg-backup.timer`);
     await run(
