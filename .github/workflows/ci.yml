@@ -102,6 +102,11 @@ jobs:
           package-manager-cache: false
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends nginx
       - run: sudo git config --system --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      # The gateway's container runs LiteLLM from root's home directory.
+      - run: sudo env "PATH=$PATH" .ci/install-programs gate
       # The operator's recipe needs root.
       - run: sudo --preserve-env=TEST_REQUIRE_DOCKER env "PATH=$PATH" npm test -- docker.scheduled
         env:

@@ -24,7 +24,11 @@ const [copyMonitorTokens] = readBlocks('reference/deploy', 'Scrape a container')
 const [copyDailyBackup] = readBlocks('reference/deploy', 'Daily backups with Compose');
 const RHO = 0.2;
 
-if (!HAS_LITELLM) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
+if (!HAS_LITELLM) {
+  const reason = 'LiteLLM is not installed (.ci/install-programs)';
+  if (process.env.TEST_REQUIRE_DOCKER) throw new Error(`TEST_REQUIRE_DOCKER is set, but ${reason}`);
+  process.stderr.write(`SKIPPED: ${reason}\n`);
+}
 
 jest.setTimeout(2_700_000);
 
