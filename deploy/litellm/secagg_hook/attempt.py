@@ -17,6 +17,7 @@ from starlette.exceptions import HTTPException
 from starlette.types import Message, Receive, Scope
 
 from .answer import Answer
+from .deployments import find_model_group
 from .redaction import is_call_redacted, may_rewrite_log, requests_redaction
 from .response import ResponseObserver
 from .values import Json, as_object
@@ -99,6 +100,8 @@ class Attempt(ResponseObserver):
         self.rejection: HTTPException | None = None
         # The request fields that carry the policies of `best`.
         self.inherited: Json = {}
+        # The metadata of the router's latest call. For a fallback, recent versions of LiteLLM change only a copy.
+        self._routed_metadata: Json = {}
         self.lacks_finish_reason = False
         # The finish reasons that LiteLLM has replaced in a stream. They are stored by deployment because of fallbacks.
         self.native_finish_reasons: dict[Any, str] = {}
@@ -147,7 +150,7 @@ class Attempt(ResponseObserver):
         if self.find_error_event() is not None:
             return "error_event"
         # LiteLLM logs some errors, but ends the stream normally when it translates it to another format.
-        if self.first_content_at is None and self.metadata.get("model_group") in self.failed_models:
+        if self.first_content_at is None and self.model_group in self.failed_models:
             return "error_event"
         return "broken_stream" if self.lacks_finish_reason or not self.has_final_event else None
 
@@ -158,9 +161,23 @@ class Attempt(ResponseObserver):
             return as_object(self.data.get("metadata"))
         return as_object(self.data["litellm_metadata"])
 
+    def record_deployment(self, request: Json) -> None:
+        """Records the router's selection from the arguments of a call to a provider."""
+        info = request.get("model_info")
+        for name in ("metadata", "litellm_metadata"):
+            # The router stores one object in both places, which the JSON of a caller cannot imitate.
+            if isinstance(info, dict) and as_object(request.get(name)).get("model_info") is info:
+                self._routed_metadata = request[name]
+                # A retry on the same deployment starts a new stream.
+                self.native_finish_reasons.pop(self.deployment_id, None)
+
     @property
     def deployment_id(self) -> Any:
-        return as_object(self.metadata.get("model_info")).get("id")
+        return as_object((self._routed_metadata or self.metadata).get("model_info")).get("id")
+
+    @property
+    def model_group(self) -> Any:
+        return find_model_group(self.deployment_id) or (self._routed_metadata or self.metadata).get("model_group")
 
     @property
     def has_reached_router(self) -> bool:

@@ -11,7 +11,7 @@ from litellm.integrations.custom_logger import CustomLogger
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from .attachment import attach_to_proxy
-from .attempt import Choice, current_attempt
+from .attempt import Choice, current_attempt, find_attempt
 from .authentication import Authenticator
 from .denials import Denials
 from .diagnostics import never_fail, report_problem, warn_once
@@ -89,6 +89,14 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
             warn_once(f"some {call_type} calls for {self.settings.model} are not routed, and use the default model")
             if attempt is not None:
                 attempt.choice = Choice(data["model"], "default", problem="degraded_mode")
+
+    async def async_pre_call_deployment_hook(self, kwargs: Json, call_type: Any) -> None:
+        """Follows the router's fallbacks. LiteLLM runs this callback before each call to a deployment."""
+        with never_fail("record a call's deployment"):
+            attempt = find_attempt(getattr(kwargs.get("litellm_logging_obj"), "model_call_details", {}))
+            # Without the link, the calls of tools and guardrails would look like fallbacks.
+            if attempt and attempt.is_linked:
+                attempt.record_deployment(kwargs)
 
     async def async_post_call_failure_hook(
         self, request_data: Json, original_exception: Exception, *args: Any, **kwargs: Any

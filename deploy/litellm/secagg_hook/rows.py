@@ -174,7 +174,7 @@ def build_failure_row(attempt: Attempt) -> Json:
         "startTime": attempt.started_at,
         "endTime": time.time(),
         "model": data.get("model"),
-        "model_group": metadata.get("model_group") or data.get("model"),
+        "model_group": attempt.model_group or data.get("model"),
         "model_id": attempt.deployment_id,
         "request_tags": metadata.get("tags"),
         "end_user": metadata.get("user_api_key_end_user_id"),

@@ -2,10 +2,13 @@
 
 import asyncio
 import functools
+import json
+import secrets
 from types import SimpleNamespace
 
 import httpx
 import pytest
+from provider_scripts import answer_with
 
 from secagg_hook import internals
 from secagg_hook.judge_spend import JudgeBudget
@@ -533,3 +536,48 @@ def test_reports_the_finish_reason_that_litellm_replaces_in_a_stream(rig, model)
     [row] = rig.wait_for_rows(f"ending-{model}")
     # Earlier versions of LiteLLM raise an error instead.
     assert row["status"] == "failure" or row["response"]["choices"][0]["native_finish_reason"] == "error"
+
+
+@pytest.mark.parametrize("path", ["/v1/chat/completions", "/v1/messages"])
+class TestWhenLiteLLMFallsBackForAStream:
+    @pytest.fixture
+    def report_fallback(self, rig, monkeypatch, path):
+        """Returns a function that streams chunks from the fallback, and returns the fallback's row."""
+        monkeypatch.setattr(rig.proxy.llm_router, "fallbacks", [{"large": ["small"]}])
+
+        def report(*choices):
+            head, tag = {"id": "call", "created": 1, "object": "chat.completion.chunk"}, secrets.token_hex(8)
+            events = [json.dumps({**head, "choices": [{"index": 0, "delta": {}, **choice}]}) for choice in choices]
+            responses = {
+                "large": ({"error": {"message": "overloaded"}}, "application/json", 500),
+                "small": ("".join(f"data: {event}\n\n" for event in events), "text/event-stream"),
+            }
+            rig.script = lambda _, body: responses[body["model"]]
+            rig.call("large", path=path, headers={"x-litellm-tags": f"default,{tag}"}, stream=True)
+            rows = {row["model_group"]: row for row in rig.wait_for_rows(tag, 2)}
+            assert rows["large"]["status"] == "failure"
+            return rows["small"]
+
+        return report
+
+    def test_reports_the_replaced_finish_reason_of_the_fallback(self, report_fallback):
+        row = report_fallback({"delta": {"content": "Hello"}}, {"finish_reason": "error"})
+        assert row["response"]["choices"][0]["native_finish_reason"] == "error"
+
+    def test_reports_the_cut_stream_of_the_fallback(self, report_fallback):
+        assert report_fallback({"delta": {"content": "Hello"}})["secagg"]["outcome"] == "broken_stream"
+
+    def test_does_not_blame_the_first_error_on_a_fallback_without_text(self, report_fallback):
+        row = report_fallback({"delta": {"role": "assistant"}}, {"finish_reason": "length"})
+        assert (row["status"], row["secagg"].get("outcome")) == ("success", None)
+
+
+def test_retry_does_not_inherit_the_replaced_finish_reason(rig):
+    chunk = {"id": "call", "created": 1, "choices": [{"index": 0, "delta": {}, "finish_reason": "error"}]}
+    broken = "".join(f"data: {json.dumps(event)}\n\n" for event in (chunk, {"error": {"message": "busy", "code": 503}}))
+    rig.script = lambda *request: answer_with("Hello")(*request) if rig.calls[1:] else (broken, "text/event-stream")
+    rig.call("large", path="/v1/messages", headers={"x-litellm-tags": "default,retried"}, stream=True, num_retries=1)
+    if len(rig.calls) == 1:
+        pytest.skip("this version of LiteLLM does not retry a stream")
+    [row] = [row for row in rig.wait_for_rows("retried", 2) if row["status"] == "success"]
+    assert row["response"]["choices"][0]["native_finish_reason"] is None
