@@ -51,7 +51,7 @@ needsProgram(describe, 'promtool')('when a gateway reports only the successor of
 
   it('raises only the general alert', () => expectState(['names_stopped_matching'], ['SecaggNodeUnwell']));
 
-  it('tells the member what to ask the operator', async () => {
+  it('advises the member what to request from the operator', async () => {
     const problem = (await fleet.status(NODE)).due?.find(({ reason }) => reason === 'names_stopped_matching');
     expect(problem?.action).toMatch(new RegExp(`ask .*operator.*secagg cluster add-model ${SUCCESSOR}`));
   });

@@ -20,7 +20,7 @@ const WAIT_LIMIT_MS = 180_000;
 export class HealthyMonth {
   readonly fleet = new MonitoredFleet();
   readonly machine = new BackupMachine(this.fleet.at('machine'));
-  /** What the maintainer has done. */
+  /** The events that the maintainer has reported. */
   readonly events = new Set<string>();
   /** The time before each round, in whole hours. */
   readonly periodHours: number[] = [];

@@ -4,7 +4,7 @@ import { type CoordinatorState, pastRounds, type WaitingEnrolment, waitingEnrolm
 
 const FORMING = ['no_routers', 'fleet_forming'];
 
-/** Returns the overview's problems without those that are expected to end by themselves. */
+/** Returns the overview's problems, except temporary states that need no action. */
 export function omitPassingStates({ due, clusters }: Overview, state: CoordinatorState, nowMs: number): Due[] {
   const isForming = due.some(({ reason }) => FORMING.includes(reason));
   const awaitsMaintainer = waitingEnrolments(state, nowMs).every((party) => mayBeDeferred(party, state, clusters));

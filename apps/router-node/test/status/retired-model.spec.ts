@@ -37,7 +37,7 @@ async function report(traffic: Traffic): Promise<void> {
     }
 }
 
-/** Reports this traffic in each period, runs its round, and deletes what has expired before and after the round. */
+/** Reports this traffic in each period, runs its round, and deletes expired data before and after the round. */
 async function passDays(days: number, traffic: Traffic): Promise<void> {
   for (const endMs = store.nowMs + days * DAY_MS; store.nowMs < endMs;) {
     const startMs = store.nowMs;
