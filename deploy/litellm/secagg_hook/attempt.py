@@ -102,6 +102,7 @@ class Attempt(ResponseObserver):
         self.inherited: Json = {}
         # The metadata of the router's latest call. For a fallback, recent versions of LiteLLM change only a copy.
         self._routed_metadata: Json = {}
+        self.routed_at = self.started_at
         self.lacks_finish_reason = False
         # The finish reasons that LiteLLM has replaced in a stream. They are stored by deployment because of fallbacks.
         self.native_finish_reasons: dict[Any, str] = {}
@@ -167,7 +168,7 @@ class Attempt(ResponseObserver):
         for name in ("metadata", "litellm_metadata"):
             # The router stores one object in both places, which the JSON of a caller cannot imitate.
             if isinstance(info, dict) and as_object(request.get(name)).get("model_info") is info:
-                self._routed_metadata = request[name]
+                self._routed_metadata, self.routed_at = request[name], time.time()
                 # A retry on the same deployment starts a new stream.
                 self.native_finish_reasons.pop(self.deployment_id, None)
 

@@ -98,6 +98,15 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
             if attempt and attempt.is_linked:
                 attempt.record_deployment(kwargs)
 
+    async def async_post_call_failure_deployment_hook(
+        self, request_data: Json, exception: Exception, call_type: Any, fallback_depth: int | None = None
+    ) -> None:
+        """Reports a fallback's error, because LiteLLM logs only the first error. LiteLLM 1.82 lacks this callback."""
+        with never_fail("report a fallback's error"):
+            attempt = find_attempt(getattr(request_data.get("litellm_logging_obj"), "model_call_details", {}))
+            if fallback_depth and attempt and attempt.is_linked:
+                self.reporter.add_fallback_error(attempt, exception)
+
     async def async_post_call_failure_hook(
         self, request_data: Json, original_exception: Exception, *args: Any, **kwargs: Any
     ) -> None:

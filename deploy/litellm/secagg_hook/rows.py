@@ -166,12 +166,21 @@ def _requests_json(formats: Json) -> bool:
 
 def build_failure_row(attempt: Attempt) -> Json:
     """Builds the row for an attempt for which LiteLLM has emitted no log event, as happens with many streams."""
-    data, metadata, error = attempt.data, attempt.metadata, attempt.error
+    return _build_unlogged_row(attempt, attempt.error, attempt.started_at)
+
+
+def build_fallback_row(attempt: Attempt, error: Exception) -> Json:
+    """Builds the row for a failed fallback. Rows with the same id and start time would be duplicates for the node."""
+    return _build_unlogged_row(attempt, error, attempt.routed_at)
+
+
+def _build_unlogged_row(attempt: Attempt, error: Exception | None, started_at: float) -> Json:
+    data, metadata = attempt.data, attempt.metadata
     payload = {
         "id": data.get("litellm_call_id"),
         "status": "failure",
         "stream": data.get("stream"),
-        "startTime": attempt.started_at,
+        "startTime": started_at,
         "endTime": time.time(),
         "model": data.get("model"),
         "model_group": attempt.model_group or data.get("model"),

@@ -581,3 +581,50 @@ def test_retry_does_not_inherit_the_replaced_finish_reason(rig):
         pytest.skip("this version of LiteLLM does not retry a stream")
     [row] = [row for row in rig.wait_for_rows("retried", 2) if row["status"] == "success"]
     assert row["response"]["choices"][0]["native_finish_reason"] is None
+
+
+@pytest.mark.parametrize("stream", [False, True])
+@pytest.mark.parametrize("path", ["/v1/chat/completions", "/v1/completions", "/v1/messages", "/v1/responses"])
+class TestWhenLiteLLMsOwnFallbackFails:
+    @pytest.fixture
+    def report_chain(self, rig, monkeypatch, path, stream):
+        """Returns a function that makes a call with two fallbacks, and returns its rows."""
+        if not hasattr(type(rig.hook).__base__, "async_post_call_failure_deployment_hook"):
+            pytest.skip("this version of LiteLLM has no callback for the errors of a fallback")
+        if stream and path == "/v1/completions":
+            pytest.skip("LiteLLM does not fall back for such a stream")
+        monkeypatch.setattr(rig.proxy.llm_router, "fallbacks", [{"large": ["Typo", "small"]}])
+
+        def report(headers=()):
+            tag = secrets.token_hex(8)
+            rig.call("large", path=path, headers={"x-litellm-tags": f"default,{tag}", **dict(headers)}, stream=stream)
+            rig.wait_for(lambda: any(row["model_group"] == "small" for row in rig.wait_for_rows(tag)))
+            return rig.wait_for_rows(tag)
+
+        return report
+
+    @staticmethod
+    def fail(_, body):
+        status = {"large": 500, "typo": 503, "small": 429}[body["model"]]
+        return {"error": {"message": "cannot answer a private prompt"}}, "application/json", status
+
+    def test_reports_each_model_with_its_own_error(self, rig, report_chain):
+        rig.script = self.fail
+        errors = [(row["model_group"], str(row["error_information"]["error_code"])) for row in report_chain()]
+        assert errors == [("large", "500"), ("Typo", "503"), ("small", "429")]
+
+    def test_reports_the_failure_before_a_later_success(self, rig, report_chain):
+        rig.failing = {"large", "typo"}
+        outcomes = [(row["model_group"], row["status"]) for row in report_chain()]
+        assert outcomes == [("large", "failure"), ("Typo", "failure"), ("small", "success")]
+
+    def test_gives_the_rows_one_call_id_and_different_start_times(self, rig, report_chain):
+        rig.script = self.fail
+        rows = report_chain()
+        assert len({row["litellm_call_id"] for row in rows}) == 1
+        assert len({row["startTime"] for row in rows}) == 3
+
+    def test_omits_the_error_text_of_a_redacted_call(self, rig, report_chain):
+        rig.script = self.fail
+        assert len(report_chain({"x-litellm-enable-message-redaction": "true"})) == 3
+        assert b"private prompt" not in rig.node_bytes

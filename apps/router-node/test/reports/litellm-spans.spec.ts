@@ -18,7 +18,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { SharingStore } from '../support/sharing-store';
 import { useTestFolder } from '../support/test-directory';
 
-const MODELS = ['breaking', 'down', 'flaky', 'silent', 'up'];
+const MODELS = ['breaking', 'chained', 'down', 'flaky', 'silent', 'up'];
 const MASTER_KEY = 'sk-master';
 const PLAN = { keys: MODELS.map((model) => `${model}:general`) };
 const AUTHENTICATION = `
@@ -50,6 +50,7 @@ const SCENARIOS: readonly Scenario[] = [
   { name: 'a retry', model: 'flaky', logins: ['sk-a'], samples: 1 },
   { name: 'a retried stream', model: 'flaky', logins: ['sk-a'], stream: true, samples: 1 },
   { name: 'a fallback', model: 'down', logins: ['sk-a'], samples: 1 },
+  { name: 'a fallback that fails too', model: 'chained', logins: ['sk-a'], samples: 1 },
   { name: 'a caller who reuses an id', model: 'up', logins: ['sk-a', 'sk-a'], samples: 1 },
   { name: 'callers who share an id', model: 'up', logins: CALLERS, samples: 6 },
   { name: 'failing callers who share an id', model: 'down', logins: CALLERS, samples: 6 },
@@ -110,7 +111,8 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
     provider = await startProvider(({ model }) => {
       if (model === 'breaking' || model === 'silent')
         return { fault: 'error_event', beforeContent: model === 'silent' };
-      return model === 'down' || (model === 'flaky' && flakyCalls++ % 2 === 0) ? 500 : 'An answer';
+      const fails = model === 'chained' || model === 'down' || (model === 'flaky' && flakyCalls++ % 2 === 0);
+      return fails ? 500 : 'An answer';
     });
     hookReceiver = await startProvider(() => ({ status: 202, body: { accepted: 1, rejected: [] } }));
     logReceiver = await startProvider(() => ({ status: 200, body: {} }));
@@ -135,7 +137,10 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
         router_settings: {
           num_retries: 1,
           disable_cooldowns: true,
-          fallbacks: ['breaking', 'down', 'silent'].map((model) => ({ [model]: ['up'] })),
+          fallbacks: [
+            ...['breaking', 'down', 'silent'].map((model) => ({ [model]: ['up'] })),
+            { chained: ['down', 'up'] },
+          ],
         },
         litellm_settings: { callbacks: ['otel', 'log', HOOK_CALLBACK] },
         callback_settings: {
@@ -173,8 +178,10 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
     }
     // LiteLLM logs only the first failure of a call.
     const rows = logins.length * (model === 'up' ? 1 : 2);
-    await eventually('the rows', () =>
-      [logReceiver, hookReceiver].every((receiver) => listRows(receiver).length >= rows),
+    const hookRows = model === 'chained' ? 3 : rows;
+    await eventually(
+      'the rows',
+      () => listRows(logReceiver).length >= rows && listRows(hookReceiver).length >= hookRows,
     );
     return {
       hook: listRows(hookReceiver).map((row) => [row, 'litellm']),
@@ -195,7 +202,8 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
       hook,
       hookFirst: [...hook, ...spans, ...log],
       hookLast: [...log, ...spans, ...hook],
-      crossed: [...[...spans].reverse(), ...log],
+      // Among failures in different batches, the first report counts.
+      ...(model === 'chained' ? {} : { crossed: [...[...spans].reverse(), ...log] }),
     };
     for (const [order, reports] of Object.entries(orders))
       expect({ order, counts: await countRound(reports) }).toEqual({ order, counts: expected });
