@@ -4,6 +4,7 @@
  *
  * The fleet has the recommended policy, with these exceptions:
  * - It has no minimum per pair, because one gateway supplies all verdicts.
+ * - It has no limit on scores, as the manual advises if all members score their requests.
  * - The test starts the rounds, instead of a six-hour schedule.
  * - The first round has no noise, because LiteLLM is too slow to produce the hundreds of verdicts that would stand out
  *   from it. That round contains no scores other than the judge's.
@@ -69,7 +70,7 @@ function respond({ model, messages }: ProviderCall): string {
 async function startFleet(): Promise<string[]> {
   const tasks = ['code_generation', ...Object.keys(SCORES)].join();
   await fleet.initialise({
-    options: `--models ${Object.keys(USD_PER_MILLION).join()} --tasks ${tasks}`,
+    options: `--models ${Object.keys(USD_PER_MILLION).join()} --tasks ${tasks} --max-scores-per-pair off`,
     isExact: true,
   });
   await fleet.startCoordinator();
@@ -214,9 +215,12 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
       );
       for (const node of nodes.slice(1)) await node.postObservations(observations);
       expect(await listChoices('analytical_reasoning')).not.toContainEqual(expect.stringContaining('large'));
-      const { privacy } = await runRound(`--epsilon ${DEFAULT_ROUND_PLAN.epsilon}`);
+      const { privacy, details } = await runRound(`--epsilon ${DEFAULT_ROUND_PLAN.epsilon}`);
       // The fifth contribution adds noise beyond the quorum's, which lowers the cost.
       expect(privacy).toMatchObject({ unit: 'request', epsilon: expect.closeTo(0.4, 1) as number });
+      // With more noise, the next tests would fail by chance.
+      for (const model of Object.keys(SCORES.writing))
+        expect(details[`${model}:writing`].standard_errors.quality_score).toBeLessThan(0.006);
     });
 
     it('moves to an expensive model that is much better', () => expectMove('analytical_reasoning', 'large'));

@@ -120,14 +120,16 @@ async function finishRound(command: string, round: number, routers: number): Pro
   const nodes = ports.nodes.slice(0, routers).map(toUrl);
   const [table] = await Promise.all([run('operator', command), sendContributions(clock, nodes, round)]);
   expect(table).toContain(`Round ${round}, verified: ${routers} routers`);
-  const { signal } = JSON.parse(await run('operator', 'npx secagg round result --json')) as PublishedSignal;
+  const { signal, details } = JSON.parse(await run('operator', 'npx secagg round result --json')) as PublishedSignal;
   for (const [pair, { success, quality }] of Object.entries(TRAFFIC)) {
     const published = signal.reward_signals[pair];
     expect(table).toMatch(new RegExp(`^${pair} +${published.total_samples} ±`, 'm'));
-    // The standard errors are at most 34, 0.011 and 0.012. Any of the 27 values exceeds seven of them with p < 1e-10.
+    const qualityError = Number(details[pair].standard_errors.quality_score);
+    expect(qualityError).toBeLessThan(0.035);
+    // The other standard errors are at most 34 and 0.011. Any of the 27 values exceeds seven with p < 1e-10.
     expect(Math.abs(published.total_samples - routers * REQUESTS_PER_MODEL)).toBeLessThan(240);
     expect(Math.abs(published.success_rate - success)).toBeLessThan(0.08);
-    expect(Math.abs(Number(published.quality_score) - quality)).toBeLessThan(0.09);
+    expect(Math.abs(Number(published.quality_score) - quality)).toBeLessThan(7 * qualityError);
   }
 }
 
