@@ -118,6 +118,7 @@ const WITH_CURRENT_SCHEMA: readonly string[] = [
   'ce6b8ff5',
   '646770a3',
   '8774a3e5',
+  '0b262025',
 ];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {

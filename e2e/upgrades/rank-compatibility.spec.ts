@@ -42,6 +42,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
   ce6b8ff5: { requests: routedRequests, reads: allReads },
   '646770a3': { requests: routedRequests, reads: allReads },
   '8774a3e5': { requests: routedRequests, reads: allReads },
+  '0b262025': { requests: routedRequests, reads: allReads },
   '05eb19e3': { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */

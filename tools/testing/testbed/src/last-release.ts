@@ -4,6 +4,7 @@ import { extractArchive, type FindProgram, readArchive, type Release } from './r
 
 /** The released commits, latest first. */
 export const RELEASES = [
+  '0b262025',
   '8774a3e5',
   '646770a3',
   'ce6b8ff5',

@@ -53,6 +53,7 @@ const WITH_INSTALLER: Omit<Release, 'commit' | 'version'> = {
 };
 
 export const RELEASES: readonly Release[] = [
+  { commit: '0b262025', version: '0.18.0', ...WITH_INSTALLER },
   { commit: '8774a3e5', version: '0.17.0', ...WITH_INSTALLER },
   { commit: '646770a3', version: '0.16.0', ...WITH_INSTALLER },
   {
