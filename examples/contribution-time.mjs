@@ -1,5 +1,5 @@
-// Measures the CPU time and size of one contribution, including its noise, encryption and signature. The
-// recommended fleet also adds a proof.
+// Measures the CPU time and size of one contribution, including its noise, encryption and signature. By
+// default, a contribution also has a proof. The option maxRequestsPerRouter selects an older mode without proofs.
 import assert from 'node:assert/strict';
 import {
   createSecureAggregationKeys,
@@ -9,8 +9,8 @@ import {
 
 const ROUTERS = 10;
 const FLEETS = [
-  { label: 'without proofs', options: { unit: 'request' }, roundCount: 25 },
-  { label: 'with proofs', options: { owners: 'several' }, roundCount: 7 },
+  { label: 'without proofs', options: { unit: 'request', maxRequestsPerRouter: 10_000_000 }, roundCount: 25 },
+  { label: 'with proofs', options: {}, roundCount: 7 },
 ];
 
 function measure(work) {

@@ -11,7 +11,7 @@ const signal = { reward_signals: { 'gpt-4:code': { success_rate: 0.9, avg_latenc
 const save = (): void => undefined;
 
 function createFleet(options: Partial<SecureAggregationOptions> = {}) {
-  const keys = createSecureAggregationKeys(2, { catalogue: ['gpt-4:code'], ...options });
+  const keys = createSecureAggregationKeys(2, { catalogue: ['gpt-4:code'], unit: 'router', ...options });
   const metrics = createMetrics({ app: 'coordinator', processMetrics: false });
   const nodeMetrics = createMetrics({ app: 'router-node', processMetrics: false });
   const coordinator = new SecureRewardAggregatorCoordinator(keys, { metrics });

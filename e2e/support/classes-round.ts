@@ -9,7 +9,7 @@ import { createRequests, MODEL_NAMES, summarise } from './uneven-traffic';
 
 export function runClassesRound(routers: number): PublishedResult {
   const catalogue = MODEL_NAMES.map((model) => `${model}:general`);
-  const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'several' });
+  const keys = createSecureAggregationKeys(routers, { catalogue });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   for (const [i, router] of keys.routers.entries()) {
     const entries = MODEL_NAMES.map((model, m) => [catalogue[m], summarise(createRequests(i, model))] as const);

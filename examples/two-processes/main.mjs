@@ -6,7 +6,7 @@ import { createSecureAggregationKeys } from '@secagg/protocol';
 
 // The noise hides any one request, at epsilon 0.5 per round, and every router proves that its values are in range.
 // The committee decrypts a model–task pair only if three routers used it.
-const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'], owners: 'several' });
+const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'] });
 const directory = mkdtempSync('two-processes-');
 
 function start(script, id, partyKeys, ...args) {

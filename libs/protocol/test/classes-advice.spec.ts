@@ -1,7 +1,7 @@
 /** Checks what the classes report after the mistakes of a first program, and that their advice works. */
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import type * as Protocol from '../src';
-import { createOwnersFleet, createSignal, stoppedClock } from './support/owners-fleet';
+import { createOwnersFleet, createSignal, stoppedClock, WITHOUT_PROOFS } from './support/owners-fleet';
 
 const PAIR = 'gpt-4:code';
 const LISTED = createSignal({ [PAIR]: 1000 });
@@ -29,7 +29,7 @@ function start(routers: number, options: Partial<Protocol.SecureAggregationOptio
 }
 
 describe('when a signal has a misspelt pair', () => {
-  it.each([{ owners: 'several' }, { unit: 'request' }, { unit: 'router' }, { unsafeNoNoise: true }] as const)(
+  it.each([{}, WITHOUT_PROOFS, { unit: 'router' }, { unsafeNoNoise: true }] as const)(
     'points both parties to the catalogue with %j',
     (options) => {
       const outcome = start(6, options).aggregate(MISSPELT);
@@ -64,7 +64,7 @@ describe('when a signal has a misspelt pair', () => {
 
 it('warns if the unit router clamps a latency in milliseconds', () => {
   const reward_signals = { [PAIR]: { success_rate: 0.9, avg_latency: 1500, total_samples: 10 } };
-  start(3, { unsafeNoNoise: true }).aggregate({ reward_signals });
+  start(3, { unit: 'router', unsafeNoNoise: true }).aggregate({ reward_signals });
   expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining('in seconds'), {
     code: 'secagg_signal_values_clamped',
   });
@@ -73,7 +73,7 @@ it('warns if the unit router clamps a latency in milliseconds', () => {
 describe('when too few routers contribute', () => {
   it.each([
     [{ owners: 'several' }, 2, /at least 3 valid contributions, got 2; the keys sign .* cannot lower/],
-    [{ unit: 'request' }, 3, /at least 3 valid contributions, got 2; .*raised the signed minimum of 2/],
+    [{ minParticipants: 2 }, 3, /at least 3 valid contributions, got 2; .*raised the signed minimum of 2/],
   ] as const)('states the minimum with %j and minParticipants %i', (options, minParticipants, message) => {
     expect(start(3, options).aggregate(LISTED, 2, minParticipants)).toMatchObject({
       signal: null,

@@ -7,7 +7,7 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
-import { createOwnersFleet, createSignal, stoppedClock } from './support/owners-fleet';
+import { createOwnersFleet, createSignal, stoppedClock, WITHOUT_PROOFS } from './support/owners-fleet';
 
 const catalogue = ['m:t'];
 const signal = createSignal({ 'm:t': 1000 });
@@ -28,7 +28,7 @@ const readRho = (published?: Uint8Array): number =>
 
 /** Returns a function that runs a round of three routers, and returns its worst-case rho. */
 function start(options: object, isSettled = false): () => number {
-  const keys = createSecureAggregationKeys(3, { catalogue, unit: 'request', clock: stoppedClock, ...options });
+  const keys = createSecureAggregationKeys(3, { catalogue, clock: stoppedClock, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map(
     (router) => new SecureRewardAggregatorNode(router, coordinator, { signalPeriodsDisjoint: true }),
@@ -53,25 +53,25 @@ function expectDecay(costs: number[], { budget = 10 * RHO, limit = RHO, decay = 
 
 const privacy = { rounds: 10, decay: 0.2 };
 
-it.each(['request', 'router'])('charges the lesser of epsilon and the fraction (unit %s)', (unit) =>
-  expectDecay(Array.from({ length: 30 }, start({ unit, privacy, minParticipants: 3 }))),
+it.each([WITHOUT_PROOFS, { unit: 'router' }])('charges the lesser of epsilon and the fraction (%j)', (mode) =>
+  expectDecay(Array.from({ length: 30 }, start({ ...mode, privacy, minParticipants: 3 }))),
 );
 
 describe('when a round has more routers than its minimum', () => {
   it('spends the corrections that the nodes have received', () =>
-    expectDecay(Array.from({ length: 20 }, start({ privacy }, true)), { share: 1 / 2 }));
+    expectDecay(Array.from({ length: 20 }, start({ ...WITHOUT_PROOFS, privacy }, true)), { share: 1 / 2 }));
 
   it('does not spend corrections that the nodes lack', () =>
-    expectDecay(Array.from({ length: 20 }, start({ privacy }))));
+    expectDecay(Array.from({ length: 20 }, start({ ...WITHOUT_PROOFS, privacy }))));
 });
 
-it('never refills a budget without owners', () => {
+it('never refills a budget in an older mode', () => {
   let nowMs = stoppedClock();
-  const run = start({ privacy, minParticipants: 3, clock: () => nowMs }, true);
+  const run = start({ ...WITHOUT_PROOFS, privacy, minParticipants: 3, clock: () => nowMs }, true);
   expectDecay(Array.from({ length: 9 }, () => ((nowMs += 35 * DAY_MS), run())));
 });
 
-it.each([{ unit: 'request' }, { unit: 'router' }, { owners: 'one' }])(
+it.each([WITHOUT_PROOFS, { unit: 'router' }, { owners: 'one' }])(
   'reports an exhausted budget if the noise outgrows a round (%j)',
   (options) => {
     const run = start({ ...options, privacy: { rounds: 1, decay: 0.9 } });
@@ -81,7 +81,7 @@ it.each([{ unit: 'request' }, { unit: 'router' }, { owners: 'one' }])(
 );
 
 it("continues to decay after the coordinator's restarts", async () => {
-  const keys = createSecureAggregationKeys(1, { catalogue, unit: 'request', privacy: { rounds: 2, decay: 0.4 } });
+  const keys = createSecureAggregationKeys(1, { catalogue, ...WITHOUT_PROOFS, privacy: { rounds: 2, decay: 0.4 } });
   let saved = JSON.stringify(keys.coordinator);
   const costs: number[] = [];
   for (let round = 0; round < 3; round++) {

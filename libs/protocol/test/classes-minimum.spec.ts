@@ -84,7 +84,7 @@ describe('the set-up', () => {
   function setUp(routers: number, options: Partial<SecureAggregationOptions>) {
     const spy = jest.spyOn(process, 'emitWarning').mockImplementation();
     try {
-      const { fleet } = createSecureAggregationKeys(routers, { catalogue, owners: 'several', ...options });
+      const { fleet } = createSecureAggregationKeys(routers, { catalogue, ...options });
       const warnings = spy.mock.calls.map(([message]) => message);
       return { minimum: fleet.view.policy.clusters[0].layout?.pairs?.minimum?.routers, warnings };
     } finally {
@@ -100,16 +100,21 @@ describe('the set-up', () => {
     [6, { owners: 'one' }, undefined],
     [6, { owners: 'one', minRoutersPerPair: 3 }, 3],
     [6, { ...noisy, minRoutersPerPair: 1 }, undefined],
-    [6, { owners: undefined, minRoutersPerPair: 1 }, undefined],
+    [6, { unit: 'router', minRoutersPerPair: 1 }, undefined],
+    [3, { minParticipants: 2 }, 2],
+    [3, { minParticipants: 2, minRoutersPerPair: 2 }, 2],
+    [3, { minParticipants: 2, minRoutersPerPair: 3 }, 3],
+    [6, { minParticipants: 4 }, 3],
+    [2, { committee: { size: 1, threshold: 1 }, minRoutersPerPair: 1 }, undefined],
   ])('gives %d routers with %j the minimum %p', (routers, options, minimum) => {
     expect(setUp(routers, options)).toEqual({ minimum, warnings: [] });
   });
 
   it.each<[string, number, Partial<SecureAggregationOptions>]>([
     ['the limit per pair is 2500', 6, noisy],
-    ['too few routers', 2, { committee: { size: 1, threshold: 1 } }],
-  ])('warns if it omits the default minimum: %s', (cause, routers, options) => {
-    expect(setUp(routers, options)).toEqual({ minimum: undefined, warnings: [expect.stringContaining(cause)] });
+    ['only 2 routers', 2, { committee: { size: 1, threshold: 1 } }],
+  ])('fails if the default minimum cannot apply: %s', (cause, routers, options) => {
+    expect(() => setUp(routers, options)).toThrow(new RegExp(`${cause}.*minRoutersPerPair: 1`));
   });
 
   it('warns about a minimum that is weaker than the committee', () => {

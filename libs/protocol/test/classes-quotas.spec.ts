@@ -18,7 +18,7 @@ it.each([
 });
 
 it.each([
-  [{ quotas: true }, 'quotas requires owners'],
+  [{ quotas: true, unit: 'router' }, 'quotas conflicts with this value of unit'],
   [{ owners: 'several', quotas: 'off' as never }, 'quotas must be true or false'],
   [{ owners: 'one', quotas: true, catalogue: listPairs(13) }, /quotas allow 12 combinations .* got 13/],
 ] as const)('rejects quotas that the keys cannot have (%#)', (options, message) => {

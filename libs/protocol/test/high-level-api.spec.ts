@@ -1,4 +1,4 @@
-/** Tests the high-level API: the basic usage example, and the inputs that it rejects. */
+/** Tests the high-level API with the unit `router`: a basic round, and the inputs that it rejects. */
 import { createClusterHash, type FederatedRewardSignal, SecaggError, transcriptMessage } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
@@ -16,6 +16,7 @@ const options: SecureAggregationOptions = {
   catalogue: ['gpt-4:chat', 'gpt-4:code'],
   clusterHash: cluster_hash,
   clock,
+  unit: 'router',
   unsafeNoNoise: true,
 };
 const signal = (success_rate: number, total_samples: number): FederatedRewardSignal => ({

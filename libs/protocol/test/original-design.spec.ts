@@ -10,7 +10,7 @@ import { createOwnersFleet, createSignal, TRANSPORTS } from './support/owners-fl
 
 const signal = createSignal({ 'm:t': 1000 });
 const createKeys = (options: object = {}, routers = 3): SecureAggregationKeys =>
-  createSecureAggregationKeys(routers, { catalogue: ['m:t'], unit: 'request', ...options });
+  createSecureAggregationKeys(routers, { catalogue: ['m:t'], ...options });
 
 function start(keys: SecureAggregationKeys, options: object = {}) {
   const coordinator = new SecureRewardAggregatorCoordinator(keys, options);
@@ -34,7 +34,7 @@ describe('the option clusterHash', () => {
   });
 
   it.each([clusterHash, 'AB'.repeat(32)])('retains %s, and gives messages a hexadecimal name', (hash) => {
-    const keys = createKeys({ clusterHash: hash });
+    const keys = createKeys({ clusterHash: hash, quotas: false });
     expect([keys.clusterHash, parseCoordinatorKeys(JSON.stringify(keys.coordinator)).clusterHash]).toEqual([
       hash,
       hash,
@@ -44,7 +44,7 @@ describe('the option clusterHash', () => {
   });
 
   it('remains the name in messages if it is hexadecimal', () => {
-    const keys = createKeys({ clusterHash: 'ab'.repeat(8) });
+    const keys = createKeys({ clusterHash: 'ab'.repeat(8), quotas: false });
     expect(keys.fleet.cluster).toBe('ab'.repeat(8));
     expect(JSON.parse(JSON.stringify(keys.coordinator)).version).toBeLessThan(5);
   });

@@ -1,4 +1,4 @@
-/** Tests the aggregator classes with the option `owners`. */
+/** Tests the aggregator classes with the recommended terms. */
 import { randomBytes } from 'node:crypto';
 import { type Forgery } from '@secagg/crypto';
 import { SignalAccumulator, type SignalAccumulatorOptions, transcriptMessage } from '@secagg/schema';
@@ -14,6 +14,7 @@ import {
   SecureRewardAggregatorNode,
   toEncryptedContribution,
 } from '../src';
+import { withSave } from './support/owners-fleet';
 
 const PAIR = 'gpt-4:code';
 const DAY_MS = 86_400_000;
@@ -22,12 +23,12 @@ const catalogue = [PAIR];
 function createFleet(routers: number, options: Partial<SecureAggregationOptions> = {}) {
   const time = { nowMs: Date.UTC(2026, 0, 1) };
   const clock = (): number => time.nowMs;
-  const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'several', clock, ...options });
+  const keys = createSecureAggregationKeys(routers, { catalogue, clock, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => {
     // Fresh noise would close the pair of exactly three routers in one of 50,000 rounds.
     const restored = parseRouterKeys(JSON.stringify(router), { clock, random: unsafeSeededRandom(router.id) });
-    return new SecureRewardAggregatorNode(restored, coordinator, { signalPeriodsDisjoint: true });
+    return new SecureRewardAggregatorNode(restored, withSave(coordinator), { signalPeriodsDisjoint: true });
   });
   const contribute = (index: number, rate = 0.95, requests = 2000, pairs = catalogue) => {
     const entry = { success_rate: rate, avg_latency: 1.5, total_samples: requests };
@@ -48,7 +49,7 @@ it('limits the weight of a router that claims millions of failures', () => {
 });
 
 it('does not open the sum of too few routers', () => {
-  const { policy, contribute, finish } = createFleet(8, { minParticipants: 3 });
+  const { policy, contribute, finish } = createFleet(8);
   for (let i = 0; i < 5; i++) contribute(i);
   expect(policy.min_participants_per_group).toBe(6);
   expect(finish()).toMatchObject({ signal: null, reason: 'insufficient_participants' });
@@ -159,9 +160,13 @@ it('stores keys in a version that earlier releases reject', () => {
 const diagonal = Array.from({ length: 23 }, (_, i) => `model-${i}:task-${i}`);
 it.each<[string, number, object]>([
   ['owners', 6, { owners: 'many' }],
-  ['unit', 6, { unit: 'router' }],
-  ['fields', 6, { fields: { cost: false } }],
-  ['maxRequestsPerRouter', 6, { maxRequestsPerRouter: 10 }],
+  ['unit', 6, { owners: 'several', unit: 'router' }],
+  ['unit', 6, { unit: 'requests' }],
+  ['owners', 6, { owners: null }],
+  ['fields', 6, { owners: 'several', fields: { cost: false } }],
+  ['fields', 6, { unit: 'request', fields: { latencyBoundSeconds: 10 } }],
+  ['fields', 6, { fields: { cost: true } }],
+  ['maxRequestsPerRouter', 6, { owners: 'one', maxRequestsPerRouter: 10 }],
   ['n', 2, {}],
   ['n', 6, { committee: { size: 7, threshold: 3 } }],
   ['minParticipants', 6, { minParticipants: 2 }],
@@ -170,7 +175,7 @@ it.each<[string, number, object]>([
   ['minRoutersPerPair', 6, { minRoutersPerPair: NaN }],
   ['minRoutersPerPair', 6, { minRoutersPerPair: 7 }],
   ['minRoutersPerPair', 6, { minRoutersPerPair: 3, privacy: { epsilon: 0.02 } }],
-  ['minRoutersPerPair', 6, { minRoutersPerPair: 3, owners: undefined }],
+  ['minRoutersPerPair', 6, { minRoutersPerPair: 3, unit: 'router' }],
   ['privacy.epsilon', 6, { privacy: { epsilon: 9 } }],
   ['privacy.rounds', 6, { privacy: { rounds: 0 } }],
   ['epsilon', 6, { epsilon: 0.1 }],
@@ -194,9 +199,8 @@ it.each<[string, number, object]>([
   expect(() => createFleet(routers, options)).toThrow(expect.objectContaining({ code: 'invalid', details: { path } }));
 });
 
-it('warns that a bound is ignored without owners', () => {
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  createFleet(6, { costBoundUsdPerToken: 1e-5, owners: undefined });
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('set fields.costBoundUsdPerToken'), expect.anything());
-  warn.mockRestore();
+it('rejects a bound that an older mode would ignore', () => {
+  expect(() => createFleet(6, { costBoundUsdPerToken: 1e-5, unit: 'router' })).toThrow(
+    'set fields.costBoundUsdPerToken',
+  );
 });

@@ -2,11 +2,12 @@
 import { parseSignal, SignalAccumulator } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import type * as Protocol from '../src';
+import { WITHOUT_PROOFS, withSave } from './support/owners-fleet';
 
 const PAIR = 'gpt-4:code';
 const ALL = ['latency', 'quality', 'cost'];
 const VALUES = { success_rate: 0.8, avg_latency: 8, quality_score: 0.7, cost_efficiency: 3e-5, total_samples: 2500 };
-const EXACT = { unit: 'request', unsafeNoNoise: true };
+const EXACT = { ...WITHOUT_PROOFS, unsafeNoNoise: true };
 
 let protocol: typeof Protocol;
 let emitWarning: jest.SpyInstance;
@@ -26,7 +27,7 @@ function runRound(options: object, declarations: object, signal: object = plain(
   const coordinator = new protocol.SecureRewardAggregatorCoordinator({ ...keys, plan: { ...keys.plan, ...plan } });
   const nodes = keys.routers.map((router) => {
     const restored = protocol.parseRouterKeys(JSON.stringify(router), { random });
-    return new protocol.SecureRewardAggregatorNode(restored, coordinator, declarations);
+    return new protocol.SecureRewardAggregatorNode(restored, withSave(coordinator), declarations);
   });
   for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal as never));
   const entries = coordinator.performSecureAggregation({ minParticipants: 6 }).signal?.reward_signals ?? {};
@@ -46,7 +47,7 @@ describe('with signalMeasures', () => {
     expect([listWarnings(), node.signalReport?.warnings.map(({ detail }) => detail)]).toEqual([warnings, warnings]);
   });
 
-  it.each([{ owners: 'several' }, { unit: 'request' }])('publishes all four values with %j', (options) => {
+  it.each([{}, WITHOUT_PROOFS])('publishes all four values with %j', (options) => {
     const { entry } = runRound(options, { signalMeasures: ALL });
     for (const name of ['success_rate', 'avg_latency', 'quality_score', 'cost_efficiency'] as const)
       expect(Number(entry[name]) / VALUES[name]).toBeCloseTo(1, 1);
@@ -105,7 +106,7 @@ describe('without signalMeasures', () => {
   });
 
   it('does not warn with the unit router', () => {
-    runRound({ unsafeNoNoise: true }, {});
+    runRound({ unit: 'router', unsafeNoNoise: true }, {});
     expect(listWarnings()).toEqual([]);
   });
 

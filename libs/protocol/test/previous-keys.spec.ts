@@ -7,7 +7,7 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
-import { createSignal } from './support/owners-fleet';
+import { createSignal, withSave } from './support/owners-fleet';
 
 const DAY_MS = 86_400_000;
 const START_MS = Date.UTC(2026, 0, 1);
@@ -20,11 +20,11 @@ const restore = (keys: RouterKeys): RouterKeys => parseRouterKeys(JSON.stringify
 
 /** Creates keys with a budget for four rounds, and a node for each router. */
 function start(options: object = {}, previous: readonly RouterKeys[] = [], size = 3) {
-  const defaults = { catalogue: ['m:t'], unit: 'request', minParticipants: size, privacy: { rounds: 4 } } as const;
+  const defaults = { catalogue: ['m:t'], minParticipants: size, privacy: { rounds: 4 } } as const;
   const keys = createSecureAggregationKeys(size, { ...defaults, clock, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const createNode = (router: RouterKeys, previousKeys?: RouterKeys) =>
-    new SecureRewardAggregatorNode(router, coordinator, { signalPeriodsDisjoint: true, previousKeys });
+    new SecureRewardAggregatorNode(router, withSave(coordinator), { signalPeriodsDisjoint: true, previousKeys });
   const nodes = keys.routers.map((router, i) => createNode(router, previous[i] && restore(previous[i])));
   function run({ sent = signal, isSettled = true, minParticipants = size } = {}): void {
     for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(sent));
@@ -51,7 +51,7 @@ describe.each([
   ['random cluster hashes', {}],
   ['a fixed cluster hash', { clusterHash: 'ab'.repeat(32) }],
   ['the unit router', { unit: 'router' }],
-  ['owners', { owners: 'one', clusterHash: 'ab'.repeat(32) }],
+  ['one owner', { owners: 'one', clusterHash: 'ab'.repeat(32) }],
 ])('with %s', (_, options) => {
   it('shares one budget across two rotations', () => {
     const first = start(options);
@@ -85,10 +85,10 @@ it('returns each cost on the same day as the old keys', () => {
 });
 
 it('inherits from keys that have expired', () => {
-  const old = start();
+  const old = start({ unit: 'router' });
   old.run();
   nowMs += 800 * DAY_MS;
-  expect(start({}, old.routers).exhaust()).toBe(3);
+  expect(start({ unit: 'router' }, old.routers).exhaust()).toBe(3);
 });
 
 describe('when a node receives the same keys again', () => {
@@ -138,7 +138,7 @@ it('exports the inherited spending before the first round', () => {
   const metrics = { messageRefused: jest.fn(), roundFailed: jest.fn(), roundImplausible: jest.fn(), privacyBudget };
   const options = { metrics, previousKeys: old.routers[0] };
   new SecureRewardAggregatorNode(start().routers[0], { openRound: jest.fn() }, options);
-  expect([...privacyBudget.mock.calls[0][0].values()]).toMatchObject([{ spent: expect.closeTo(1) }]);
+  expect([...privacyBudget.mock.calls[0][0].values()]).toMatchObject([{ spent: expect.closeTo(0.5) }]);
 });
 
 it('adds to the costs of keys that are already in use', () => {

@@ -9,6 +9,7 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
+import { withSave } from './support/owners-fleet';
 import { encodeLocalSignal } from '../src/local/signal-encoding';
 import { systemRandom } from '../src/local/system';
 import { MinimumRound } from './support/minimum-round';
@@ -76,7 +77,7 @@ it.each([
   expect(openSums()).not.toEqual(openSums());
 });
 
-describe.each([{}, { owners: 'several' } as const])('with the options %j', (options) => {
+describe.each([{}, { unit: 'router' } as const])('with the options %j', (options) => {
   /** Returns the keys and a contribution, which together depend on every random byte. */
   function contribute(isRestored: boolean, source: { random?: RandomBytes } = {}): string {
     const keys = createSecureAggregationKeys(4, {
@@ -88,7 +89,7 @@ describe.each([{}, { owners: 'several' } as const])('with the options %j', (opti
     });
     const stored = JSON.stringify(keys.routers[0]);
     const router = isRestored ? parseRouterKeys(stored, { clock, ...source }) : keys.routers[0];
-    const node = new SecureRewardAggregatorNode(router, new SecureRewardAggregatorCoordinator(keys));
+    const node = new SecureRewardAggregatorNode(router, withSave(new SecureRewardAggregatorCoordinator(keys)));
     return (
       stored +
       JSON.stringify(

@@ -1,4 +1,4 @@
-/** Tests the high-level API with the privacy unit `request` and default noise. */
+/** Tests the high-level API with the privacy unit `request`, without proofs. */
 import { SignalAccumulator } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
@@ -8,6 +8,7 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
+import { WITHOUT_PROOFS, withSave } from './support/owners-fleet';
 
 const KEY = 'gpt-4:code';
 let nowMs = Date.UTC(2026, 0, 1);
@@ -15,7 +16,7 @@ const clock = () => nowMs;
 
 function start(routers: number, options: Partial<SecureAggregationOptions> = {}, declarations = {}) {
   const random = unsafeSeededRandom('request signals');
-  const keys = createSecureAggregationKeys(routers, { catalogue: [KEY], unit: 'request', clock, random, ...options });
+  const keys = createSecureAggregationKeys(routers, { catalogue: [KEY], ...WITHOUT_PROOFS, clock, random, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator, declarations));
   const run = (signal: Parameters<SecureRewardAggregatorNode['encryptRewardSignal']>[0], contributors = routers) => {
@@ -136,7 +137,7 @@ describe('with an accumulator', () => {
     nowMs += 1000;
     const restarted = new SecureRewardAggregatorNode(
       parseRouterKeys(JSON.stringify(keys.routers[0]), { clock }),
-      coordinator,
+      withSave(coordinator),
     );
     expect(() => restarted.encryptRewardSignal(createNext(signal) as typeof signal)).toThrow(
       'could count a request twice',
@@ -161,10 +162,11 @@ describe('when everything is withheld', () => {
   });
 
   it('advises the unit request instead of more requests', () => {
-    const outcome = start(6, { unit: 'router' }).run(summary(1_000_000));
+    const outcome = start(6, { unit: 'router', maxRequestsPerRouter: undefined }).run(summary(1_000_000));
     expect(outcome).not.toMatchObject({ message: expect.stringMatching(/more requests|report at least/) });
-    const needed = readNumber(outcome, /unit: 'request', which needs ([\d,]+) requests/);
-    expect(start(6).run(summary(10 * Math.ceil(needed / 60))).signal?.reward_signals).toHaveProperty([KEY]);
+    expect(outcome).toMatchObject({ message: expect.stringContaining('omit unit, fields and maxRequestsPerRouter') });
+    const advised = start(6, { unit: undefined, maxRequestsPerRouter: undefined });
+    expect(advised.run(summary(1_000_000)).signal?.reward_signals).toHaveProperty([KEY]);
   });
 });
 

@@ -15,9 +15,9 @@ const viaJson = (value: unknown) => JSON.parse(JSON.stringify(value));
 const PATIENT = { collectMs: 200_000, committeeMs: 200_000 };
 
 it('passes keys, rounds, contributions, receipts and results through JSON', () => {
-  const keys = createSecureAggregationKeys(1, { catalogue: ['m:t'], unsafeNoNoise: true });
+  const keys = createSecureAggregationKeys(1, { catalogue: ['m:t'], unit: 'router', unsafeNoNoise: true });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
-  const rounds = { openRound: () => viaJson(coordinator.openRound()) };
+  const rounds = { openRound: () => viaJson(coordinator.openRound()), save: () => undefined };
   const node = new SecureRewardAggregatorNode(parseRouterKeys(viaJson(keys.routers[0])), rounds);
   const signal: FederatedRewardSignal = {
     schema_version: 1,
@@ -34,7 +34,7 @@ it('passes keys, rounds, contributions, receipts and results through JSON', () =
 });
 
 describe('stored keys', () => {
-  const keys = createSecureAggregationKeys(1, { catalogue: ['m:t'] });
+  const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'] });
   const json = JSON.stringify(keys.routers[0], null, 2);
 
   it('may have a byte order mark and Windows line endings', () => {
@@ -59,7 +59,7 @@ describe('stored keys', () => {
 
 describe('a node with a connection', () => {
   function createFleet(routers = 1) {
-    const keys = createSecureAggregationKeys(routers, { catalogue: ['m:t'], minParticipants: 1 });
+    const keys = createSecureAggregationKeys(routers, { catalogue: ['m:t'], unit: 'router', minParticipants: 1 });
     const saved = keys.routers.map((router) => JSON.stringify(router));
     const coordinator = new SecureRewardAggregatorCoordinator(parseCoordinatorKeys(viaJson(keys.coordinator)), {
       save: () => undefined,

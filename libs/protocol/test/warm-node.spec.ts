@@ -24,7 +24,7 @@ describe('when a node has already contributed', () => {
   beforeEach(() => {
     nowMs = Date.UTC(2026, 0, 1);
     entry.success_rate = 1;
-    const keys = createSecureAggregationKeys(1, { catalogue, unsafeNoNoise: true, clock: () => nowMs });
+    const keys = createSecureAggregationKeys(1, { catalogue, unit: 'router', unsafeNoNoise: true, clock: () => nowMs });
     coordinator = new SecureRewardAggregatorCoordinator(keys);
     node = new SecureRewardAggregatorNode(keys.routers[0], { openRound: () => open });
     runRound();

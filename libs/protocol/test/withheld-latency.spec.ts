@@ -43,7 +43,7 @@ it('publishes a robust success rate without a latency', () => {
 });
 
 it('replaces a noisy latency with a rough estimate in the classes', () => {
-  const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], unit: 'request', random });
+  const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], random });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const signal = {
     reward_signals: { 'm:t': { success_rate: 0.9, avg_latency: 0.01, total_samples: 500 } },

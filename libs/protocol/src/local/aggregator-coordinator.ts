@@ -61,7 +61,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   /** Present if the committee runs in this process. */
   private readonly fleet: LocalFleet | undefined;
   private readonly endpoint: CoordinatorEndpoint;
-  private readonly save: () => Promise<void>;
+  private readonly saveKeys: () => Promise<void>;
   private readonly metrics: AggregationMetrics | undefined;
   private current: string | undefined;
   private finished: string | undefined;
@@ -120,7 +120,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     checkMetrics(this.metrics, 'coordinator');
     if (options?.previousKeys !== undefined) inheritRoundNumber(this.keys, options.previousKeys);
     this.endpoint = new CoordinatorEndpoint(this.keys, this.metrics);
-    this.save = createSaver(this.keys, options?.save ?? (() => undefined));
+    this.saveKeys = createSaver(this.keys, options?.save ?? (() => undefined));
   }
 
   /**
@@ -253,7 +253,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     if (this.needsEpoch()) {
       party.commit(releaseEpochs(party.state));
       party.commit(startEpoch(party.state, Infinity, clock()));
-      await this.save();
+      await this.saveKeys();
       this.endpoint.notify();
       await this.endpoint.waitUntil(() => !this.needsEpoch(), timeoutMs);
     }
@@ -264,7 +264,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const { party, plan, clock } = this.keys;
     const key = announceNextRound(this.keys, [], clock());
     try {
-      await this.save();
+      await this.saveKeys();
     } catch (error) {
       party.forget(key);
       throw error;
@@ -288,7 +288,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     // Stop requesting work for a round that timed out, because its result would never be delivered.
     if (!outcome.published) party.forget(key);
     // Store the refund or correction of the charge. A failure must not discard the result, and the next round saves again.
-    else await this.save().catch(() => this.metrics?.messageRefused('internal'));
+    else await this.saveKeys().catch(() => this.metrics?.messageRefused('internal'));
     return outcome;
   }
 

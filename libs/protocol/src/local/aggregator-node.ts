@@ -17,6 +17,7 @@ import {
 import {
   checkAbortSignal,
   checkCluster,
+  checkFunction,
   checkOptions,
   checkPeriod,
   type ParsedSignal,
@@ -44,6 +45,12 @@ import { screenResult } from './screen-result';
 export interface RoundSource {
   /** Returns the encoded announcement and epoch certificate (`openRoundMessage`), as bytes or base64. */
   openRound(): Bytes | string;
+  /**
+   * Stores the node's keys, which contain secrets, and returns only when they are durable. It must be synchronous. The
+   * node calls it after each charge, receipt and result. It is required if the keys or `previousKeys` come from
+   * `parseRouterKeys`, because a restart would otherwise reset the budget.
+   */
+  readonly save?: (json: string) => void;
 }
 
 /** A router's own signal. Only `reward_signals` is required. */
@@ -51,6 +58,10 @@ export type LocalSignal = Pick<RequestSignal, 'reward_signals'> & Partial<Reques
 
 /** The time from learning of a round to sending. It hides how long the data and the noise took to prepare. */
 const SEND_DELAY_MS = 250;
+
+const MISSING_SAVE =
+  'a node with restored keys or previousKeys needs a `save` function, or a restart would reset the budget; create it ' +
+  'with `{ openRound: () => coordinator.openRound(), save }`, or with `{ send, save }` and call participate';
 
 /**
  * Encrypts one router's signals and verifies the published results.
@@ -98,6 +109,7 @@ export class SecureRewardAggregatorNode {
     if (typeof coordinator !== 'object' || coordinator === null)
       throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ send, save }`');
     checkNodeOptions(options, 'openRound' in coordinator ? undefined : coordinator);
+    if (coordinator.save !== undefined) checkFunction('save', coordinator.save);
     this.declared = resolveDeclarations(declarations, keys.party.state.view.policy.clusters[0]);
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
@@ -129,17 +141,22 @@ export class SecureRewardAggregatorNode {
   /**
    * Clips a local signal, adds this router's share of the noise and encrypts it for the open round. This charges the
    * router's privacy budget. The signal must belong to the round's cluster. Check `signalReport` afterwards.
-   * @throws SecaggError `invalid` if the signal is invalid or belongs to another cluster, `stale_round` if this router
-   * has already contributed to the round, `duplicate` if the unit is `request` and the signal may overlap the previous
-   * one, or `policy` or `budget_exhausted` if it must not take part.
+   * @throws SecaggError `invalid` if the signal is invalid or belongs to another cluster, or if the keys were restored and
+   * the node has no synchronous `save` function. Throws `stale_round` if this router has already contributed to the round,
+   * `duplicate` if the unit is `request` and the signal may overlap the previous one, or `policy` or `budget_exhausted` if
+   * it must not take part.
    */
   encryptRewardSignal(signal: LocalSignal): EncryptedRewardContribution {
     const { coordinator } = this;
     if (coordinator instanceof CoordinatorLink)
       throw new SecaggError('invalid', 'this node has an asynchronous connection, so you must use participate');
-    return this.countErrors(() =>
-      toEncryptedContribution(this.encrypt(this.parse(signal), this.decodeRound(coordinator.openRound()))),
-    );
+    return this.countErrors(() => {
+      if (this.keys.party.isRestored && !coordinator.save)
+        throw new SecaggError('invalid', MISSING_SAVE, { path: 'save' });
+      const bytes = this.encrypt(this.parse(signal), this.decodeRound(coordinator.openRound()));
+      this.saveNow();
+      return toEncryptedContribution(bytes);
+    });
   }
 
   /**
@@ -206,6 +223,15 @@ export class SecureRewardAggregatorNode {
 
   private updateBudgetMetrics(): void {
     this.metrics?.privacyBudget?.(describeBudget(this.keys.party, this.keys.clock()));
+  }
+
+  /** Stores the keys of a node that has a {@link RoundSource}. */
+  private saveNow(): void {
+    if (this.coordinator instanceof CoordinatorLink) return;
+    const result: unknown = this.coordinator.save?.(JSON.stringify(this.keys));
+    if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return;
+    const problem = '`save` returned a promise; write synchronously, or use `{ send, save }` and call participate';
+    throw new SecaggError('invalid', problem, { path: 'save' });
   }
 
   private async saveInherited(link: CoordinatorLink): Promise<void> {
@@ -334,6 +360,7 @@ export class SecureRewardAggregatorNode {
       const signed = signedMessage.decode(readBytes(receipt, 'receipt'));
       const { cluster, round } = receiptMessage.decode(signed.body);
       this.keys.party.keepReceipt(roundKey(cluster, round), signed);
+      this.saveNow();
     });
   }
 
@@ -344,7 +371,11 @@ export class SecureRewardAggregatorNode {
    * @throws SecaggError with the code of the check that fails.
    */
   receiveResult(published: Bytes | string): ScreenedResult<PublishedResult> | undefined {
-    return this.countErrors(() => this.settle(published));
+    return this.countErrors(() => {
+      const result = this.settle(published);
+      this.saveNow();
+      return result;
+    });
   }
 
   private settle(published: Bytes | string, expectedKey?: string): ScreenedResult<PublishedResult> | undefined {

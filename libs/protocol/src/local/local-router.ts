@@ -61,6 +61,8 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   /** Set if the coordinator derives each round's cost from its own record of the remaining budget. */
   hasDecay: true | undefined;
   inheritances: readonly Inheritance[] | undefined;
+  /** Whether any of the ledger came from saved keys, to which a restart would return unless each charge is saved. */
+  isRestored = false;
 
   constructor(
     view: FleetView,

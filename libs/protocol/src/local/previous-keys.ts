@@ -27,6 +27,7 @@ export function inheritFromKeys({ party: router }: RouterKeys, previous: RouterK
     throw invalid("expected one of the old keys.routers, or the result of parseRouterKeys for the old keys' JSON");
   checkCompatible(router, earlier);
   inheritLedger(router, earlier);
+  router.isRestored ||= earlier.isRestored;
   const { exact } = earlier.state;
   if (exact && exact.atMs > (router.state.exact?.atMs ?? 0)) router.state.exact = exact;
   inheritLastSignal(router, earlier);
@@ -68,7 +69,8 @@ function checkCompatible(router: LocalRouter, earlier: LocalRouter): void {
   const [unit, earlierUnit] = [router, earlier].map(({ limits }) => limits.privacyUnit);
   if (unit !== earlierUnit)
     throw invalid(
-      `expected the privacy unit ${unit}, got ${earlierUnit}; the costs of different units cannot be added`,
+      `expected the privacy unit ${unit}, got ${earlierUnit}; the costs of different units cannot be added, so ` +
+        `create the new keys with unit: '${earlierUnit}', or omit previousKeys to start a new budget`,
     );
   if (router.hasDecay)
     throw invalid(

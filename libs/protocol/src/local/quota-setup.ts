@@ -5,12 +5,10 @@ import { type SecureAggregationOptions } from './secure-aggregation-options';
 
 const invalid = (problem: string): SecaggError => new SecaggError('invalid', problem, { path: 'quotas' });
 
-/** @throws SecaggError `invalid` if `quotas` is not a boolean, or if it is true without `owners`. */
-export function checkQuotasOption({ owners, quotas = false }: SecureAggregationOptions): void {
+/** @throws SecaggError `invalid` if `quotas` is not a boolean. */
+export function checkQuotasOption({ quotas = false }: SecureAggregationOptions): void {
   if (typeof quotas !== 'boolean')
     throw invalid(`quotas must be true or false, got ${typeof quotas} ${String(quotas)}`);
-  if (quotas && owners === undefined)
-    throw invalid("quotas requires owners, which limits each pair; pass owners: 'one' or 'several'");
 }
 
 /**

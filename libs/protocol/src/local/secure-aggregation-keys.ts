@@ -4,13 +4,13 @@ import { checkFunction, DAY_MS } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { toClusterName } from './cluster-name';
 import { checkDecay } from './decay';
-import { createDefaultSetup } from './default-setup';
 import { LocalFleet } from './local-fleet';
 import { checkMinimumOption } from './minimum-setup';
+import { createOlderSetup } from './older-setup';
 import { type CoordinatorKeys, createCoordinatorKeys, createRouterKeys, type RouterKeys } from './party-keys';
 import { checkQuotasOption } from './quota-setup';
 import { createRecommendedSetup } from './recommended-setup';
-import { checkKeyOptions, type SecureAggregationOptions } from './secure-aggregation-options';
+import { checkKeyOptions, getOwners, type SecureAggregationOptions } from './secure-aggregation-options';
 import { systemClock, systemRandom } from './system';
 
 /** The keys of every party in a fleet. */
@@ -36,12 +36,13 @@ const invalid = (path: string, problem: string): SecaggError => new SecaggError(
  * Committee members then generate their decryption keys in their own processes. The keys are valid for 365 days.
  *
  * @param n The number of routers, at least 1.
- * @throws SecaggError `policy` or `invalid` if the options are inconsistent, or if a privacy option is misspelt.
+ * @throws SecaggError `policy` or `invalid` if an option is unknown or inconsistent, or if a default protection cannot
+ * apply. The message then names the option that gives up that protection.
  * @example
  * ```ts
  * import { createSecureAggregationKeys } from '@secagg/protocol';
  *
- * const keys = createSecureAggregationKeys(5, { catalogue: ['gpt-4:code'], owners: 'several' });
+ * const keys = createSecureAggregationKeys(5, { catalogue: ['gpt-4:code'] });
  * const files = [keys.coordinator, ...keys.routers].map((party) => JSON.stringify(party));
  * ```
  */
@@ -49,7 +50,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   if (!Array.isArray(options?.catalogue))
     throw invalid('catalogue', "the option catalogue is missing; pass, for example, { catalogue: ['gpt-4:code'] }");
   checkKeyOptions(options);
-  const { owners, minParticipants = 1, clock = systemClock, random = systemRandom } = options;
+  const { minParticipants = 1, clock = systemClock, random = systemRandom } = options;
   checkFunction('clock', clock);
   checkFunction('random', random);
   if (!Number.isInteger(n) || n < 1) throw invalid('n', `the number of routers must be a positive integer, got ${n}`);
@@ -58,8 +59,9 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   checkMinimumOption(options);
   checkQuotasOption(options);
   checkDecay(options);
+  const owners = getOwners(options);
   const { catalogue, ...setup } =
-    owners === undefined ? createDefaultSetup(n, options) : createRecommendedSetup(n, owners, options);
+    owners === undefined ? createOlderSetup(n, options) : createRecommendedSetup(n, owners, options);
   const clusterHash = (options.clusterHash ??
     createClusterHash('local', Buffer.from(random(16)).toString('hex'))) as ClusterHash;
   const fleet = new LocalFleet({

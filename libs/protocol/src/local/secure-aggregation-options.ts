@@ -9,53 +9,54 @@ export interface SecureAggregationOptions {
   /** The `model:task` pairs to aggregate, in any order. Data for any other pair never leaves the router. */
   readonly catalogue: readonly string[];
   /**
-   * How many organisations own the routers. We recommend this option. Like `secagg fleet init --owners`, it selects the
-   * unit `request`, a limit of 100,000 (`one`) or 2,500 (`several`) requests per router and pair, proofs that every
-   * contribution is valid, a minimum of three quarters of the routers, and a budget over a sliding window of 30 days.
-   * `several` also selects `minRoutersPerPair` and `quotas`. It conflicts with `maxRequestsPerRouter`, `fields` and the
-   * unit `router`.
+   * How many organisations own the routers. Defaults to `several`. Like `secagg fleet init --owners`, both values select
+   * the unit `request`, a limit per router and pair, proofs that every contribution is valid, quotas, a minimum of three
+   * quarters of the routers, and a budget over a sliding window of 30 days. The limit is 2,500 requests with `several`,
+   * and up to 100,000 with `one`. `several` also selects `minRoutersPerPair`.
+   *
+   * `unit: 'router'`, `maxRequestsPerRouter` and `fields` conflict with this option. They select an older mode, which has
+   * none of these protections.
    */
   readonly owners?: 'one' | 'several';
   /**
-   * What the noise hides. `request` hides any one request, and gives useful results with a few routers, but relies on
+   * What the noise hides. `request`, the default, hides any one request, and gives useful results with a few routers, but relies on
    * the declarations in each signal. It does not cover requests that the router routes by its own results, so omit them,
    * as `SignalAccumulator` from `@secagg/schema` does.
    *
-   * `router`, the default without `owners`, hides a router's whole signal, and needs about a thousand routers.
+   * `router` selects an older mode without proofs. It hides a router's whole signal, and needs about a thousand routers.
    */
   readonly unit?: 'router' | 'request';
   /** Returns the current time in Unix milliseconds. Defaults to `Date.now`. */
   readonly clock?: () => number;
   /**
    * The minimum number of contributions needed to open a round. It is part of the announcement, so a later call cannot
-   * lower it. Defaults to 2, or 1 for a single router. The noise from all but t-1 of these participants counts towards
-   * privacy, so a higher minimum lets each router add less noise.
+   * lower it. Defaults to at least three quarters of the routers, such as 5 of 6, or to 2 in an older mode.
    *
-   * With `owners`, it is never below three quarters of the routers, and defaults to 5 for six routers.
+   * With a lower minimum, each router adds more noise, so epsilon still holds. However, a sum of few routers reveals more
+   * about each of them, and with 2, either router can read the other's totals. The value also limits the default of
+   * `minRoutersPerPair`, and must exceed the number of routers that are assumed to collude.
    */
   readonly minParticipants?: number;
   /**
-   * With `owners`, a model–task pair remains encrypted unless about this many routers used it in the round. Results list
+   * A model–task pair remains encrypted unless about this many routers used it in the round. Results list
    * such a pair in `withheld`, with the reason `few_routers`. The value 1 decrypts every pair.
    *
-   * With `owners: 'several'`, it defaults to 3, or to 4 with a 3-of-7 committee. If the fleet is too small or its noise
-   * too large, an explicit value is rejected, and the default is omitted with a process warning.
+   * With `owners: 'several'`, it defaults to 3, or to 4 with a 3-of-7 committee, but never to more than an explicit
+   * `minParticipants`. If the fleet is too small or its noise too large for the minimum, the call fails.
    */
   readonly minRoutersPerPair?: number;
   /**
-   * With `owners`, makes epsilon also hold for a router that exceeds the limit per pair, at the cost of slightly more
-   * noise on the means. Every party then needs version 0.13.0 or later.
-   *
-   * It defaults to true with `owners: 'several'`. With `owners: 'one'`, it defaults to false, and allows at most 12 pairs.
+   * Makes epsilon also hold for a router that exceeds the limit per pair, at the cost of slightly more noise on the means.
+   * Defaults to true.
    */
   readonly quotas?: boolean;
   /**
-   * With `owners`, the highest latency that a signal may declare, as a multiple of 0.001. Defaults to 60. The noise on a
+   * The highest latency that a signal may declare, as a multiple of 0.001. Defaults to 60. The noise on a
    * mean is proportional to its bound. Pass the same value to `SignalAccumulator`, or the latency is withheld.
    */
   readonly latencyBoundSeconds?: number;
   /**
-   * With `owners`, the highest cost that a signal may declare, as a multiple of 1e-9. Defaults to 1e-4, at which the
+   * The highest cost that a signal may declare, as a multiple of 1e-9. Defaults to 1e-4, at which the
    * noise hides the cost of a cheap model. Pass the same value to `SignalAccumulator`, or the cost is withheld.
    */
   readonly costBoundUsdPerToken?: number;
@@ -65,24 +66,29 @@ export interface SecureAggregationOptions {
    */
   readonly clusterHash?: string;
   /**
-   * A t-of-m committee formed from the first m routers. Defaults to 2-of-4, or 2-of-3 with three routers, or 1-of-1
-   * with fewer. With `owners`, it is 3-of-7 from 20 routers.
+   * A t-of-m committee formed from the first m routers. Defaults to 2-of-4, or 2-of-3 with three routers, or 3-of-7 from
+   * 20 routers. In an older mode, it is at most 2-of-4, and 1-of-1 with fewer than three routers.
    */
   readonly committee?: { readonly size: number; readonly threshold: number };
-  /** The fields to send for each model–task pair. Defaults to all GAP-371 fields. */
+  /**
+   * The fields to send for each model–task pair in an older mode. Omitting or weighting a field selects such a mode,
+   * whose unit defaults to `router`.
+   */
   readonly fields?: Omit<FieldOptions, 'unitsPerRequest'>;
   /**
    * The maximum number of requests that one router's signal may represent in a round. A larger signal is scaled down to
    * this count, preserving its means. With the unit `router`, the noise grows with this limit, which defaults to 1000.
    * With the unit `request`, it does not affect the noise, and defaults to 10 million.
+   *
+   * This option selects an older mode without proofs, whose unit defaults to `router`.
    */
   readonly maxRequestsPerRouter?: number;
   /**
    * The worst-case privacy cost of a round for each privacy unit, and the number of such rounds that its budget covers.
-   * Defaults to epsilon 1 at delta 1e-6, for 100 rounds.
+   * Defaults to epsilon 0.5 at delta 1e-6. The budget applies to any 30 days. It is epsilon 8 unless you set `rounds`,
+   * which is enough for a round every six hours.
    *
-   * With `owners`, epsilon defaults to 0.5, and the budget applies to any 30 days. It is epsilon 8 unless you set
-   * `rounds`, which is enough for a round every six hours.
+   * An older mode defaults to epsilon 1 for 100 rounds, and its budget never refills.
    */
   readonly privacy?: {
     readonly epsilon?: number;
@@ -133,9 +139,22 @@ const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
   random: 'plain',
 };
 
-/** @throws SecaggError `invalid` for a misspelt option. With `owners`, every unknown key is rejected. */
+/** Returns the first option that signed pairs cannot express. The bounds in `fields` have equivalents, so they do not count. */
+export function findOlderOption({ unit, maxRequestsPerRouter, fields }: SecureAggregationOptions): string | undefined {
+  if (unit === 'router') return 'unit';
+  if (maxRequestsPerRouter !== undefined) return 'maxRequestsPerRouter';
+  return fields?.weights || Object.values(fields ?? {}).includes(false) ? 'fields' : undefined;
+}
+
+/** Returns the owners whose recommended terms apply, or undefined if the options select an older mode. */
+export function getOwners(options: SecureAggregationOptions): SecureAggregationOptions['owners'] {
+  if (options.owners !== undefined) return options.owners;
+  return findOlderOption(options) ? undefined : 'several';
+}
+
+/** @throws SecaggError `invalid` for any unknown key, or only for a misspelt option in an older mode. */
 export function checkKeyOptions(options: SecureAggregationOptions): void {
-  const hasOwners = options.owners !== undefined;
+  const hasOwners = getOwners(options) !== undefined;
   const bounds = hasOwners ? '' : 'fields.';
   checkOptions('createSecureAggregationKeys', options, KEY_OPTIONS, {
     isStrict: hasOwners,

@@ -47,7 +47,7 @@ function describeRemedy(remedy: Remedy): string {
       return `report at least ${format(requests)} requests for one pair across all routers${limit}`;
     }
     case 'unit_request':
-      return `use the option unit: 'request', which needs ${format(remedy.requests)} requests per pair`;
+      return 'omit unit, fields and maxRequestsPerRouter, because the default unit request needs only a few routers';
     case 'lower_latency_bound':
       return `set fields.latencyBoundSeconds to at most ${Math.floor(remedy.boundRatio)} times your mean latency`;
     case 'more_routers':

@@ -19,7 +19,7 @@ export type Remedy =
   | { readonly kind: 'raise_epsilon'; readonly pairLimit: number }
   /** `requestsPerRouter` is present if the current limit per router is too low for these requests. */
   | { readonly kind: 'more_requests'; readonly requests: number; readonly requestsPerRouter: number | undefined }
-  | { readonly kind: 'unit_request'; readonly requests: number }
+  | { readonly kind: 'unit_request' }
   /** `boundRatio` is the largest useful ratio of the latency bound to the mean latency. */
   | { readonly kind: 'lower_latency_bound'; readonly boundRatio: number }
   /** This many routers with `requestsPerRouter` each could measure a latency of 1 s. */
@@ -65,7 +65,7 @@ function listUnitRouterRemedies(
 ): Remedy[] {
   const { max_requests_per_router: maxRequests, fields } = config.layout;
   const requestNoise = noise / maxRequests;
-  const remedies: Remedy[] = [{ kind: 'unit_request', requests: RELIABLE_COUNT * requestNoise }];
+  const remedies: Remedy[] = [{ kind: 'unit_request' }];
 
   const counts = Object.values(noisy ?? {}).map(({ unclamped }) => unclamped.total_samples);
   const boundRatio = counts.reduce((a, b) => Math.max(a, b), 0) / noise / RELIABLE_LATENCY;

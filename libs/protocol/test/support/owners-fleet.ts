@@ -1,9 +1,10 @@
-/** Runs the aggregator classes with `owners: 'several'`. Every party restores its keys from JSON, as a process would. */
+/** Runs the aggregator classes with their default terms. Every party restores its keys from JSON, as a process would. */
 import { type RequestSignal, type SecaggError } from '@secagg/schema';
 import {
   createSecureAggregationKeys,
   parseCoordinatorKeys,
   parseRouterKeys,
+  type RoundSource,
   type SecureAggregationOptions,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
@@ -14,6 +15,15 @@ type Signal = Pick<RequestSignal, 'reward_signals'> & Partial<RequestSignal>;
 export const TRANSPORTS = ['direct', 'messages'] as const;
 /** With this clock, no protocol timeout can expire on a slow machine. */
 export const stoppedClock = (): number => Date.UTC(2026, 0, 1);
+
+/** Selects the older mode with the unit `request`, which has no proofs, by stating its default limit. */
+export const WITHOUT_PROOFS = { unit: 'request', maxRequestsPerRouter: 10_000_000 } as const;
+
+/** Lets a node with restored keys call a coordinator in the same process. */
+export const withSave = (coordinator: RoundSource, save: (json: string) => void = () => undefined): RoundSource => ({
+  openRound: () => coordinator.openRound(),
+  save,
+});
 
 interface OwnersFleetOptions extends SecureAggregationOptions {
   readonly signalRateDecimals?: number;
@@ -33,7 +43,7 @@ export const createSignal = (requests: Record<string, number>): Signal => ({
 export function createOwnersFleet(transport: (typeof TRANSPORTS)[number], options: OwnersFleetOptions) {
   const { signalRateDecimals, intercept = (_router, _request, response) => response, ...setup } = options;
   const { clock = stoppedClock } = setup;
-  const keys = createSecureAggregationKeys(6, { owners: 'several', ...setup, clock });
+  const keys = createSecureAggregationKeys(6, { ...setup, clock });
   const isDirect = transport === 'direct';
   const save = (): void => undefined;
   const coordinator = isDirect
@@ -50,7 +60,7 @@ export function createOwnersFleet(transport: (typeof TRANSPORTS)[number], option
     };
     const declarations = { signalPeriodsDisjoint: true, ...(signalRateDecimals && { signalRateDecimals }) };
     const restored = parseRouterKeys(JSON.stringify(router), { clock, random: setup.random });
-    return new SecureRewardAggregatorNode(restored, isDirect ? coordinator : connection, declarations);
+    return new SecureRewardAggregatorNode(restored, isDirect ? withSave(coordinator) : connection, declarations);
   });
 
   /** Returns the coordinator's outcome and each node's result. */

@@ -184,7 +184,8 @@ describe('with an unknown option', () => {
     ['minParticipants', createKeys, { min_participants: 3 }],
     ['committee.threshold', createKeys, { committee: { size: 3, treshold: 2 } }],
     ['fields.quality', createKeys, { fields: { Quality: false } }],
-    ['fields.latencyBoundSeconds', createKeys, { latencyBound: 5 }],
+    ['latencyBoundSeconds', createKeys, { latencyBound: 5 }],
+    ['fields.latencyBoundSeconds', createKeys, { unit: 'router', latencyBound: 5 }],
     ['save', (options) => new protocol.SecureRewardAggregatorCoordinator(keys, options), { safe: link.save }],
     [
       'minParticipants',
@@ -223,7 +224,7 @@ describe('with an unknown option', () => {
   });
 
   it.each(['host', 'site', 'delay'])('the harmless key %s causes only a warning', (key) => {
-    createKeys({ [key]: 'value' });
+    createKeys({ unit: 'router', [key]: 'value' });
     expect(warn.mock.calls).toEqual([[expect.stringContaining(key), { code: 'secagg_unknown_option' }]]);
   });
 

@@ -26,7 +26,7 @@ const LAST = 5;
 let skippedMs = 0;
 const clock = () => Date.now() + skippedMs;
 
-const keys = createSecureAggregationKeys(6, { catalogue: ['gpt-4:code', 'private:code'], owners: 'several', clock });
+const keys = createSecureAggregationKeys(6, { catalogue: ['gpt-4:code', 'private:code'], clock });
 const metrics = createMetrics({ app: 'coordinator', processMetrics: false });
 const isDirect = transport === 'direct';
 const save = () => undefined;

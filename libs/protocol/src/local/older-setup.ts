@@ -1,10 +1,14 @@
-/** Derives the policy and the round plan of the aggregator classes without `owners`. Released programs rely on them. */
+/** Derives the policy and the round plan of the older modes, which have neither signed pairs nor proofs. */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
 import { DEFAULT_DELTA_INVERSE } from '@secagg/dp-noise/internal';
 import { defaultFields, requestNorm, SecaggError } from '@secagg/schema';
 import { getDecayedUnits } from './decay';
-import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
-import { emitWarning } from './system';
+import {
+  BOUND_OPTIONS,
+  findOlderOption,
+  type FleetSetup,
+  type SecureAggregationOptions,
+} from './secure-aggregation-options';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
 
@@ -15,11 +19,11 @@ const defaultCommittee = (n: number) =>
   n >= 4 ? { size: 4, threshold: 2 } : n === 3 ? { size: 3, threshold: 2 } : { size: 1, threshold: 1 };
 
 /** @throws SecaggError `invalid` if the options are inconsistent. */
-export function createDefaultSetup(n: number, options: SecureAggregationOptions): FleetSetup {
+export function createOlderSetup(n: number, options: SecureAggregationOptions): FleetSetup {
   const { unit = 'router' } = options;
   if (!Object.hasOwn(DEFAULT_MAX_REQUESTS, unit))
     throw invalid('unit', `invalid unit: expected router or request, got ${unit}`);
-  warnOfIgnoredBounds(options);
+  rejectRecommendedOptions(options);
   const { minParticipants = Math.min(2, n), maxRequestsPerRouter = DEFAULT_MAX_REQUESTS[unit] } = options;
   const { epsilon = 1, deltaInverse = DEFAULT_DELTA_INVERSE, rounds = 100, decay } = options.privacy ?? {};
   const noNoise = options.unsafeNoNoise === true;
@@ -103,9 +107,11 @@ function fitUnitsToWords(requests: number, units: number, { fields }: SecureAggr
   return Math.max(16, Math.min(units, Math.floor(2 ** 45 / (requests * weight))));
 }
 
-/** Earlier releases ignored these options, so rejecting them would break a program that passes them. */
-function warnOfIgnoredBounds(options: SecureAggregationOptions): void {
+function rejectRecommendedOptions(options: SecureAggregationOptions): void {
+  const conflict = `conflicts with this value of ${findOlderOption(options)}, which selects a mode without signed pairs or proofs`;
+  const { minRoutersPerPair = 1, quotas } = options;
+  if (minRoutersPerPair > 1) throw invalid('minRoutersPerPair', `minRoutersPerPair ${conflict}; omit one of them`);
+  if (quotas) throw invalid('quotas', `quotas ${conflict}; omit one of them`);
   for (const name of BOUND_OPTIONS)
-    if (options[name] !== undefined)
-      emitWarning(`${name} is ignored without owners; set fields.${name} instead`, 'secagg_ignored_option');
+    if (options[name] !== undefined) throw invalid(name, `${name} ${conflict}; set fields.${name} instead`);
 }

@@ -1,0 +1,165 @@
+/** Checks that restoring a router's keys never refills its budget. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ledgerBalance } from '@secagg/dp-noise';
+import {
+  createSecureAggregationKeys,
+  parseCoordinatorKeys,
+  parseRouterKeys,
+  type RoundSource,
+  type RouterKeys,
+  SecureRewardAggregatorCoordinator,
+  SecureRewardAggregatorNode,
+} from '../src';
+import { createSignal, stoppedClock as clock, withSave } from './support/owners-fleet';
+
+const signal = createSignal({ 'm:t': 2000 });
+const NEEDS_SAVE = /needs a `save` function.*\{ openRound: .*, save \}/;
+
+const parse = (json: unknown): RouterKeys => parseRouterKeys(json, { clock });
+const restore = (keys: RouterKeys): RouterKeys => parse(JSON.stringify(keys));
+const getSpent = ({ party }: RouterKeys): number =>
+  ledgerBalance(party.state.ledger, party.limits.budget, clock()).spentUnits;
+const createNode = (keys: RouterKeys, source: RoundSource, previousKeys?: RouterKeys) =>
+  new SecureRewardAggregatorNode(keys, source, { signalPeriodsDisjoint: true, previousKeys });
+
+function start() {
+  const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], privacy: { rounds: 2 }, clock });
+  return { routers: keys.routers, router: keys.routers[0], coordinator: new SecureRewardAggregatorCoordinator(keys) };
+}
+
+describe('a node without save', () => {
+  it.each<[string, (keys: RouterKeys) => RouterKeys]>([
+    ['text', restore],
+    ['a cloned JSON value', (keys) => parse(structuredClone(JSON.parse(JSON.stringify(keys))))],
+    ['a copy of parsed keys', (keys) => ({ ...restore(keys) })],
+  ])('does not contribute with keys from %s', (_, load) => {
+    const { router, coordinator } = start();
+    const keys = load(router);
+    expect(() => createNode(keys, coordinator).encryptRewardSignal(signal)).toThrow(NEEDS_SAVE);
+    expect(getSpent(keys)).toBe(0);
+    expect(coordinator.performSecureAggregation({ minParticipants: 1 })).toMatchObject({ reason: 'no_round' });
+  });
+
+  it('does not contribute with keys that inherited from parsed ones', () => {
+    const [first, second] = [start(), start()];
+    const inheriting = createNode(first.router, first.coordinator, restore(start().router));
+    const later = createNode(first.router, first.coordinator);
+    const successor = createNode(second.router, second.coordinator, first.router);
+    for (const node of [inheriting, later, successor])
+      expect(() => node.encryptRewardSignal(signal)).toThrow(NEEDS_SAVE);
+  });
+
+  it('does not contribute with parsed keys and unparsed previous ones', () => {
+    const { router, coordinator } = start();
+    const node = createNode(restore(router), coordinator, start().router);
+    expect(() => node.encryptRewardSignal(signal)).toThrow(NEEDS_SAVE);
+  });
+
+  it('contributes if no keys came from storage', () => {
+    const { router, coordinator } = start();
+    const contribution = createNode(router, coordinator, start().router).encryptRewardSignal(signal);
+    expect(coordinator.collectContribution(contribution).accepted).toBe(true);
+  });
+
+  it('cannot get its keys without the parser', () => {
+    const { router, coordinator } = start();
+    expect(() => createNode(JSON.parse(JSON.stringify(router)), coordinator)).toThrow('parseRouterKeys');
+    for (const value of [router, router.party]) expect(() => structuredClone(value)).toThrow('could not be cloned');
+  });
+});
+
+describe('a node with save that restarts before every call', () => {
+  function startRestarting() {
+    const { routers, coordinator } = start();
+    const files = routers.map((router) => JSON.stringify(router));
+    const restart = (i: number) =>
+      createNode(
+        parse(files[i]),
+        withSave(coordinator, (json) => (files[i] = json)),
+      );
+    const contribute = (i: number) => coordinator.collectContribution(restart(i).encryptRewardSignal(signal));
+    const finish = () => coordinator.performSecureAggregation({ minParticipants: 3 });
+    return { files, restart, contribute, finish };
+  }
+
+  it('stops when its budget is spent', () => {
+    const { contribute, finish } = startRestarting();
+    for (let round = 0; round < 2; round++) {
+      for (let i = 0; i < 3; i++) contribute(i);
+      expect(finish().signal?.participant_count).toBe(3);
+    }
+    expect(() => contribute(0)).toThrow(expect.objectContaining({ code: 'budget_exhausted' }));
+  });
+
+  it('stores its receipt', () => {
+    const { files, restart, contribute } = startRestarting();
+    const collected = contribute(0);
+    restart(0).keepReceipt(collected.accepted ? collected.receipt : '');
+    expect([...parse(files[0]).party.state.participations.values()]).toMatchObject([{ receipt: expect.anything() }]);
+  });
+
+  it('stores the refund of an aborted round', () => {
+    const { files, restart, contribute, finish } = startRestarting();
+    contribute(0);
+    expect(getSpent(parse(files[0]))).toBeGreaterThan(0);
+    restart(0).receiveResult(finish().published ?? '');
+    expect(getSpent(parse(files[0]))).toBe(0);
+  });
+});
+
+it.each<[string, unknown]>([
+  [
+    'disk full',
+    () => {
+      throw new Error('disk full');
+    },
+  ],
+  ['returned a promise', async () => undefined],
+  ['invalid save', true],
+])('returns no contribution if it cannot save: %s', (message, save) => {
+  const { router, coordinator } = start();
+  const source = withSave(coordinator, save as () => void);
+  expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow(message);
+});
+
+/** Release 0.18.0 saved these fleets of two routers without `owners`, after the first of two affordable rounds. */
+describe('keys that 0.18.0 saved', () => {
+  const saved: Record<string, { coordinator: object; routers: object[] }> = JSON.parse(
+    readFileSync(join(__dirname, 'fixtures/keys-0.18.0.json'), 'utf8'),
+  );
+
+  it.each(['router', 'request'])('retain their terms and their budget with the unit %s', async (unit) => {
+    const save = (): void => undefined;
+    const keys = parseCoordinatorKeys(saved[unit].coordinator, { clock });
+    const coordinator = new SecureRewardAggregatorCoordinator(keys, { save });
+    const connection = { send: (message: string) => coordinator.handle(message), save };
+    const routers = saved[unit].routers.map(parse);
+    const nodes = routers.map(
+      (router) => new SecureRewardAggregatorNode(router, connection, { signalPeriodsDisjoint: true }),
+    );
+    const [outcome] = await Promise.all([
+      coordinator.runRound({ collectMs: 200_000, committeeMs: 200_000 }),
+      ...nodes.map((node) => node.participate(signal)),
+    ]);
+    expect(outcome).toMatchObject({
+      signal: { aggregation_round: 2, participant_count: 2 },
+      privacy: { unit, epsilon: expect.closeTo(1) },
+    });
+    expect(getSpent(routers[0]) / routers[0].party.limits.budget.units).toBeCloseTo(1);
+  });
+
+  it('pass their costs on to keys with the default terms', () => {
+    const { router, coordinator } = start();
+    const previous = parse(saved['request'].routers[0]);
+    const node = createNode(router, withSave(coordinator), previous);
+    expect(getSpent(router)).toBe(getSpent(previous));
+    // One round at epsilon 1 costs more than two at epsilon 0.5.
+    expect(() => node.encryptRewardSignal(signal)).toThrow(expect.objectContaining({ code: 'budget_exhausted' }));
+  });
+
+  it('name the option that continues a budget of the unit router', () => {
+    const { router, coordinator } = start();
+    expect(() => createNode(router, coordinator, parse(saved['router'].routers[0]))).toThrow("unit: 'router'");
+  });
+});
