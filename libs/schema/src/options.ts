@@ -9,7 +9,7 @@ type OptionKind = 'sensitive' | 'plain';
 export type OptionList<T> = { readonly [Key in keyof T]-?: OptionKind | OptionList<NonNullable<T[Key]>> };
 
 export interface OptionRules {
-  /** Rejects every unknown key. Set it only if all releases have done so. */
+  /** Rejects every unknown key. Setting it for a released function needs an upgrade step. */
   readonly isStrict?: boolean;
   /** Maps other names that users try to the paths of the options that they mean. */
   readonly aliases?: Readonly<Record<string, string>>;

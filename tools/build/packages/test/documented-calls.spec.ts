@@ -137,9 +137,9 @@ const cases = [...new Map(signatures.map((signature) => [getLabel(signature), si
 );
 
 describe('with an unknown option', () => {
-  /** These objects rejected every unknown key in all releases. */
+  /** These objects reject every unknown key. */
   const STRICT =
-    /^PrivacyBudget\.(constructor\.0|(count|histogram|mean|spend|sum)\.\d)$|AggregatorNode\.constructor\.2$/;
+    /^PrivacyBudget\.(constructor\.0|(count|histogram|mean|spend|sum)\.\d)$|AggregatorNode\.constructor\.2$|^createSecureAggregationKeys\./;
   const objects = cases.flatMap(({ label, signature }) =>
     signature.parameters.flatMap(({ name, type }, index) =>
       /^(options|page|query|of|shape|limit|cost)$/.test(name) || /Options|NoiseRequest|Connection/.test(type)
