@@ -1,5 +1,6 @@
-// Routes Vercel AI SDK calls between two models. Set ROUTER_NODE_URL to use a node; without one, calls go to the
-// default model and failover still works. A local server stands in for OpenAI, and its small model is down.
+// Routes Vercel AI SDK calls between two models. Set ROUTER_NODE_URL and ROUTER_NODE_TOKEN to use a node. Without
+// one, calls go to the default model and failover still works. A local server stands in for OpenAI, and its small model
+// is down.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -20,6 +21,7 @@ const openai = createOpenAI({ baseURL: url, apiKey: 'none' });
 const best = createRoutedModel({
   // The stand-in server returns no ranking, so it behaves like a node that is down.
   node: process.env.ROUTER_NODE_URL ?? url,
+  token: process.env.ROUTER_NODE_TOKEN,
   models: {
     'gpt-4o-mini': { model: openai.chat('gpt-4o-mini'), usdPerMillionTokens: { input: 0.15, output: 0.6 } },
     'gpt-4o': { model: openai.chat('gpt-4o'), usdPerMillionTokens: { input: 2.5, output: 10 } },

@@ -19,7 +19,7 @@ async function respondToCall(fleet: Fleet, response: ServerResponse): Promise<vo
   await client.rank({ task: 'chat', candidates: ['m'] });
   if (readFileSync(locateHook(fleet), 'utf8') === OUTDATED_HOOK) {
     const headers = { 'content-type': 'application/json' };
-    await fetch(`${url}/v1/ingest/litellm`, { method: 'POST', headers, body: '[{}]' });
+    await fleet.fetch(`${url}/v1/ingest/litellm`, { method: 'POST', headers, body: '[{}]' });
   } else await fleet.observe(NODE, 1);
   response.writeHead(200, { 'x-secagg-model': 'm', 'x-secagg-reason': 'guess', 'x-secagg-task': 'chat' }).end();
 }
@@ -38,7 +38,14 @@ async function start(fleet: Fleet): Promise<void> {
   proxyUrl = await listen(proxy.unref());
 }
 
-const checkProxy = (fleet: Fleet): string[] => ['--litellm', proxyUrl, '--node', fleet.node(NODE).url, '--wait-s', '1'];
+const checkProxy = (fleet: Fleet): string[] => [
+  '--litellm',
+  proxyUrl,
+  '--node',
+  ...fleet.selectNode(NODE),
+  '--wait-s',
+  '1',
+];
 
 export const DOCTOR_SCENARIOS: readonly Scenario[] = [
   {

@@ -37,7 +37,7 @@ async function sendSpans(fleet: Fleet, attributes: Record<string, string>): Prom
     endTimeUnixNano: Date.now() * 1e6,
     attributes: Object.entries(values).map(([key, stringValue]) => ({ key, value: { stringValue } })),
   };
-  await fetch(`${fleet.node(NODE).url}/v1/traces`, {
+  await fleet.fetch(`${fleet.node(NODE).url}/v1/traces`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({
@@ -61,7 +61,7 @@ const checkSourceAfter = (reason: string, attributes: Record<string, string>): S
 async function reportThroughHook(fleet: Fleet): Promise<void> {
   const version = /^HOOK_VERSION = "(.+)"/m.exec(readFileSync(fleet.at(NODE, HOOK_FILE), 'utf8'))?.[1];
   const report = { cache_hit: true, response_cost_failure_debug_info: false, secagg: { hook_version: version } };
-  await fetch(`${fleet.node(NODE).url}/v1/ingest/litellm`, {
+  await fleet.fetch(`${fleet.node(NODE).url}/v1/ingest/litellm`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(report),

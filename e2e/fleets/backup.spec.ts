@@ -101,7 +101,7 @@ it('restores a node without budget, pending observations or committee seat', asy
   const restored = await status('router-3');
   expect(restored.privacy?.remaining_rho).toBe(0);
   expect(restored.due?.find(({ reason }) => reason === 'budget_exhausted')?.action).toContain('restored from a backup');
-  await expect(secagg('status', node('router-3').url)).rejects.toThrow(/degraded.*budget_exhausted/s);
+  await expect(secagg('status', ...fleet.selectNode('router-3'))).rejects.toThrow(/degraded.*budget_exhausted/s);
   expect(restored.privacy?.spent_rho).toBeGreaterThanOrEqual(spent);
   expect(restored.observations).toEqual({ waiting: 0, taken: 0 });
   // The contribution recorded in the backup is settled as before.

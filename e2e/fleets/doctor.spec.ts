@@ -237,7 +237,9 @@ describe('status', () => {
   });
 
   it("leads a node's status with its requests", async () =>
-    expect((await secagg('status', fleet.node('r5').url)).out).toMatch(/^node r5: \w+\n\nThis period: No requests/));
+    expect((await secagg('status', ...fleet.selectNode('r5'))).out).toMatch(
+      /^node r5: \w+\n\nThis period: No requests/,
+    ));
 
   it("lets the doctor show a running node's warnings with their fixes", async () => {
     process.chdir(fleet.at('r1'));
@@ -257,9 +259,9 @@ describe('status', () => {
     expect(await listDue()).toContainEqual(expect.objectContaining({ reason: 'no_scores', severity: 'note' }));
     for (let request = 1; request < 100; request++) await rank();
     const body = JSON.stringify({ client: 'app', warnings: [{ code: 'custom', detail: 'cause', action: 'fix' }] });
-    await fetch(`${url}/v1/warnings`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
+    await fleet.fetch(`${url}/v1/warnings`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
 
-    const status = await secagg('status', url);
+    const status = await secagg('status', ...fleet.selectNode('r2'));
     process.chdir(fleet.at('r2'));
     process.env = { SECAGG_CONFIG: fleet.at('r2/router-node.json'), SECAGG_PORT: new URL(url).port };
     const { out } = await secagg('doctor');

@@ -1,4 +1,5 @@
 /** Four members call one model through four real sources, under their providers' ids, without aliases or tasks. */
+import { execFileSync } from 'node:child_process';
 import { type PublishedSignal } from '@secagg/client';
 import { type Connection, type ScriptedCall } from '@secagg/testbed/sources/calls';
 import { isSourceInstalled, sendCalls, type Source } from '@secagg/testbed/sources/send-calls';
@@ -35,8 +36,13 @@ let fleet: Fleet;
 const nodes: { readonly url: string; readonly lines: GatewayLines }[] = [];
 
 const parseArguments = (line: string): string[] => line.split(' #')[0].split(' ').slice(1);
-const parseExports = (lines: readonly string[]): Record<string, string> =>
-  Object.fromEntries([...lines.join('\n').matchAll(/^export (\w+)=(\S+)$/gm)].map(([, name, value]) => [name, value]));
+function runExports(lines: readonly string[]): Record<string, string> {
+  const script = [...lines.filter((line) => line.startsWith('export ')), 'env'].join('\n');
+  const output = execFileSync('sh', ['-ec', script], { env: { PATH: process.env.PATH }, encoding: 'utf8' });
+  return Object.fromEntries(
+    [...output.matchAll(/^((?:OTEL|ROUTER_NODE)_\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]),
+  );
+}
 
 /**
  * This is the end-to-end test of `--owners one`. The large epsilon lets a few lost calls fail the test. The fleet has
@@ -56,10 +62,10 @@ async function startFleet(): Promise<void> {
 
 /** Follows the lines that `secagg join` printed. */
 async function connectSource(source: Source, lines: GatewayLines): Promise<Connection> {
-  if (source !== 'litellm-hook') return { environment: parseExports(lines.or_opentelemetry) };
+  if (source !== 'litellm-hook') return { environment: runExports(lines.or_opentelemetry) };
   const { path } = await json(...parseArguments(lines.litellm_shell[0]), fleet.root, '--json');
   return {
-    environment: parseExports(lines.litellm_shell),
+    environment: runExports(lines.litellm_shell),
     hookFile: path as string,
     litellmConfig: parse(lines.litellm_config_yaml.join('\n')) as object,
   };
@@ -90,7 +96,10 @@ if (!isInstalled) process.stderr.write('SKIPPED: not all four sources are instal
     fleet = new Fleet(MEMBERS.map(({ source }) => source));
     await startFleet();
     waitedMs = (await Promise.all(MEMBERS.map(makeCalls))).flat();
-    for (const { lines } of nodes) nameChecks.push(await secagg(...parseArguments(lines.then_check[0])));
+    for (const [index, { lines }] of nodes.entries()) {
+      process.chdir(fleet.at(fleet.ids[index]));
+      nameChecks.push(await secagg(...parseArguments(lines.then_check[0])));
+    }
     await fleet.runRound();
     published = (await fleet.node(fleet.ids[0]).client.signal()) as PublishedSignal;
   }, 600_000);

@@ -5,6 +5,7 @@
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { type ChildProcess, spawn } from 'node:child_process';
+import { readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { Fleet } from '../support/fleet';
 
 const fleet = new Fleet();
@@ -21,6 +22,8 @@ it('publishes freshness statements directly to a coordinator and a node', async 
   await fleet.initialise({ options: '--models m' });
   await fleet.startCoordinator();
   await fleet.enrol(['router-0']);
+  // A command sends no token if it has several URLs.
+  writeNodeSettings(fleet.at('router-0'), { ...readNodeSettings(fleet.at('router-0')), tokenFile: undefined });
   await fleet.startNode('router-0');
   await eventually('its documents', async () => (await documents())?.freshness === 'fresh');
   await fleet.secagg('fleet', 'roster');

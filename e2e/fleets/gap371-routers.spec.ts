@@ -20,7 +20,7 @@ const urls: string[] = [];
 const uploads = new Map<string, number>();
 let proxy: TestProxy;
 
-const get = async <T>(url: string, path: string) => (await (await fetch(url + path)).json()) as T;
+const get = async <T>(url: string, path: string) => (await (await fleet.fetch(url + path)).json()) as T;
 
 async function startNode(i: number): Promise<void> {
   const settings: Record<string, string> = i === BEHIND_PROXY ? { SECAGG_COORDINATOR_URL: proxy.origin } : {};
@@ -59,8 +59,9 @@ const countRequests = (i: number, period: number): Record<string, number[]> => (
 
 async function sendSignal(i: number, period: number): Promise<string> {
   const args = [urls[i], String(period), JSON.stringify(countRequests(i, period)), ...(i === ROUNDING ? ['2'] : [])];
+  const env = { ...process.env, NODE_TOKENS: fleet.readNodeToken(ids[i]) };
   return (
-    await promisify(execFile)('python3', [join(__dirname, '../support/gap371_router.py'), ...args])
+    await promisify(execFile)('python3', [join(__dirname, '../support/gap371_router.py'), ...args], { env })
   ).stdout.trim();
 }
 
@@ -89,7 +90,9 @@ it.each([1, 2])('gives every node the true success rates of period %i', async (p
 });
 
 it('names the pair that the catalogue lacks', async () => {
-  expect((await fleet.operate(`names ${urls[0]}`)).keys).toMatchObject([{ key: 'gpt-4:poetry', waiting: 20 }]);
+  expect((await fleet.operate('names', ...fleet.selectNode(ids[0]))).keys).toMatchObject([
+    { key: 'gpt-4:poetry', waiting: 20 },
+  ]);
 });
 
 it('states in join and the status that routed requests are not covered', async () => {

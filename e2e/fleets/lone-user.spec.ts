@@ -26,7 +26,7 @@ async function report(url: string, model: string, count: number): Promise<void> 
     Array.from({ length: count }, () => ({ model, task: 'general', success: true, latency_s: 2 })),
   );
   const headers = { 'content-type': 'application/json' };
-  const response = await fetch(`${url}/v1/observations`, { method: 'POST', headers, body });
+  const response = await fleet.fetch(`${url}/v1/observations`, { method: 'POST', headers, body });
   if (!response.ok) throw new Error(await response.text());
 }
 
@@ -72,7 +72,7 @@ it('publishes the shared model, and names the lone one', async () => {
 
 it('lets the members attest, and warns no node of exposure', async () => {
   await waitForAttestedOutcome();
-  expect(await (await fetch(`${urls[0]}/v1/status`)).text()).not.toContain('dominates_sum');
+  expect(await (await fleet.fetch(`${urls[0]}/v1/status`)).text()).not.toContain('dominates_sum');
 });
 
 it('names the lone model only in the status of its user', async () => {

@@ -8,8 +8,10 @@ import { type Overview, type RouterNodeStatus } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
+import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
+import { formatPageLink } from '../../apps/cli/src/node/page-link';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { findChromium, launchBrowser, openWindow } from '../dashboard/support/browser';
 import { Services } from '../support/services';
@@ -64,13 +66,16 @@ async function runAsOperator(line: string): ReturnType<typeof secagg> {
 
 const readOverview = (): Promise<Overview> =>
   withCoordinator(fleet.url, { directory: fleet.directory }, (client) => client.overview());
-const readNode = async (path: string): Promise<string> => (await fetch(urls.berlin + path)).text();
+const callNode = (name: string, path: string, init?: RequestInit): Promise<Response> =>
+  fetchWithToken(locate(name, '.'), urls[name] + path, init);
+const createLink = (): string => formatPageLink(urls.berlin, findNodeToken(locate('berlin', '.')));
+const readNode = async (path: string): Promise<string> => (await callNode('berlin', path)).text();
 const readStatus = async (): Promise<RouterNodeStatus> => JSON.parse(await readNode('/v1/status')) as RouterNodeStatus;
 
 async function report(name: string, model: string, length: number): Promise<void> {
   const body = JSON.stringify(Array.from({ length }, () => ({ model, success: true, latency_s: 1 })));
   const headers = { 'content-type': 'application/json' };
-  expect((await fetch(`${urls[name]}/v1/observations`, { method: 'POST', headers, body })).ok).toBe(true);
+  expect((await callNode(name, '/v1/observations', { method: 'POST', headers, body })).ok).toBe(true);
 }
 
 const waitForFleet = (): Promise<void> =>
@@ -95,7 +100,7 @@ async function runRound(contributors: readonly string[]): Promise<string> {
   return withCoordinator(fleet.url, { directory: fleet.directory }, async (client) => {
     const round = await HeldRound.waitForAnnouncement(clock, client, cluster, lastRound);
     lastRound = round.number;
-    return (await round.finish(contributors.map((name) => urls[name]))).phase;
+    return (await round.finish(contributors.map((name) => ({ url: urls[name], directory: locate(name, '.') })))).phase;
   });
 }
 
@@ -165,7 +170,7 @@ it('points a new member to round result', async () => {
     expect(text).toContain('`secagg round result`');
   expect((await readStatus()).results).toMatchObject({ last: null, is_overdue: false });
   await report('berlin', 'm', 10);
-  await expectPage(`${urls.berlin}/dashboard/`, 'This node', 'member-new', 'Your own values');
+  await expectPage(createLink(), 'This node', 'member-new', 'Your own values');
 });
 
 // The Date header, which doctor checks, does not follow the test's clock, so this test precedes the first skip.
@@ -192,7 +197,7 @@ it('is well after the first result, even with a model of its own', async () => {
   await report('berlin', 'acme-finetune', 1);
   await expectStopped(false);
   expect(await readNode('/metrics')).toMatch(/^router_names_mismatched 0$/m);
-  await expectPage(`${urls.berlin}/dashboard/`, 'This node is participating', 'member-healthy');
+  await expectPage(createLink(), 'This node is participating', 'member-healthy');
 });
 
 it.each([
@@ -214,7 +219,7 @@ it('reports an overdue result after two nodes have stopped', async () => {
   await maintain(fleet);
   await expectStopped(true);
   expect((await runAsMember('berlin', 'status')).out).toMatch(/53 hours ago[^]*New regressions are unknown/);
-  await expectPage(`${urls.berlin}/dashboard/`, "The fleet's result is overdue", 'member-stopped');
+  await expectPage(createLink(), "The fleet's result is overdue", 'member-stopped');
   expect((await fetch(`${urls.berlin}/readyz`)).status).toBe(200);
   const { link } = JSON.parse((await runAsOperator('login link --json')).out) as { link: string };
   await expectPage(link, 'Rounds cannot run', 'operator-stopped');

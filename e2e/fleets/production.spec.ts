@@ -85,7 +85,7 @@ async function report(nodes: readonly string[], models: readonly string[]): Prom
     Array.from({ length: REQUESTS }, () => ({ model, task: 'general', success: true, latency_s: 1 })),
   );
   for (const name of nodes) {
-    const response = await fetch(`${fleet.node(name).url}/v1/observations`, {
+    const response = await fleet.fetch(`${fleet.node(name).url}/v1/observations`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(rows),

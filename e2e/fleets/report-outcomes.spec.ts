@@ -90,7 +90,7 @@ beforeAll(async () => {
   await fleet.enrol();
   // The fleet's clients read the token from each node's directory.
   for (const id of fleet.ids) writeFileSync(fleet.at(id, 'token.key'), TOKEN, { mode: 0o600 });
-  await fleet.startNodes({ SECAGG_TOKEN_FILE: fleet.at(NODE, 'token.key') });
+  await fleet.startNodes();
 });
 afterAll(() => fleet.close());
 

@@ -111,7 +111,7 @@ describe('after `fleet sampling on`', () => {
 
   it('exports the higher epsilon and the used share as metrics', async () => {
     for (const service of [url, urls.a]) {
-      const metrics = await (await fetch(`${service}/metrics`)).text();
+      const metrics = await (await fleet.fetch(`${service}/metrics`)).text();
       expect(metrics).toMatch(/^secure_agg_privacy_drawn_request_epsilon\S+ 3\.93/m);
       expect(metrics).toMatch(/^secure_agg_privacy_budget_used_ratio\S+ 0\.0\d+/m);
     }
@@ -132,7 +132,7 @@ describe('after `fleet sampling on`', () => {
     expect(privacy).toMatchObject({ ...stated, request_epsilon: expect.closeTo(0.5, 4) });
     // A small total is converted at order 12.
     expect(privacy?.spent_epsilon).toBeGreaterThan(1.02);
-    expect(await json('budget', 'show', urls.a, '--json')).toMatchObject({
+    expect(await json('budget', 'show', ...fleet.selectNode('a'), '--json')).toMatchObject({
       ...stated,
       summary: expect.arrayContaining([expect.stringContaining('at most 3.94')]),
       epsilon: { spent: privacy?.spent_epsilon, request: privacy?.request_epsilon },
@@ -171,7 +171,7 @@ describe('after `fleet sampling on`', () => {
 
   it('serves a status that released clients can read', async () => {
     for (const release of released.values())
-      expect(await runScript(release('cli'), 'budget', 'show', urls.a)).toContain('at most 3.94');
+      expect(await runScript(release('cli'), 'budget', 'show', ...fleet.selectNode('a'))).toContain('at most 3.94');
   });
 });
 

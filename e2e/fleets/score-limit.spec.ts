@@ -57,7 +57,8 @@ async function sendAllScores(client: CoordinatorClient): Promise<void> {
 }
 
 async function readServed(): Promise<PublishedSignal> {
-  const read = async () => (await (await fetch(`${fleet.node(USUAL[0]).url}/v1/signal`)).json()) as PublishedSignal;
+  const read = async () =>
+    (await (await fleet.fetch(`${fleet.node(USUAL[0]).url}/v1/signal`)).json()) as PublishedSignal;
   await eventually('the served result', async () => (await read()).details !== undefined);
   return read();
 }

@@ -29,11 +29,13 @@ let origin: string;
 let reportPath: string;
 let round = 0;
 
-const get = async <T>(url: string) => (await (await fetch(url)).json()) as T;
+const get = async <T>(url: string) => (await (await fleet.fetch(url)).json()) as T;
 const getReport = (url: string) => get<FleetRegressions>(url + (url === origin ? reportPath : '/v1/regressions'));
-const hasMetric = async (url: string) => METRIC.test(await (await fetch(`${url}/metrics`)).text());
+const hasMetric = async (url: string) => METRIC.test(await (await fleet.fetch(`${url}/metrics`)).text());
 const listNodes = () => [...fleet.nodes.values()].map(({ url }) => url);
 const listServices = () => [origin, ...listNodes()];
+const select = (url: string): string[] =>
+  url === origin ? [url] : fleet.selectNode([...fleet.nodes.keys()][listNodes().indexOf(url)]);
 const isLarge = ({ model }: { model: string }) => model === 'large';
 const enrol = (names: readonly string[]) =>
   fleet.enrol(names, '--signal-cluster-hash production_cluster_EU --signal-periods-disjoint');
@@ -44,7 +46,8 @@ async function runRound(successRate: number): Promise<void> {
   round += 1;
   const counts = JSON.stringify({ 'large:chat': [4000 * successRate, 4000], 'small:chat': [2800, 4000] });
   const router = join(__dirname, '../support/gap371_router.py');
-  await promisify(execFile)('python3', [router, listNodes().join(), String(round), counts]);
+  const env = { ...process.env, NODE_TOKENS: [...fleet.nodes.keys()].map((id) => fleet.readNodeToken(id)).join() };
+  await promisify(execFile)('python3', [router, listNodes().join(), String(round), counts], { env });
   await fleet.runRound();
   for (const url of listServices())
     await eventually(`${url} has round ${round}`, async () => (await getReport(url)).rounds.includes(round), WAIT_MS);
@@ -85,7 +88,8 @@ describe('before the first round', () => {
 
 it('reports an incomplete baseline after six rounds', async () => {
   while (round < 6) await runRound(HEALTHY);
-  for (const url of listServices()) expect((await secagg('status', url)).out).toContain('baseline is incomplete');
+  for (const url of listServices())
+    expect((await secagg('status', ...select(url))).out).toContain('baseline is incomplete');
 });
 
 describe('when a model has degraded', () => {
@@ -109,7 +113,10 @@ describe('when a model has degraded', () => {
 
   it('shows it in the status and the metric, but stays ready', async () => {
     for (const url of listServices()) {
-      expect(await secagg('status', url)).toMatchObject({ status: 2, out: expect.stringContaining(SENTENCE) });
+      expect(await secagg('status', ...select(url))).toMatchObject({
+        status: 2,
+        out: expect.stringContaining(SENTENCE),
+      });
       expect(await hasMetric(url)).toBe(true);
     }
     for (const url of listServices()) expect((await fetch(`${url}/readyz`)).status).toBe(200);
@@ -124,7 +131,7 @@ describe('when a model has degraded', () => {
   it('retains the report after kill -9', async () => {
     await Promise.all([fleet.coordinator?.stop(), fleet.stopNode(KILLED)]);
     const url = await startNode(KILLED);
-    expect((await secagg('status', url)).out).toContain(SENTENCE);
+    expect((await secagg('status', ...select(url))).out).toContain(SENTENCE);
     expect(await getReport(url)).toEqual(report);
     await fleet.startCoordinator();
     expect(await getReport(origin)).toEqual(report);
@@ -159,7 +166,7 @@ it('ends the regression everywhere after the model recovers', async () => {
   await runRound(RECOVERED);
   for (const url of listServices()) {
     expect((await getReport(url)).ended.filter(isLarge)).toMatchObject([{ reason: 'recovered', end: { round } }]);
-    expect((await secagg('status', url)).out).not.toContain(SENTENCE);
+    expect((await secagg('status', ...select(url))).out).not.toContain(SENTENCE);
     expect(await hasMetric(url)).toBe(false);
   }
 });
@@ -170,6 +177,6 @@ it('lists the rounds that a new member cannot verify', async () => {
   const listsAll = async () => (await getReport(url)).unavailable_rounds?.length === round;
   await eventually('the node lists every earlier round', listsAll, WAIT_MS);
   expect(await getReport(url)).toMatchObject({ rounds: [], baseline: { complete: false } });
-  const hasNote = async () => (await secagg('status', url)).out.includes('lacks 9 rounds from 1 to 9');
+  const hasNote = async () => (await secagg('status', ...select(url))).out.includes('lacks 9 rounds from 1 to 9');
   await eventually('the status has a note', hasNote, WAIT_MS);
 });

@@ -77,7 +77,7 @@ const packAt = (path: string): PriorsPack => JSON.parse(readFileSync(fleet.at(pa
 it('turns LiteLLM traffic into verifiable priors for other gateways', async () => {
   await fleet.start({ options: `--models ${Object.keys(models).join()} --tasks ${REQUEST_TYPES.join()}` });
   for (const [i, id] of fleet.ids.entries()) {
-    const reply = await fetch(`${fleet.node(id).url}/v1/ingest/litellm`, {
+    const reply = await fleet.fetch(`${fleet.node(id).url}/v1/ingest/litellm`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify(traffic(i)),
@@ -86,23 +86,24 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
   }
   const round = await fleet.runRound();
   const { url } = fleet.node('router-1');
+  const node = fleet.selectNode('router-1');
   await eventually('priors of the round', async () => {
     const found = await fleet.node('router-1').client.priors({ kind: 'published' });
     return found?.pack.rounds.length === 1 && found.pack.priors.some(({ state }) => state === 'usable');
   });
 
-  const metrics = await (await fetch(`${url}/metrics`)).text();
+  const metrics = await (await fleet.fetch(`${url}/metrics`)).text();
   const series = /^router_model_success_ratio\{model="ollama\/llama3:8b",task="writing",estimate="mean"\} (.+)$/m;
   expect(Math.abs(Number(series.exec(metrics)?.[1]) - 0.5)).toBeLessThan(0.25);
 
-  const written = await secagg('priors', 'export', url, '--out', 'pack.json');
+  const written = await secagg('priors', 'export', ...node, '--out', 'pack.json');
   expect(written).toMatchObject({ status: 0, out: '' });
   const pack = packAt('pack.json');
   expect(pack).toMatchObject({ kind: 'published', cluster: fleet.cluster, rounds: [{ round, participants: 5 }] });
   expect(pack.rounds[0].epsilon).toBeLessThanOrEqual(0.5001);
   expect(pack.priors.every(({ own_requests: own }) => own === 0)).toBe(true);
 
-  const { out } = await secagg('priors', 'export', url, '--format', 'litellm-adaptive');
+  const { out } = await secagg('priors', 'export', ...node, '--format', 'litellm-adaptive');
   const priors = expectEvaluationPriors(out);
   expect(priors.length).toBeGreaterThanOrEqual(10);
   for (const { model, mean } of priors) expect(Math.abs(mean - models[model])).toBeLessThan(0.25);
@@ -114,7 +115,7 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
   expect(expectEvaluationPriors(fromPack.out).length).toBeGreaterThanOrEqual(10);
 
   writeFileSync(fleet.at('map.json'), JSON.stringify({ code_generation: 'computer science', writing: 'other' }));
-  const semantic = await secagg('priors', 'export', url, '--format', 'semantic-router', '--map', 'map.json');
+  const semantic = await secagg('priors', 'export', ...node, '--format', 'semantic-router', '--map', 'map.json');
   const { routing } = JSON.parse(semantic.out.replaceAll(/^#.*$/gm, '')) as {
     routing: { signals: { domains: { name: string; model_scores: { model: string; score: number }[] }[] } };
   };
@@ -167,7 +168,7 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
   expect(await forged('chosen', chosen, ...online, '--any-options')).toContain('differs from the value recomputed');
 
   // The gateway's own requests are exported only on request, to a file that only its owner can read.
-  const own = await secagg('priors', 'export', url, '--include-own', '--out', 'own.json');
+  const own = await secagg('priors', 'export', ...node, '--include-own', '--out', 'own.json');
   expect(own.status).toBe(0);
   expect(packAt('own.json').kind).toBe('private');
   expect(packAt('own.json').priors.some(({ own_requests: count }) => count > 0.95 * PER_KEY)).toBe(true);

@@ -103,7 +103,7 @@ async function waitFor(what: string, condition: () => Promise<boolean>): Promise
 }
 
 const callNodes = (path: string, createRequest?: () => RequestInit): Promise<Response[]> =>
-  Promise.all([...fleet.nodes.values()].map((node) => fetch(`${node.url}${path}`, createRequest?.())));
+  Promise.all([...fleet.nodes.values()].map((node) => fleet.fetch(`${node.url}${path}`, createRequest?.())));
 
 async function sendSignals(): Promise<void> {
   const [{ cluster }] = (await fleet.client.overview()).clusters;

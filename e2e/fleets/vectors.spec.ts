@@ -44,7 +44,7 @@ const findSpikes = ({ sum, standard_error: error }: VectorResult) =>
   );
 
 async function put(id: string, query: string, type: string, body: string | Uint8Array) {
-  const response = await fetch(`${urls[id]}/v1/vector${query}`, {
+  const response = await fleet.fetch(`${urls[id]}/v1/vector${query}`, {
     method: 'PUT',
     headers: { 'content-type': type },
     body,
@@ -115,7 +115,7 @@ describe('in the first round, for which node c has no vector', () => {
   });
 
   it('gives node c the same mean, as JSON', async () => {
-    const response = await fetch(`${urls.c}/v1/vector/result?after=0&wait_ms=30000`);
+    const response = await fleet.fetch(`${urls.c}/v1/vector/result?after=0&wait_ms=30000`);
     expect(await response.json()).toMatchObject({ round: result.round, included: false, mean: [...result.mean] });
   });
 
@@ -130,7 +130,7 @@ describe('in the first round, for which node c has no vector', () => {
   });
 
   it('leaves a node of the last release running and uncharged', async () => {
-    const status = (await (await fetch(`${urls.old}/v1/status`)).json()) as { participations: unknown[] };
+    const status = (await (await fleet.fetch(`${urls.old}/v1/status`)).json()) as { participations: unknown[] };
     expect(status.participations).toEqual([]);
     expect((await nodes.old.budgetHistory()).entries).toEqual([]);
     expect((await fetch(`${urls.old}/healthz`)).status).toBe(200);

@@ -46,7 +46,7 @@ import { parse } from 'yaml';
     provider = await startMockGateway();
     const port = await freePort();
     node = await ComparingNode.start(`http://127.0.0.1:${port}`);
-    const printed = parse(/^litellm_settings:.*\n.*\n.*/m.exec(node.output)![0]) as {
+    const printed = parse(/^litellm_settings:.*\n.*\n.*/m.exec(node.output)![0].replace('<token>', node.token)) as {
       litellm_settings: { callbacks: string[] };
       callback_settings: object;
     };

@@ -67,7 +67,7 @@ function respond({ model, messages }: ProviderCall): string {
 }
 
 /** Returns the URLs of the nodes. */
-async function startFleet(): Promise<string[]> {
+async function startFleet(): Promise<void> {
   const tasks = ['code_generation', ...Object.keys(SCORES)].join();
   await fleet.initialise({
     options: `--models ${Object.keys(USD_PER_MILLION).join()} --tasks ${tasks} --max-scores-per-pair off`,
@@ -81,7 +81,6 @@ async function startFleet(): Promise<string[]> {
     await fleet.startNode(id, id === ROUTERS[0] ? { SECAGG_FLEET_ADVICE: 'follow' } : { SECAGG_SCORED_SHARE: '1' });
   }
   await fleet.waitForNodes();
-  return ROUTERS.map((id) => fleet.node(id).url);
 }
 
 async function startGateway(name: string, environment: Record<string, string>): Promise<Litellm> {
@@ -159,7 +158,7 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
 
   beforeAll(async () => {
     provider = await startProvider(respond);
-    const urls = await startFleet();
+    await startFleet();
     nodes.push(...ROUTERS.map((id) => fleet.node(id).client));
     const judge = {
       ROUTER_NODE_JUDGE: 'large',
@@ -168,8 +167,8 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
       ROUTER_NODE_CANDIDATES: 'small,medium',
     };
     [learner, judged] = await Promise.all([
-      startGateway('learner', { ROUTER_NODE_URL: urls[0] }),
-      startGateway('judged', { ROUTER_NODE_URL: urls[1], ...judge }),
+      startGateway('learner', fleet.getGatewayVariables(ROUTERS[0])),
+      startGateway('judged', { ...fleet.getGatewayVariables(ROUTERS[1]), ...judge }),
     ]);
     for (const node of nodes) await eventually('a ready node', async () => !(await node.status()).not_ready?.length);
   });

@@ -22,6 +22,7 @@ import { invitationText, parseInvitation } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { clusterHash, invitationMessage } from '@secagg/schema';
+import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(180_000);
@@ -30,6 +31,7 @@ const CLI = findShippedProgram('cli');
 const cwd = mkdtempSync(join(tmpdir(), 'secagg-start-'));
 const directory = join(cwd, 'secagg-node');
 const configFile = join(directory, 'router-node.json');
+const tokenFile = join(directory, 'token.key');
 const fleet = ['--dir', join(cwd, 'authority')];
 const services: ServiceProcess[] = [];
 let node: ServiceProcess;
@@ -78,7 +80,7 @@ beforeAll(async () => {
   const port = String(await freePort());
   node = await startService(['start', '--port', port]);
   rmSync(join(cwd, 'data'), { recursive: true });
-  client = new RouterNodeClient({ url: `http://127.0.0.1:${port}` });
+  client = new RouterNodeClient({ url: `http://127.0.0.1:${port}`, token: findNodeToken(directory) });
   coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
   const init = `fleet init f --cluster eu --coordinator ${coordinatorUrl} --models good,poor --sampled --every-s 7200`;
   const { coordinator } = await json(...init.split(' '), ...fleet);
@@ -116,14 +118,16 @@ describe('a standalone node', () => {
       { ...row, model: 'good', task: 'code_generation' },
       { ...row, model: 'typed-by-a-caller', task: 'code_generation' },
     ]);
-    const scrape = async () => (await fetch(`${await node.url}/metrics`)).text();
+    const scrape = async () => (await fetchWithToken(directory, `${await node.url}/metrics`)).text();
     await eventually('the estimate', async () => (await scrape()).includes('{model="good",task="code_generation",'));
     expect(await scrape()).toContain('router_routed_requests_total{model="good"}');
     expect(await scrape()).not.toMatch(/typed-by-a-caller|task="code"|^secure_agg_coordinator_reachable/m);
   });
 
   it('reports its status by URL', async () =>
-    expect((await secagg('status', await node.url)).out).toMatch(/^node standalone: /));
+    expect(await run('status', await node.url).catch(({ stdout }: { stdout: string }) => stdout)).toMatch(
+      /^node standalone: /,
+    ));
 
   it('prints the URL of its page', async () => {
     const line = `See the results at ${await node.url}/dashboard/`;
@@ -149,7 +153,7 @@ describe('a standalone node', () => {
     }));
 
   it("rejects a fleet's documents", async () => {
-    const { status } = await secagg('fleet', 'publish', await node.url, ...fleet);
+    const { status } = await secagg('fleet', 'publish', await node.url, '--token-file', tokenFile, ...fleet);
     expect(status).not.toBe(0);
     expect((await client.status()).fleet).toBeNull();
   });
@@ -205,7 +209,7 @@ describe('a second standalone node on a Unix socket', () => {
 
 describe('when the configuration was edited by hand', () => {
   it('reads it for status in the same way as the node', async () => {
-    writeFileSync(join(cwd, 'token'), 'a-token-of-some-length');
+    copyFileSync(tokenFile, join(cwd, 'token'));
     chmodSync(join(cwd, 'token'), 0o640);
     await withSettings({ host: 'localhost', tokenFile: '../token', groupAccess: 'true' }, async () =>
       expect(await run('status').catch(({ stdout }: { stdout: string }) => stdout)).toContain('http://localhost:'),

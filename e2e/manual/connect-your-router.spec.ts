@@ -41,11 +41,19 @@ afterAll(async () => {
 });
 
 const here = (text: string): string => text.replaceAll('http://127.0.0.1:8500', fleet.node('router-0').url);
+/** Selects the node for the commands, and sets the variable of gateway.txt. */
+const getEnvironment = (): NodeJS.ProcessEnv => ({
+  ...process.env,
+  ...fleet.getGatewayVariables('router-0'),
+  SECAGG_CONFIG: fleet.at('router-0', 'router-node.json'),
+  SECAGG_PORT: new URL(fleet.node('router-0').url).port,
+});
 /** Runs a script in a shell in which `secagg` is the built CLI. */
 const shell = async (script: string): Promise<string> => {
   const secagg = `secagg() { "${process.execPath}" "${findShippedProgram('cli')}" "$@"; }\n`;
   const { stdout } = await promisify(execFile)('bash', ['-euo', 'pipefail', '-c', secagg + here(script)], {
     cwd: scratch,
+    env: getEnvironment(),
   });
   return stdout;
 };
@@ -77,7 +85,7 @@ it('runs the LiteLLM examples, with and without the custom callback', async () =
     new RegExp(`^${instance} = `, 'm'),
   );
   expect(litellm).toContain(chooser);
-  const settings = parse(reporter) as {
+  const settings = parse(reporter.replace('TOKEN', String(fleet.readNodeToken('router-0')))) as {
     litellm_settings: { callbacks: string[] };
     callback_settings: Record<string, { callback_type: string; endpoint: string; headers: Record<string, string> }>;
   };
@@ -190,7 +198,7 @@ async function runProgram(text: string): Promise<string> {
     alias: { '@secagg/client': join(workspace, 'libs/client/src/index.ts') },
     tsconfig: join(workspace, 'tsconfig.base.json'),
   });
-  return (await promisify(execFile)(process.execPath, [outfile])).stdout;
+  return (await promisify(execFile)(process.execPath, [outfile], { env: getEnvironment() })).stdout;
 }
 
 it('selects the better model in each ranking example', async () => {

@@ -12,6 +12,7 @@ import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { findNodeToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
@@ -132,7 +133,9 @@ async function runAll(commands: readonly string[]): Promise<string> {
 }
 
 const fetchReadinessReasons = async (port: string): Promise<string[]> => {
-  const client = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get(port)}` });
+  // Only this node has joined outside the trial, and the others ignore its token.
+  const token = findNodeToken(join(folder, 'tokyo'));
+  const client = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get(port)}`, token });
   const { not_ready } = await client.status();
   await client.close();
   return (not_ready ?? []).map(({ reason }) => reason);
@@ -199,7 +202,9 @@ it("prints the guide's lines for a gateway when a node joins", async () => {
     ...readGuideBlocks('connect-a-gateway', 'LiteLLM', 'yaml'),
     ...readGuideCommands('connect-a-gateway', 'OpenTelemetry'),
   ];
-  const printed = await run('npx secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir router-0');
+  // The guide describes the installed node. A trial's node has no token, so give it one.
+  const token = 'SECAGG_TOKEN_FILE=/var/lib/secagg-join/token.key';
+  const printed = await run(`${token} npx secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir router-0`);
   for (const line of lines) expect(printed).toContain(useFreePorts(line));
 });
 

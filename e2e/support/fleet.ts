@@ -13,7 +13,7 @@
  * const { signal } = await fleet.readResult(await fleet.runRound());
  * ```
  */
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -25,6 +25,7 @@ import { READ_HEADER } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
+import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { readJson } from '../../apps/cli/src/base/files';
@@ -71,9 +72,11 @@ export class Fleet {
   /** The party that starts rounds. */
   operator = 'operator';
   coordinatorFile = this.directory.at('parties', 'coordinator', 'coordinator.json');
+  /** Returns the directory in which a node has joined. */
+  locateNode = (id: string): string => this.at(id);
   /** By default, a node starts from the file that `enrol` has written. */
   getNodeSetup = (id: string): NodeSetup => ({
-    file: this.at(id, 'router-node.json'),
+    file: join(this.locateNode(id), 'router-node.json'),
     environment: { ...NODE_DEFAULTS, ...this.consent },
   });
   private consent: Environment = {};
@@ -231,6 +234,27 @@ export class Fleet {
     return found;
   }
 
+  /** Returns undefined if the node has no token, because its configuration was written by hand or by an earlier release. */
+  readNodeToken(id: string): string | undefined {
+    return findNodeToken(this.locateNode(id));
+  }
+
+  /** Sends a request. If the URL belongs to a running node, the request carries that node's token. */
+  fetch(url: string, init?: RequestInit): Promise<Response> {
+    const id = [...this.nodes].find(([, node]) => url.startsWith(`${node.url}/`))?.[0];
+    return id === undefined ? fetch(url, init) : fetchWithToken(this.locateNode(id), url, init);
+  }
+
+  /** Returns the variables with which a gateway or an example reaches a running node. */
+  getGatewayVariables(id: string): Environment {
+    return { ROUTER_NODE_URL: this.node(id).url, ROUTER_NODE_TOKEN: this.readNodeToken(id) ?? '' };
+  }
+
+  /** Returns the arguments with which a command reaches a node that has joined, and listens on any free port. */
+  selectNode(id: string): string[] {
+    return [this.node(id).url, '--token-file', join(this.locateNode(id), 'token.key')];
+  }
+
   status(id: string): Promise<RouterNodeStatus> {
     return this.node(id).client.status();
   }
@@ -252,10 +276,8 @@ export class Fleet {
 
   /** Waits for a node's first priors. Until then, the first two releases reject rankings although they listen. */
   waitForPriors(id: string): Promise<void> {
-    const token = this.readNodeToken(id);
-    const headers = token === undefined ? undefined : { authorization: `Bearer ${token}` };
     return eventually(`the first priors of ${id}`, async () => {
-      const response = await fetch(`${this.node(id).url}/v1/priors`, { headers });
+      const response = await this.fetch(`${this.node(id).url}/v1/priors`);
       await response.arrayBuffer();
       return response.ok;
     });
@@ -354,11 +376,6 @@ export class Fleet {
     const { keys } = findReaderKeys({ directory });
     if (!keys || directory.policy().readers !== 'members') return new CoordinatorClient({ url });
     return new CoordinatorClient({ url, signRead: (target, atMs) => signRead(keys, target, atMs) });
-  }
-
-  private readNodeToken(id: string): string | undefined {
-    const file = this.at(id, 'token.key');
-    return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined;
   }
 
   private async launch(app: App, file: string | undefined, settings: Environment, program: Program | undefined) {

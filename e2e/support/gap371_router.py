@@ -2,12 +2,15 @@
 
 Usage: gap371_router.py NODE_URLS AGGREGATION_ROUND COUNTS [DECIMALS]
 NODE_URLS lists the nodes that receive the signal, separated by commas.
+The variable NODE_TOKENS lists their tokens in the same way, if they have any.
 COUNTS is a JSON object with the successes and requests of each model-task pair.
 """
 
 import json
+import os
 import sys
 from datetime import datetime, timezone
+from itertools import zip_longest
 from urllib.request import Request, urlopen
 
 urls, aggregation_round, counts, *decimals = sys.argv[1:]
@@ -31,7 +34,8 @@ signal = {
     },
 }
 body = json.dumps(signal).encode()
-for url in urls.split(","):
-    request = Request(url + "/v1/signal", body, {"Content-Type": "application/json"}, method="PUT")
+for url, token in zip_longest(urls.split(","), os.environ.get("NODE_TOKENS", "").split(",")):
+    headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
+    request = Request(url + "/v1/signal", body, headers, method="PUT")
     with urlopen(request, timeout=60) as response:
         print(response.status, response.headers["Secagg-Warnings"])

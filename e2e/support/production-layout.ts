@@ -50,7 +50,8 @@ export async function deployBehindNginx(
   fleet.services.onClose(await startNginx(fleet.root, port, new URL(coordinator.url).host));
   fleet.services.onClose(trustInThisProcess(readCertificate(fleet)));
   fleet.url = publicUrl;
-  fleet.getNodeSetup = (id) => ({ file: fleet.at('machines', id, id, 'router-node.json'), environment: NODE_TIMINGS });
+  fleet.locateNode = (id) => fleet.at('machines', id, id);
+  fleet.getNodeSetup = (id) => ({ file: join(fleet.locateNode(id), 'router-node.json'), environment: NODE_TIMINGS });
 
   const maintainer = new ServiceProcess({
     name: 'maintainer',

@@ -37,7 +37,7 @@ let fleet: Fleet;
 
 async function send(method: string, url: string, body: object): Promise<void> {
   const headers = { 'content-type': 'application/json' };
-  const response = await fetch(url, { method, headers, body: JSON.stringify(body) });
+  const response = await fleet.fetch(url, { method, headers, body: JSON.stringify(body) });
   if (!response.ok) throw new Error(await response.text());
 }
 

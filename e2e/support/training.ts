@@ -35,7 +35,7 @@ export async function train(fleet: Fleet, rounds: number): Promise<{ outputs: st
   const scripts = [join(__dirname, 'fork_trainers.py'), writeExample(fleet, rounds)];
   // If the test fails, the trainers exit when their nodes close.
   const trainers = spawn(python, [...scripts, ...IDS.map((id) => fleet.node(id).url)], {
-    env: { OPENBLAS_NUM_THREADS: '1' },
+    env: { OPENBLAS_NUM_THREADS: '1', NODE_TOKENS: IDS.map((id) => fleet.readNodeToken(id)).join() },
     stdio: ['ignore', 'ignore', 'inherit', ...IDS.map(() => 'pipe' as const)],
   });
   const outputs = IDS.map(() => '');

@@ -4,6 +4,7 @@ import { type RewardObservation } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
+import { formatPageLink } from '../../../apps/cli/src/node/page-link';
 import { Fleet } from '../../support/fleet';
 import { type OpenedPage, openPage } from './browser';
 
@@ -62,10 +63,14 @@ export class ModelFleet extends Fleet {
     this.contributors[router] = id;
   }
 
-  /** Opens a service's page with a query. The coordinator's page is opened through a login link. */
+  /** Opens a service's page with a query. Both pages are opened through a login link. */
   async openDashboard(context: BrowserContext, service: Service, query = ''): Promise<OpenedPage> {
-    if (service === 'node') return openPage(context, `${this.node(this.ids[0]).url}/dashboard/${query}`);
-    const link = new URL(String((await this.operate('login link')).link));
+    const [id] = this.ids;
+    const link = new URL(
+      service === 'node'
+        ? formatPageLink(this.node(id).url, this.readNodeToken(id))
+        : String((await this.operate('login link')).link),
+    );
     link.search = query;
     return openPage(context, link.href);
   }

@@ -262,7 +262,7 @@ export class LongRunningFleet {
   private async startNode(id: string): Promise<void> {
     const environment = { SECAGG_CONFIG: this.fleet.at(id, 'router-node.json'), ...NODE_DEFAULTS, ...HELD_SLOT };
     const url = await this.spawn(id, 'router-node', environment).url;
-    this.nodes.set(id, new RouterNodeClient({ url, timeoutMs: WAIT_LIMIT_MS }));
+    this.nodes.set(id, new RouterNodeClient({ url, token: this.fleet.readNodeToken(id), timeoutMs: WAIT_LIMIT_MS }));
   }
 
   private spawn(name: string, program: App | 'cli', settings: Environment, args: string[] = []): ServiceProcess {

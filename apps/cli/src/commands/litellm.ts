@@ -1,13 +1,15 @@
 /** `secagg litellm init` installs the hook that connects a LiteLLM proxy to its node. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { ConfigError, formatSetVariable } from '@secagg/host';
+import { basename, join, resolve } from 'node:path';
+import { ConfigError } from '@secagg/host';
 import { command, group } from './command';
 import { replaceFile } from '../base/files';
 import { HOOK_PATH } from '../base/deploy-files';
 import { CommandResult, CommandError } from '../base/output';
 import { getGatewayUrl } from '../joining/gateway-lines';
-import { locateToken, type SetUp } from '../node/local-set-up';
+import { findTokenFile, locateToken, type SetUp } from '../node/local-set-up';
+import { NEW_NODE_SETTINGS, STANDALONE_DIRECTORY } from '../node/node-directory';
+import { formatHookVariables, TOKEN_FILE } from '../node/node-token';
 import { getExecutable } from '../base/own-command';
 import { NODE_FORMS } from '../terminal/forms/node';
 import { withRole } from '../base/parameter-roles';
@@ -20,10 +22,27 @@ const ROUTING_CONFIG = `${REPORTING_CONFIG}
 router_settings:
   model_group_alias: { best: gpt-4o-mini } # your default model`;
 
-const listRoutingSteps = (): string[] => [
-  'Set ROUTER_NODE_URL if the node is not at http://127.0.0.1:8500, and ROUTER_NODE_TOKEN if it has a token.',
+type Access = Parameters<typeof getGatewayUrl>[0];
+
+/** Describes the node that `secagg start` would create in the working directory. */
+const predictNode = (): Access => ({
+  host: '127.0.0.1',
+  port: NEW_NODE_SETTINGS.port,
+  tokenFile: resolve(STANDALONE_DIRECTORY, TOKEN_FILE),
+});
+
+function listVariables(node: Access): string[] {
+  const [file, place] = [findTokenFile(node), locateToken(node)];
+  return [
+    ...formatHookVariables(getGatewayUrl(node), file).map((line) => `  ${line}`),
+    ...(file === undefined && place !== undefined ? [`Also set ROUTER_NODE_TOKEN to the token in ${place}.`] : []),
+  ];
+}
+
+const listRoutingSteps = (node: Access): string[] => [
   'To move traffic, the node needs scores: set ROUTER_NODE_JUDGE to a model that grades some of the answers.',
-  `Then start a node with \`${getExecutable()} start\`, unless you have one. Restart the proxy and request the model "best".`,
+  `Then start a node with \`${getExecutable()} start\`, unless you have one. Restart the proxy in this environment, and request the model "best":`,
+  ...listVariables(node),
   '',
   'To contribute to a fleet without rerouting any calls, omit router_settings and follow the gateway.txt of your node.',
 ];
@@ -31,12 +50,9 @@ const listRoutingSteps = (): string[] => [
 function listMemberSteps(node: SetUp): string[] {
   if (node.socketPath !== undefined)
     return [`The hook cannot use a socket. Remove socketPath from the node ${node.id}, and repeat this command.`];
-  const url = getGatewayUrl(node);
-  const token = locateToken(node);
   return [
     `Then restart the proxy in an environment that names your node, ${node.id}:`,
-    `  ${formatSetVariable('ROUTER_NODE_URL', url)}`,
-    ...(token === undefined ? [] : [`Also set ROUTER_NODE_TOKEN to the token in ${token}.`]),
+    ...listVariables(node),
     'The hook then reports every call, and reroutes none. To check that the calls count:',
     `  ${getExecutable()} names`,
     '',
@@ -44,11 +60,10 @@ function listMemberSteps(node: SetUp): string[] {
   ];
 }
 
-/** Returns the local node if it has joined a fleet. The hook is useful even if no single node can be identified. */
-function findJoinedNode(target: Target): SetUp | undefined {
+/** The hook is useful even if no single node can be identified. */
+function findNode(target: Target): SetUp | undefined {
   try {
-    const node = target.findNode();
-    return node?.standalone ? undefined : node;
+    return target.findNode();
   } catch (error) {
     if (error instanceof CommandError || error instanceof ConfigError) return undefined;
     throw error;
@@ -73,15 +88,16 @@ const initCommand = () =>
     .option('--force', 'replace an existing secagg_router.py that has different contents')
     .action((directory, { force }, _output, target) => {
       const { path, written } = installHook(directory ?? '.', force === true);
-      const node = findJoinedNode(target);
-      const config = node ? REPORTING_CONFIG : ROUTING_CONFIG;
+      const node = findNode(target);
+      const isMember = node !== undefined && !node.standalone;
+      const config = isMember ? REPORTING_CONFIG : ROUTING_CONFIG;
       const text = [
         written ? `Wrote ${path}.` : `${path} is already up to date.`,
         "Merge these settings into the proxy's config.yaml:",
         '',
         config,
         '',
-        ...(node ? listMemberSteps(node) : listRoutingSteps()),
+        ...(isMember ? listMemberSteps(node) : listRoutingSteps(node ?? predictNode())),
       ];
       return new CommandResult({ path, written, config }, text.join('\n'));
     });

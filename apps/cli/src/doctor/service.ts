@@ -92,7 +92,7 @@ async function checkFleetDirectory(target: Target, setUp: SetUp): Promise<Findin
 /** Locates the proxy's node. A token from the environment is used only with the URL from the same source. */
 export function findNode(target: Target, url: string | undefined, file: string | undefined): NodeAddress {
   const token = file === undefined ? undefined : readToken(file);
-  if (url !== undefined) return { url, token, selection: listSelection(url, file) };
+  if (url !== undefined) return { url, token: token ?? target.findNodeToken(url), selection: listSelection(url, file) };
   const { setUp } = readSetUp(() => target.readService());
   if (isNode(setUp) && (setUp.port || setUp.socketPath)) {
     return {
@@ -105,7 +105,7 @@ export function findNode(target: Target, url: string | undefined, file: string |
   const hookToken = target.variables.ROUTER_NODE_TOKEN?.trim() || undefined;
   // No other command reads the hook's token from the environment.
   const selection = listSelection(hookUrl, file ?? (hookToken && 'TOKEN_FILE'));
-  return { url: hookUrl, token: token ?? hookToken, selection };
+  return { url: hookUrl, token: token ?? hookToken ?? target.findNodeToken(hookUrl), selection };
 }
 
 // Local checks

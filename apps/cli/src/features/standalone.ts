@@ -21,7 +21,7 @@ export async function setUpStandalone(
   directory: string,
   port: number | undefined,
   comparisons: ComparisonOptions,
-): Promise<{ isNew: boolean; isTokenNew: boolean }> {
+): Promise<{ isNew: boolean }> {
   const before = readNodeSettings(directory);
   // Other commands find a running node by the port in its configuration.
   if (before && port !== undefined && port !== Number(before.port) && isNodeRunning(readLocalSetUp(directory)))
@@ -40,5 +40,5 @@ export async function setUpStandalone(
   }
   const settings = before ?? ({ id: STANDALONE_PARTY, standalone: true, ...NEW_NODE_SETTINGS } satisfies NodeChanges);
   if (!before || Object.keys(changes).length > 0) writeNodeSettings(directory, { ...settings, ...changes });
-  return { isNew: !before, isTokenNew: 'tokenFile' in changes };
+  return { isNew: !before };
 }

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isWritten, readBytes } from '../base/files';
-import { generateMonitorToken } from '../joining/monitor-token';
+import { generateToken } from '../node/node-token';
 import { inspectDirectory } from './accounts';
 import { MONITOR_TOKEN, ROLES } from '../system/layout';
 import { type Plan } from './plan';
@@ -27,7 +27,7 @@ export function planMonitorToken(plan: Plan, offered?: Uint8Array): Uint8Array {
   const ofNode = inspectDirectory(machine, ROLES.node, (directory) =>
     isWritten(locateNodeToken(directory)) ? readBytes(locateNodeToken(directory)) : undefined,
   );
-  const token = offered ?? ofNode ?? generateMonitorToken();
+  const token = offered ?? ofNode ?? generateToken();
   plan.write(MONITOR_TOKEN, token, 0o600, USER);
   return token;
 }

@@ -29,7 +29,8 @@ describe('for a node that other containers can reach', () => {
     [{ host: '172.17.0.1' }, 'URL=http://172.17.0.1:8500'],
     [{ host: 'fd00::1' }, 'http://[fd00::1]:8500'],
     [{ host: '::' }, 'Set SECAGG_ALLOWED_HOSTS'],
-    [{ tokenFile: 'token.key' }, 'token.key. For LiteLLM, set ROUTER_NODE_TOKEN'],
+    [{ tokenFile: 'token.key' }, 'requires its token'],
+    [{ token: 'a-secret-of-some-length' }, 'For LiteLLM, set ROUTER_NODE_TOKEN'],
   ])('follows the settings %j', (settings, text) => expect(list(settings)).toContain(text));
 
   it('never includes the token', () => expect(list({ token: 'a-secret-of-some-length' })).not.toContain('a-secret'));

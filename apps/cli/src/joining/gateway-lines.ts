@@ -1,12 +1,13 @@
-/** The lines that connect a gateway that only contributes. They have no double quotes, which JSON output would escape. */
+/** The lines that connect a gateway that only contributes. They avoid double quotes, which JSON output would escape. */
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
 import { detectShell, formatSetVariable, InvalidValueError, splitList, toVariableName } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
 import { replaceFile } from '../base/files';
-import { locateToken, type SetUp } from '../node/local-set-up';
+import { findTokenFile, locateToken, type SetUp } from '../node/local-set-up';
 import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
+import { formatHookVariables, formatSetWithToken, needsRoot } from '../node/node-token';
 
 export type GatewayLines = Record<string, string[]>;
 
@@ -15,6 +16,8 @@ type Access = Pick<SetUp, 'host' | 'port' | 'allowedHosts' | 'token' | 'tokenFil
 
 const LOOPBACK = /^(localhost|127\..*|::1)$/;
 const ALL_ADDRESSES = ['::', '0.0.0.0'];
+
+const OTLP_TOKEN = { name: 'OTEL_EXPORTER_OTLP_TRACES_HEADERS', prefix: 'Authorization=Bearer%20' };
 
 const HEADINGS: Readonly<Record<string, string>> = {
   litellm_shell: 'To connect LiteLLM, run these commands in the directory of its config.yaml:',
@@ -72,12 +75,17 @@ export function getGatewayUrl({ host, port, allowedHosts = [] }: Access): string
 function buildLines(access: Access, comment: string = ''): GatewayLines {
   const url = getGatewayUrl(access);
   const notes = listNotes(access);
+  const file = findTokenFile(access);
   return {
     ...(notes.length > 0 && { notes }),
-    litellm_shell: [`secagg litellm init${comment}`, formatSetVariable('ROUTER_NODE_URL', url)],
+    litellm_shell: [`secagg litellm init${comment}`, ...formatHookVariables(url, file)],
     litellm_config_yaml: ['litellm_settings: { callbacks: [secagg_router.secagg_router] }'],
     or_opentelemetry: [
-      formatSetVariable('OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', `${url}/v1/traces`),
+      ...formatSetWithToken(
+        'OTEL_EXPORTER_OTLP_TRACES_ENDPOINT',
+        `${url}/v1/traces`,
+        file === undefined ? undefined : { ...OTLP_TOKEN, file },
+      ),
       formatSetVariable('OTEL_EXPORTER_OTLP_TRACES_PROTOCOL', 'http/protobuf'),
     ],
     // Without a URL, the command reads the node's address and token from its settings.
@@ -87,12 +95,20 @@ function buildLines(access: Access, comment: string = ''): GatewayLines {
 
 function listNotes(access: Access): string[] {
   const token = locateToken(access);
+  const file = findTokenFile(access);
+  const isInstalled = file !== undefined && needsRoot(file);
   const hasNoName = ALL_ADDRESSES.includes(access.host) && getGatewayUrl(access).includes('//127.0.0.1:');
   return [
-    token !== undefined &&
+    file !== undefined &&
+      `The node requires its token, which these commands read from ${file}. If the gateway runs as a service or in ` +
+        'a container, put the same variables in its environment file, and give that file mode 0600.',
+    isInstalled && 'Run the check at the end as root. In a root shell, omit sudo from the other commands.',
+    file === undefined &&
+      token !== undefined &&
       `The node requires the token in ${token}. For LiteLLM, set ROUTER_NODE_TOKEN to that token. For OpenTelemetry, ` +
         'set OTEL_EXPORTER_OTLP_TRACES_HEADERS to Authorization=Bearer%20 followed by the token.',
-    (token !== undefined || !LOOPBACK.test(access.host)) &&
+    !isInstalled &&
+      (token !== undefined || !LOOPBACK.test(access.host)) &&
       "Run the check at the end in the node's directory or container.",
     hasNoName &&
       "A gateway in another container cannot use 127.0.0.1. Set SECAGG_ALLOWED_HOSTS to the node's name on their " +

@@ -54,9 +54,12 @@ export const getServiceUrl = ({ host, port, socketPath }: SetUp): string =>
     : `unix:${socketPath}`;
 
 export const readOwnToken = ({ token, tokenFile: file, groupAccess }: SetUp): string | undefined =>
-  file === undefined
-    ? (readSecretVariables().SECAGG_TOKEN ?? token)
-    : readTokenFile(settingName('tokenFile'), file, groupAccess);
+  readSecretVariables().SECAGG_TOKEN ??
+  (file === undefined ? token : readTokenFile(settingName('tokenFile'), file, groupAccess));
+
+/** Returns undefined if the node has no token, or if its token is not in a file of its own. */
+export const findTokenFile = ({ token, tokenFile }: Pick<SetUp, 'token' | 'tokenFile'>): string | undefined =>
+  (readSecretVariables().SECAGG_TOKEN ?? token) === undefined ? tokenFile : undefined;
 
 /** Names the place of a node's token for a message. Returns undefined if the node has no token. */
 export function locateToken({ token, tokenFile }: Pick<SetUp, 'token' | 'tokenFile'>): string | undefined {

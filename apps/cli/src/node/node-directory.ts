@@ -17,6 +17,7 @@ import { CommandError } from '../base/output';
 import { isConfigured, isNode, readServiceSetUp, type SetUp } from './local-set-up';
 import { type NodeChanges, type NodeSettingName } from '../base/configuration-types';
 import { DirectoryConflict } from './directory-conflict';
+import { createToken, TOKEN_FILE } from './node-token';
 
 /** The default directory of `secagg start`. */
 export const STANDALONE_DIRECTORY = 'secagg-node';
@@ -30,6 +31,7 @@ export const NEW_NODE_SETTINGS = {
   dataDir: 'data',
   identityKeyFile: 'identity.key',
   storeKeyFile: 'store.key',
+  tokenFile: TOKEN_FILE,
 } satisfies NodeChanges;
 
 /** The limit of a node of `fleet up --local`. Its send time depends on it, so a lower limit shortens every round. */
@@ -56,8 +58,11 @@ export function readNodeSettings(directory: string): NodeSettings | undefined {
 /** Only the owner may read the file, because the coordinator's URL may contain a password. */
 export function writeNodeSettings(directory: string, settings: NodeSettings): void {
   const path = getConfigPath(directory);
-  // A node rejects a relative path that exists only in its working directory, and many projects have a `data` there.
-  if (!existsSync(path)) makeDirectory(join(directory, NEW_NODE_SETTINGS.dataDir), 0o700);
+  if (!existsSync(path)) {
+    // A node rejects a relative path that exists only in its working directory, and many projects have a `data` there.
+    makeDirectory(join(directory, NEW_NODE_SETTINGS.dataDir), 0o700);
+    if (settings.tokenFile === TOKEN_FILE) createToken(directory);
+  }
   replaceSecret(path, jsonText(settings));
 }
 

@@ -68,15 +68,22 @@ export const withCoordinator = <Reply>(
     withClient(new CoordinatorClient({ url, ca, onCertificates, ...authentication }), ask),
   );
 
+export interface ProofCredentials extends Credentials {
+  /** Returns the token of the local node at a URL. */
+  readonly findNodeToken: (url: string) => string | undefined;
+}
+
 /** Requests a proof that coordinators and nodes serve at the same path. */
-export const withProofServer = <Reply>(
+export function withProofServer<Reply>(
   url: string,
-  credentials: Credentials,
+  { findNodeToken, ...credentials }: ProofCredentials,
   ask: (server: RouterNodeClient) => Promise<Reply>,
-): Promise<Reply> =>
-  withCredentials(credentials, (authentication) =>
-    withClient(new RouterNodeClient({ url, ca: readCoordinatorTrust(), ...authentication }), ask),
-  );
+): Promise<Reply> {
+  const run = (authentication: Authentication): Promise<Reply> =>
+    withClient(new RouterNodeClient({ url, ca: readCoordinatorTrust(), ...authentication }), ask);
+  const token = credentials.tokenFile === undefined ? findNodeToken(url) : undefined;
+  return token === undefined ? withCredentials(credentials, run) : run({ token });
+}
 
 export interface NodeAddress {
   readonly url: string;

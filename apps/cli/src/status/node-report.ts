@@ -11,6 +11,7 @@ import { arrangeProblems, listAccountLines } from '@secagg/conditions';
 import { describeRoundJump } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { isStandaloneStopped } from '../node/node-directory';
+import { formatPageLink } from '../node/page-link';
 import { type CommandResult, pluralise } from '../base/output';
 import { listNodeProblems } from './problems';
 import { getServiceUrl, readOwnToken, type SetUp } from '../node/local-set-up';
@@ -21,16 +22,23 @@ import { buildReport, formatProblems, formatRegressions } from './report';
 export async function fetchLocalNodeReport(
   target: Target,
   setUp: SetUp,
+  isTerminal: boolean,
   file?: string,
 ): Promise<CommandResult<RouterNodeStatus>> {
   if (isStandaloneStopped(setUp)) throw new SecaggError('unavailable', 'the node is not running; run secagg start');
   const token = file === undefined ? readOwnToken(setUp) : readToken(file);
-  return fetchNodeReport(target, { url: getServiceUrl(setUp), token, selection: listSelection(undefined, file) });
+  return fetchNodeReport(
+    target,
+    { url: getServiceUrl(setUp), token, selection: listSelection(undefined, file) },
+    isTerminal,
+  );
 }
 
+/** @param isTerminal whether the page's link may log in, which makes it a secret */
 export async function fetchNodeReport(
   target: Target,
   { url, token, selection }: NodeAddress,
+  isTerminal: boolean,
 ): Promise<CommandResult<RouterNodeStatus>> {
   const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
   const { id, standalone, scores, results } = status;
@@ -57,7 +65,9 @@ export async function fetchNodeReport(
           `last day   ${pluralise(scores?.routed_requests ?? 0, 'request')} routed, ${pluralise(scores?.received ?? 0, 'score')} received`,
         ]
       : []),
-    socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
+    socketPath === undefined
+      ? `page       ${formatPageLink(shown, isTerminal ? token : undefined)}`
+      : `socket     ${socketPath}`,
     ...formatProblems(target, 'Notes', notes),
   ]);
 }

@@ -2,7 +2,7 @@
 import { type Overview, ParentClient, type ParentCohorts, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { SecaggError } from '@secagg/schema';
-import { type CommandResult, ExitWithStatus, type Output } from '../base/output';
+import { type CommandOutput, type CommandResult, ExitWithStatus } from '../base/output';
 import { listSelection, readToken, withClient } from '../requests/clients';
 import { type Target } from '../target/target';
 import { addConditions, checkLocalUnits } from './local-units';
@@ -21,6 +21,7 @@ const fetchReport = (
   target: Target,
   url: string,
   conditions: readonly Condition[],
+  isTerminal: boolean,
   file?: string,
   token?: string,
 ): Promise<CommandResult<ServiceStatus>> =>
@@ -29,7 +30,15 @@ const fetchReport = (
     .catch(
       ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.status()).then(reportParent)),
     )
-    .catch(ifNotFound(() => fetchNodeReport(target, { url, token, selection: listSelection(url, file) })));
+    .catch(
+      ifNotFound(() =>
+        fetchNodeReport(
+          target,
+          { url, token: token ?? target.findNodeToken(url), selection: listSelection(url, file) },
+          isTerminal,
+        ),
+      ),
+    );
 
 const ifNotFound = (next: () => Promise<CommandResult<ServiceStatus>>) => (error: unknown) => {
   if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
@@ -40,15 +49,15 @@ export async function fetchStatus(
   target: Target,
   url: string | undefined,
   { tokenFile: file, json: isJson }: { readonly tokenFile?: string; readonly json?: true },
-  output: Output,
+  output: CommandOutput,
 ): Promise<CommandResult<ServiceStatus>> {
   const token = file === undefined ? undefined : readToken(file);
   const hasFleet = url !== undefined || target.findRecord() !== undefined;
   const local = hasFleet ? undefined : target.findNode();
   const conditions = url === undefined ? checkLocalUnits(target) : [];
   const report = local
-    ? fetchLocalNodeReport(target, local, file)
-    : fetchReport(target, target.coordinatorUrl(url), conditions, file, token);
+    ? fetchLocalNodeReport(target, local, output.isReadable, file)
+    : fetchReport(target, target.coordinatorUrl(url), conditions, output.isReadable, file, token);
   const ignoresConfig = url === undefined && hasFleet && Boolean(target.variables.SECAGG_CONFIG);
   const result = await report.catch((error: unknown) => {
     // A failure must remain a single line, because scripts parse it.

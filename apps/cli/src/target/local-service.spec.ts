@@ -182,8 +182,10 @@ it("sends the node's token only to its configured address", async () => {
   writeFileSync(join(root, 'berlin/token.key'), token, { mode: 0o600 });
   await secagg('names');
   await secagg('names', url);
+  await secagg('names', `${url}/other`);
+  await secagg('names', url.replace('127.0.0.1', 'localhost'));
   server.close();
-  expect(tokens).toEqual([`Bearer ${token}`, undefined]);
+  expect(tokens).toEqual([`Bearer ${token}`, `Bearer ${token}`, undefined, undefined]);
 });
 
 it.each(['status', 'doctor', 'names', 'budget show', 'round result'])(

@@ -2,10 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, lstatSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type Environment, formatWithVariable } from '@secagg/host';
+import { ConfigError, type Environment, formatWithVariable } from '@secagg/host';
 import { getExecutable } from '../base/own-command';
 import {
   getConfigPath,
+  isNodeRunning,
   isStandalone,
   locatePendingJoin,
   NEW_NODE_SETTINGS,
@@ -14,7 +15,7 @@ import {
   STANDALONE_DIRECTORY,
 } from '../node/node-directory';
 import { UsageError } from '../base/output';
-import { isConfigured, isNode, type SetUp } from '../node/local-set-up';
+import { getServiceUrl, isConfigured, isNode, type SetUp } from '../node/local-set-up';
 
 export interface Surroundings {
   readonly directory: string;
@@ -98,6 +99,31 @@ export function findLocalNode(surroundings: Surroundings): SetUp | undefined {
     );
   const joined = found.length === 1 ? readLocalSetUp(found[0], surroundings.variables) : undefined;
   return joined && isNode(joined) ? joined : undefined;
+}
+
+/**
+ * Returns the user's node that listens at exactly this URL. Another spelling does not count, because another user can
+ * listen on the other addresses of a name such as localhost.
+ */
+export function findNodeAt(surroundings: Surroundings, url: string): SetUp | undefined {
+  const { directory, variables } = surroundings;
+  const configured = readIfValid(() => readLocalSetUp(undefined, variables));
+  const inVolume = configured && findDirectoryByData(surroundings, configured);
+  const directories = inVolume ? [inVolume] : listOwnNodes(directory);
+  const nodes = [configured, ...directories.map((path) => readIfValid(() => readLocalSetUp(path, variables)))];
+  const matching = nodes.filter((node) => node && isNode(node) && getServiceUrl(node) === url.replace(/\/$/, ''));
+  // Several nodes can have the default port, but only one of them runs.
+  return matching.length > 1 ? matching.find((node) => node && isNodeRunning(node)) : matching.at(0);
+}
+
+/** An invalid configuration must not stop a command that has the URL of another service. */
+function readIfValid(read: () => SetUp): SetUp | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof ConfigError) return undefined;
+    throw error;
+  }
 }
 
 export interface NodeLocation {

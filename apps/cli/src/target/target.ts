@@ -15,10 +15,16 @@ import { getConfigPath, readLocalSetUp } from '../node/node-directory';
 import { CommandError, UsageError } from '../base/output';
 import { parsePath, serviceUrl } from '../base/parse';
 import { getServiceUrl, isConfigured, readOwnToken, type SetUp } from '../node/local-set-up';
-import { type Credentials, withCoordinator, withRouterNode } from '../requests/clients';
+import { type Credentials, type ProofCredentials, withCoordinator, withRouterNode } from '../requests/clients';
 import { cliSettings } from '../base/cli-settings';
 import { warnAboutHiddenNode } from './hidden-node';
-import { adviseOnMissingNode, findLocalNode, readConfiguredService, type Surroundings } from './local-service';
+import {
+  adviseOnMissingNode,
+  findLocalNode,
+  findNodeAt,
+  readConfiguredService,
+  type Surroundings,
+} from './local-service';
 import { type InstalledTarget, type Selection } from './selection';
 
 export class Target implements Surroundings {
@@ -91,6 +97,17 @@ export class Target implements Surroundings {
   /** @throws UsageError if there are several nodes */
   findNode(): SetUp | undefined {
     return findLocalNode(this.surroundings);
+  }
+
+  /** Returns the token of the user's node at this URL. No other URL receives a token from a configuration. */
+  findNodeToken(url: string): string | undefined {
+    const node = findNodeAt(this.surroundings, url);
+    return node && readOwnToken(node);
+  }
+
+  /** Returns the credentials for a proof, which either a coordinator or a node serves. */
+  getProofCredentials(tokenFile: string | undefined): ProofCredentials {
+    return { tokenFile, directory: this.fleet, findNodeToken: (url) => this.findNodeToken(url) };
   }
 
   /** Returns the local node of a fleet's member, whose configuration stands in for a missing fleet directory. */
@@ -186,15 +203,15 @@ export class Target implements Surroundings {
   }
 
   /**
-   * @param url defaults to the local node, which is the only one that receives the token from its configuration
-   * @param file the file with the node's bearer token
+   * @param url defaults to the local node
+   * @param file the file with the node's bearer token; a local node's configuration supplies the default
    */
   withRouterNode<Reply>(
     url: string | undefined,
     file: string | undefined,
     ask: (node: RouterNodeClient) => Promise<Reply>,
   ): Promise<Reply> {
-    if (url !== undefined) return withRouterNode(url, file, ask);
+    if (url !== undefined) return withRouterNode(url, file, ask, () => this.findNodeToken(url));
     const node = this.findNode();
     if (node) return withRouterNode(getServiceUrl(node), file, ask, () => readOwnToken(node));
     throw new UsageError(`you have set up no node here; pass its URL, or ${adviseOnMissingNode(this, 'secagg start')}`);

@@ -8,7 +8,7 @@ import { isUrl } from '../base/parameter-roles';
 import { UsageError, pluralise } from '../base/output';
 import { serviceUrl } from '../base/parse';
 import { readProof, parseRoundUrl } from './proof-source';
-import { type Credentials, withProofServer, withRouterNode } from '../requests/clients';
+import { type ProofCredentials, withProofServer } from '../requests/clients';
 import { type Target } from '../target/target';
 import { type Verdict } from './verdict';
 
@@ -40,7 +40,7 @@ function locateProof(target: Target, url: string, options: Parameters<typeof par
 /** Fetches a decision proof. Coordinators and nodes serve it at the same path. */
 async function fetchProof(
   { url, cluster, round }: ReturnType<typeof locateProof>,
-  credentials: Credentials,
+  credentials: ProofCredentials,
 ): Promise<Uint8Array> {
   if (round === undefined) throw new UsageError('--round <n> is required with this URL');
   const bytes = await withProofServer(url, credentials, (node) => node.decision(cluster, round));
@@ -94,12 +94,13 @@ export async function verifyDecision(
   const findKey = target.createKeyFinder(authority, warn);
   const served = where !== undefined && isUrl(where) ? locateProof(target, where, options) : undefined;
   const wanted = served ?? options;
-  const bytes = served ? await fetchProof(served, { tokenFile: token, directory: target.fleet }) : readProof(where);
+  const bytes = served ? await fetchProof(served, target.getProofCredentials(token)) : readProof(where);
   const decided = verifyDecisionProof(findKey(decisionProofMessage.decode(bytes)), bytes);
   const { cluster, round } = decided;
   if ((wanted.cluster ?? cluster) !== cluster || (wanted.round ?? round) !== round)
     throw new SecaggError('wrong_config', 'the decision is for a different round', { round });
   if (out !== undefined) replaceFile(out, bytes);
-  const shown = send === undefined ? undefined : await withRouterNode(send, token, (node) => node.sendDecision(bytes));
+  const shown =
+    send === undefined ? undefined : await target.withRouterNode(send, token, (node) => node.sendDecision(bytes));
   return buildVerdict(target, decided, shown?.outcome);
 }

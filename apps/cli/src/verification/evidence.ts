@@ -12,7 +12,7 @@ import { clusterName } from '../fleet-directory/fleet-lookup';
 import { CommandResult, UsageError } from '../base/output';
 import { serviceUrl } from '../base/parse';
 import { readProof, splitUrl } from './proof-source';
-import { withProofServer, type Credentials } from '../requests/clients';
+import { type Credentials, type ProofCredentials, withProofServer } from '../requests/clients';
 import { type Target } from '../target/target';
 import { type Verdict } from './verdict';
 import { isUrl } from '../base/parameter-roles';
@@ -140,7 +140,7 @@ function selectVerifier(bytes: Uint8Array): typeof receiptVerdict {
 }
 
 /** Fetches the raw evidence. Coordinators and nodes serve it in the same way. */
-async function fetchEvidence(where: string, credentials: Credentials): Promise<Uint8Array> {
+async function fetchEvidence(where: string, credentials: ProofCredentials): Promise<Uint8Array> {
   const { url, match } = splitUrl(where, /\/v1\/evidence\/.+$/);
   if (!match) throw new UsageError('invalid evidence URL: expected .../v1/evidence/...');
   return withProofServer(url, credentials, (node) => node.evidenceAt(match[0]));
@@ -155,8 +155,6 @@ export async function checkEvidence(
 ): Promise<Verdict<ProvedEvidence>> {
   const key = target.readTrustedKey(authority);
   const isServed = where !== undefined && isUrl(where);
-  const bytes = isServed
-    ? await fetchEvidence(serviceUrl(where), { tokenFile: token, directory: target.fleet })
-    : readProof(where);
+  const bytes = isServed ? await fetchEvidence(serviceUrl(where), target.getProofCredentials(token)) : readProof(where);
   return selectVerifier(bytes)(target, key, bytes);
 }

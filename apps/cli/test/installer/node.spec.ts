@@ -59,7 +59,8 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     const text = formatSummary(SERVICE_FORMS['service install'], new CommandResult(report), invocation, 120);
     expect(text).toMatch(/^The node lagos of the fleet acme runs as secagg-join[^]*^privacy .*\b[^]*epsilon/m);
     expect(text.match(/^Next, .*/gm)).toEqual(['Next, check the node:']);
-    expect(machine.readJson(SETTINGS)).toMatchObject({ id: 'lagos', port: 8600 });
+    expect(machine.readJson(SETTINGS)).toMatchObject({ id: 'lagos', port: 8600, tokenFile: 'token.key' });
+    expect(machine.read(`${DIRECTORY}/token.key`)).toMatch(/^[0-9a-f]{64}\n$/);
     expect(machine.read(VARIABLES)).toBe(`COORDINATOR_URL=${url}\nSECAGG_MONITOR_HOST=127.0.0.1\n`);
     expect(machine.read('/etc/secagg/monitor.key')).toBe(machine.read(`${DIRECTORY}/monitor.key`));
     expect([...machine.enabled]).toEqual(['secagg-join.service']);

@@ -5,5 +5,6 @@ import { RouterPage } from './router-page';
 startDashboard({
   Page: RouterPage,
   loginHelp:
-    "The token is in the file specified by this node's tokenFile setting (SECAGG_TOKEN_FILE), or in SECAGG_TOKEN.",
+    "Run `secagg status` in a terminal for a link that logs you in. Or paste the token, which is in `token.key` in the node's directory unless you have set your own.",
+  linkCommand: 'secagg status',
 });

@@ -14,6 +14,7 @@ import { documentRoutes } from './documents';
 import { evidenceRoutes } from './evidence';
 import { getSignalHistory } from './signal-history';
 import { ingestRoutes } from './ingest';
+import { postLoginLink } from './login-link';
 import { nameRoutes } from './names';
 import { signalRoutes } from './signal';
 import { getNodeReadiness, getStatus, type StatusSources } from './status';
@@ -44,6 +45,7 @@ export function createOperations(sources: StatusSources, { logins, page }: Owner
     ...decisionRoutes(router),
     ...evidenceRoutes(router.store),
     ...sessionOperations({ service: 'router-node', id: router.config.id, logins }),
+    postLoginLink(logins, router.now),
     ...pageOperations('/dashboard', page),
     getHealth('alive'),
     getNodeReadiness(router, sources.readiness),

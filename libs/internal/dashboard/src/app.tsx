@@ -21,6 +21,8 @@ interface AppProps {
   readonly Page: ComponentType<PageProps>;
   /** Explains how to obtain a token. */
   readonly loginHelp: string;
+  /** The command that prints a login link. */
+  readonly linkCommand: string;
 }
 
 /** Renders a service's dashboard into the document. */
@@ -28,7 +30,7 @@ export function startDashboard(props: AppProps): void {
   render(<App {...props} />, document.getElementById('page') as HTMLElement);
 }
 
-function App({ Page, loginHelp }: AppProps) {
+function App({ Page, loginHelp, linkCommand }: AppProps) {
   const [result, setResult] = useState<ApiResult<Session>>();
   const [isLinkRejected, setIsLinkRejected] = useState(false);
   const loadSession = useCallback(async () => {
@@ -52,7 +54,7 @@ function App({ Page, loginHelp }: AppProps) {
     return <Notice text={result.problem.code === 'unreachable' ? UNREACHABLE_TEXT : result.problem.detail} />;
   const session = result.data;
   if (session.needs_login && !session.login) {
-    const help = isLinkRejected ? LINK_REJECTED_TEXT : (session.advice ?? loginHelp);
+    const help = isLinkRejected ? describeRejectedLink(linkCommand) : (session.advice ?? loginHelp);
     if (session.advice !== null) return <Notice id={session.id} text={help} />;
     return (
       <LoginPage id={session.id}>
@@ -72,7 +74,7 @@ function App({ Page, loginHelp }: AppProps) {
 const LOGIN_LINK = /^#login=([\w-]+)$/;
 
 /**
- * Logs in with the signed request in a `secagg login link` URL and removes it from the address bar.
+ * Logs in with the signed request in a login link, and removes it from the address bar.
  * @returns Whether the login succeeded, or undefined if the URL is not a login link.
  */
 async function followLink(): Promise<boolean | undefined> {
@@ -114,7 +116,8 @@ const Notice = ({ id, text }: { id?: string; text: string }) => (
 
 const UNREACHABLE_TEXT = 'The service is not responding. Retrying every few seconds.';
 
-const LINK_REJECTED_TEXT = 'This link has expired or was already used. Run `secagg login link` to get a new one.';
+const describeRejectedLink = (command: string): string =>
+  `This link has expired or was already used. Run \`${command}\` to get a new one.`;
 
 function LoginForm({ help, onLogin }: { help: string; onLogin: (session: Session) => void }) {
   const [token, setToken] = useState('');

@@ -86,6 +86,7 @@ export {
 } from './accepted-terms';
 export { describeChangedCandidates, getReliedTerms, listWeakerTerms, type WeakerTerm } from './weaker-terms';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
+export { createLoginCode, LOGIN_CODE_BYTES, verifyLoginCode } from './login-code';
 export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';
 export { escapeControls } from './terminal-log';
 export {
@@ -119,7 +120,14 @@ export {
 } from './settings/text-value';
 export { readCoordinatorTrust } from './installed-ca';
 export { getInstalledCommand } from './installed-command';
-export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, shellQuote } from './shell-quote';
+export {
+  detectShell,
+  formatPrintFile,
+  formatSetVariable,
+  formatWithVariable,
+  type Shell,
+  shellQuote,
+} from './shell-quote';
 export { BackgroundTasks } from './tasks/background-tasks';
 export type { Task } from './tasks/task-conditions';
 export { deserializeError, type SerializedError, serializeError } from './threads/errors';

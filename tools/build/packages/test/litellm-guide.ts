@@ -8,6 +8,7 @@ import { freePort } from '@secagg/test-support/ports';
 import { startProvider } from '@secagg/mock-services/provider';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
+import { findNodeToken } from '@secagg/testbed/node-token';
 import { createQuestion, MOCK_KEY, MOCK_MODELS, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { parse } from 'yaml';
 import { environment } from './installed-package';
@@ -53,13 +54,19 @@ export async function followRoutingGuide(cwd: string): Promise<string> {
     }
     // `litellm init` prints the settings as its second paragraph.
     const settings = parse(output.split('\n\n')[1]) as object;
+    const variables = /^ {2}export .*/m.exec(output)?.[0];
+    const token = (await shell.run(`${variables} && printenv ROUTER_NODE_TOKEN`)).trim();
     const models = ['gpt-4o', 'gpt-4o-mini'].map((name) => deployment(name, provider.url));
     litellm = await startLitellm({
       folder: cwd,
       config: { model_list: models, general_settings: { master_key: MOCK_KEY }, ...settings },
       modules: [],
       // The default timeout would make the test depend on the speed of the machine.
-      environment: { ROUTER_NODE_URL: `http://127.0.0.1:${nodePort}`, ROUTER_NODE_TIMEOUT_MS: '10000' },
+      environment: {
+        ROUTER_NODE_URL: `http://127.0.0.1:${nodePort}`,
+        ROUTER_NODE_TOKEN: token,
+        ROUTER_NODE_TIMEOUT_MS: '10000',
+      },
     });
     const [doctor] = readGuideCommands('docs/features/route-requests', 'Check the setup');
     return await shell.run(doctor.replace('YOUR-KEY', MOCK_KEY).replace('http://127.0.0.1:4000', litellm.url));
@@ -84,10 +91,10 @@ export async function followComparisonGuide(cwd: string): Promise<{ status: stri
   let litellm: Litellm | undefined;
   try {
     const output = await shell.start(`${readCommand('Compare live traffic')} --port ${nodePort}`);
-    const authorization = /Bearer \w+/.exec(output)![0];
+    const authorization = `Bearer ${findNodeToken(join(cwd, 'secagg-node'))}`;
     const [documented] = readGuideBlocks(page, 'Compare live traffic', 'yaml');
     const settings = documented.replace(':8500', `:${nodePort}`).replace('Bearer TOKEN', authorization);
-    expect(output).toContain(settings);
+    expect(output).toContain(settings.replace(authorization, 'Bearer <token>'));
 
     const models = Object.entries(MOCK_BY_NAME).map(([name, mock]) => {
       const { usd } = MOCK_MODELS[mock];

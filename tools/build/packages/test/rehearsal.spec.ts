@@ -117,7 +117,9 @@ function holdRounds(routers: number): string {
 
 /** Runs a command that waits for a round, and checks the round's result against the example traffic. */
 async function finishRound(command: string, round: number, routers: number): Promise<void> {
-  const nodes = ports.nodes.slice(0, routers).map(toUrl);
+  const urls = ports.nodes.slice(0, routers).map(toUrl);
+  const nodes =
+    routers === TRIAL_NODES ? urls : urls.map((url, i) => ({ url, directory: resolveOn(MEMBERS[i], MEMBERS[i]) }));
   const [table] = await Promise.all([run('operator', command), sendContributions(clock, nodes, round)]);
   expect(table).toContain(`Round ${round}, verified: ${routers} routers`);
   const { signal, details } = JSON.parse(await run('operator', 'npx secagg round result --json')) as PublishedSignal;

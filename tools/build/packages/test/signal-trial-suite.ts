@@ -8,6 +8,7 @@ import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideCommands } from '@secagg/testbed/guide';
 import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { fetchWithToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { usePackedProject } from './packed-project';
 
@@ -159,7 +160,8 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
   it('starts a production node that counts a signal', async () => {
     const [init, coordinator, maintain, joinFleet] = commands.slice(3);
     const url = `http://127.0.0.1:${firstPort + 1}`;
-    const readStatus = async () => (await fetch(`${url}/v1/status`)).json() as Promise<{ certificate?: object }>;
+    const call = (path: string, init?: RequestInit) => fetchWithToken(join(cwd, 'router-0'), url + path, init);
+    const readStatus = async () => (await call('/v1/status')).json() as Promise<{ certificate?: object }>;
     await run(init);
     await serve(coordinator, () =>
       fetch(`http://127.0.0.1:${firstPort}/healthz`).then(
@@ -176,7 +178,7 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
     );
     const body = JSON.stringify({ ...createSignal(0), timestamp: new Date().toISOString() });
     const headers = { 'content-type': 'application/json', prefer: 'return=representation' };
-    const response = await fetch(`${url}/v1/signal`, { method: 'PUT', headers, body });
+    const response = await call('/v1/signal', { method: 'PUT', headers, body });
     expect(await response.json()).toMatchObject({ requests: 2 * 316, warnings: [] });
   });
 }

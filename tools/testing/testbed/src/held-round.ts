@@ -25,6 +25,7 @@
 import { type CoordinatorClient, type RouterNodeStatus } from '@secagg/client';
 import { type RoundConfig, roundConfigMessage, type RoundStatus } from '@secagg/schema';
 import { pollUntil } from '@secagg/test-support/wait';
+import { fetchWithToken } from './node-token';
 import { type ShiftedClock } from './shifted-clock';
 
 /** The settings of a node whose rounds are held. */
@@ -47,14 +48,18 @@ const LONG_POLL_MS = 1000;
 const FINAL_PHASES: readonly string[] = ['published', 'aborted', 'undecided'];
 
 type NodeStatus = Pick<RouterNodeStatus, 'participations' | 'last_refusal'>;
-/** A node's URL, or its client. */
-export type RoundNode = string | { status(): Promise<NodeStatus> };
+/** The URL of a node without a token, a URL with the directory that has the token, or a client. */
+export type RoundNode =
+  | string
+  | { readonly url: string; readonly directory: string }
+  | { status(): Promise<NodeStatus> };
 type Coordinator = Pick<CoordinatorClient, 'openRound' | 'roundStatus'>;
 
 async function readStatus(node: RoundNode): Promise<NodeStatus> {
-  if (typeof node !== 'string') return node.status();
-  const response = await fetch(`${node}/v1/status`);
-  if (!response.ok) throw new Error(`${node} responded with status ${response.status}: ${await response.text()}`);
+  if (typeof node !== 'string' && 'status' in node) return node.status();
+  const url = `${typeof node === 'string' ? node : node.url}/v1/status`;
+  const response = await (typeof node === 'string' ? fetch(url) : fetchWithToken(node.directory, url));
+  if (!response.ok) throw new Error(`${url} responded with status ${response.status}: ${await response.text()}`);
   return (await response.json()) as NodeStatus;
 }
 

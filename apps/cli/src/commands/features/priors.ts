@@ -30,9 +30,13 @@ const exportCommand = () =>
     'export',
     "export priors as a pack or in another gateway's format; uses only published rounds by default",
     FEATURE_FORMS['priors export'],
-    { sources: ['fleet', 'service'] },
+    { installed: ['node'], sources: ['fleet', 'service'] },
   )
-    .argument('<url or file>', 'URL of a router-node, or a previously exported pack', selectingFile)
+    .argument(
+      '[url or file]',
+      'URL of a router-node (default: the local node), or a previously exported pack',
+      selectingFile,
+    )
     .option('--format <format>', `output format: ${FORMATS.join(', ')}`, oneOf(...FORMATS), 'json')
     .option(
       '--map <file>',

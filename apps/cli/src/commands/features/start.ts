@@ -9,7 +9,10 @@ import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } 
 import { makeDirectory, withFileLock } from '../../base/files';
 import { nameList, listenPort, oneOf } from '../../base/parse';
 import { runNode } from '../../base/executables';
-import { getServiceUrl } from '../../node/local-set-up';
+import { getGatewayUrl } from '../../joining/gateway-lines';
+import { findTokenFile } from '../../node/local-set-up';
+import { formatHookVariables } from '../../node/node-token';
+import { canShowSecrets, describePage } from '../../node/page-link';
 import { setUpStandalone } from '../../features/standalone';
 import { FEATURE_FORMS } from './forms';
 import { placePath, retainedFile } from '../../base/parameter-roles';
@@ -33,12 +36,17 @@ export const startCommand = () =>
     .action(async ({ dir: directory, port, json: _json, ...comparisons }, output) => {
       const config = getConfigPath(directory);
       makeDirectory(directory);
-      const { isNew, isTokenNew } = await withFileLock(directory, () => setUpStandalone(directory, port, comparisons));
+      const { isNew } = await withFileLock(directory, () => setUpStandalone(directory, port, comparisons));
       if (isNew) output.err(`Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.`);
       for (const warning of warnAboutDataOverride(directory)) output.err(`warning: ${warning}`);
       output.err(`Spending ceiling: ${describeCeiling(config)}.`);
       const local = readLocalSetUp(directory);
-      output.err(describeComparisons(config, local.port, isTokenNew));
-      const hasPage = local.port && local.socketPath === undefined;
-      return runNode(config, hasPage ? `See the results at ${getServiceUrl(local)}/dashboard/\n` : '');
+      const showsToken = canShowSecrets(output) && Object.keys(comparisons).length > 0;
+      output.err(describeComparisons(config, local.port, showsToken));
+      const tokenFile = findTokenFile(local);
+      if (tokenFile !== undefined && local.socketPath === undefined) {
+        output.err('The node requires its token. For the LiteLLM hook or an example, set:');
+        for (const line of formatHookVariables(getGatewayUrl(local), tokenFile)) output.err(`  ${line}`);
+      }
+      return runNode(config, describePage(local, output));
     });

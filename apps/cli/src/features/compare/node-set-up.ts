@@ -1,5 +1,4 @@
 /** Enables a node's comparisons for `secagg start`, and explains what they send and cost. */
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
@@ -9,11 +8,12 @@ import { decodeKeyText } from '@secagg/schema/internal';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import type * as z from 'zod';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
-import { isWritten, replaceSecret } from '../../base/files';
+import { replaceSecret } from '../../base/files';
 import { UsageError } from '../../base/output';
 import { list, rejectValue } from '../../base/parse';
 import { readSecretVariables } from '../../base/secret-variables';
 import { getServiceUrl, locateToken, readOwnToken, setUpSchema } from '../../node/local-set-up';
+import { createToken, TOKEN_FILE } from '../../node/node-token';
 import { type NodeChanges, type NodeSettingName } from '../../base/configuration-types';
 
 const SETTING_BY_OPTION = {
@@ -28,7 +28,6 @@ const SETTING_BY_OPTION = {
 } as const satisfies Record<string, NodeSettingName>;
 const REQUIRED_OPTIONS = ['gateway', 'judge', 'candidates', 'traffic'] as const;
 const KEY_FILE = 'gateway.key';
-const TOKEN_FILE = 'token.key';
 
 export type ComparisonOptions = Partial<Record<keyof typeof SETTING_BY_OPTION, unknown>> & { prices?: string };
 
@@ -112,12 +111,11 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
   return { ...changes, ...setUpToken(directory, before) };
 }
 
-/** Creates the node's token unless it has one, and returns the setting to change. */
+/** Gives a token to an existing node that has none, and returns the setting to change. */
 export function setUpToken(directory: string, before: NodeSettings): NodeChanges {
   if (before.tokenFile ?? before.token ?? process.env.SECAGG_TOKEN_FILE ?? readSecretVariables().SECAGG_TOKEN)
     return {};
-  const path = join(directory, TOKEN_FILE);
-  if (!isWritten(path)) replaceSecret(path, Buffer.from(`${randomBytes(24).toString('hex')}\n`));
+  createToken(directory);
   return { tokenFile: TOKEN_FILE };
 }
 
@@ -148,8 +146,8 @@ export const listCallbackLines = (nodeUrl: string, token: string | undefined): s
   `  secagg: { callback_type: generic_api, endpoint: "${nodeUrl}/v1/ingest/litellm", headers: { Authorization: "Bearer ${token}" } }`,
 ];
 
-/** @param isTokenNew whether to print the token. Later starts omit it, because their output may go to a log. */
-export function describeComparisons(configFile: string, port: number | undefined, isTokenNew: boolean): string {
+/** @param showsToken whether to print the token, which must not reach a log */
+export function describeComparisons(configFile: string, port: number | undefined, showsToken: boolean): string {
   const config = readComparisonSetUp(configFile);
   const sharing = config.shareModels
     ? `The node compares ${config.shareModels.join(', ')} for its fleet, at your cost and with the judge ` +
@@ -162,7 +160,7 @@ export function describeComparisons(configFile: string, port: number | undefined
       '--gateway, --judge, --candidates and --traffic.'
     );
   const { compareTraffic: traffic, compareCandidates: candidates = [], compareBudgetShare: share } = config;
-  const token = isTokenNew ? readOwnToken(config) : '<token>';
+  const token = showsToken ? readOwnToken(config) : '<token>';
   const round = (value: number) => Number(value.toPrecision(3));
   return `
 The node repeats a sample of the requests of ${traffic.includes(ALL_TRAFFIC) ? 'all callers' : traffic.join(', ')}. No user's answer changes.
@@ -174,6 +172,6 @@ Merge these lines into LiteLLM's config.yaml, and restart LiteLLM:
 
 ${listCallbackLines(getServiceUrl({ ...config, port }), token).join('\n')}
 
-The token is in ${locateToken(config)}. The node's page and all of its other clients need it too.
+The token is in ${locateToken(config)}. All other clients of the node need it too.
 `;
 }

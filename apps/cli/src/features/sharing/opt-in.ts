@@ -120,7 +120,8 @@ export function planOptIn(directory: string, options: SharingOptions, fleet: Wat
     !key &&
       hasUnusedKey(before) &&
       `the node retains its saved key; to use ${KEY_VARIABLE} instead, also pass --gateway`,
-    !(before.tokenFile ?? before.token ?? readSecretVariables().SECAGG_TOKEN) &&
+    existsSync(configFile) &&
+      !(before.tokenFile ?? before.token ?? readSecretVariables().SECAGG_TOKEN) &&
       'all clients of the node now need the token in token.key, because a forged log could spend your money',
   ].filter((warning) => typeof warning === 'string');
   const save = (): NodeSettings => {

@@ -116,6 +116,8 @@ class SettingsReader {
     const file = configFile ?? this.environment.SECAGG_CONFIG;
     if (!file) return;
     Object.assign(this.values, readJsonObject(configFile === undefined ? 'SECAGG_CONFIG' : 'configFile', file));
+    for (const { variable, replaces } of this.settings)
+      if (replaces && variable && this.environment[variable]) delete this.values[replaces];
     for (const setting of this.settings) {
       this.migrateFormerName(setting);
       const value = valueAt(this.values, setting.path);
@@ -126,6 +128,8 @@ class SettingsReader {
 
   loadValues(values: object): void {
     const given = withoutNulls(values, CONFIG_DEPTH) as object;
+    for (const { path, replaces } of this.settings)
+      if (replaces && valueAt(given, path) !== undefined) delete this.values[replaces];
     Object.assign(this.values, merge(this.values, given));
     for (const setting of this.settings) {
       const formerValue = setting.formerly === undefined ? undefined : valueAt(given, [setting.formerly]);

@@ -48,6 +48,7 @@ export async function runLitellm(reporter: Reporter, script: Script): Promise<nu
       modules: [script.hookFile ?? HOOK],
       environment: {
         ROUTER_NODE_URL: relayUrl,
+        ROUTER_NODE_TOKEN: script.environment?.ROUTER_NODE_TOKEN ?? '',
         ROUTER_NODE_TIMEOUT_MS: '60000',
         // LiteLLM reads a stopped Responses stream to its end before it reports the call, by default for ten minutes.
         RESPONSES_API_DISCONNECT_DRAIN_TIMEOUT_SECONDS: '1',
@@ -168,9 +169,11 @@ function listDeployments({ calls, providerUrl, cloudUrl }: Script): Deployment[]
 function createRelay(nodeUrl: string, onReport: (callId: string) => void): Server {
   return createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
     const { url, method } = request;
+    const { authorization } = request.headers;
+    const headers = { ...JSON_HEADERS, ...(authorization && { authorization }) };
     void text(request)
       .then(async (body) => {
-        const answer = await fetch(`${nodeUrl}${url}`, { method, headers: JSON_HEADERS, body: body || undefined });
+        const answer = await fetch(`${nodeUrl}${url}`, { method, headers, body: body || undefined });
         response.writeHead(answer.status, JSON_HEADERS).end(await answer.text());
         if (url !== INGEST_PATH || !answer.ok) return;
         for (const row of JSON.parse(body) as { litellm_call_id: string }[]) onReport(row.litellm_call_id);

@@ -1,0 +1,29 @@
+/** Logs a browser in with a link that `secagg start` or `secagg status` has printed. */
+import { LOGIN_CODE_BYTES } from '@secagg/host';
+import { defineOperation, type Logins, noContent, type Operation } from '@secagg/http';
+import { SecaggError } from '@secagg/schema';
+import { LoginLinks } from '../secrets/login-links';
+
+/** @param logins undefined if the node has no token */
+export function postLoginLink(logins: Logins | undefined, now: () => number): Operation {
+  const links = new LoginLinks(now, now() - 1000 * process.uptime());
+  return defineOperation({
+    id: 'post-login',
+    method: 'post',
+    path: '/v1/session/signed',
+    summary: 'Exchange the single-use code of a login link for a session cookie that lasts twelve hours',
+    request: [{ type: 'application/cbor' }],
+    withoutLogin: true,
+    replies: {
+      204: 'Logged in',
+      401: 'The code is not valid, has expired or was already used',
+      404: 'This node has no token',
+    },
+    async handle(call) {
+      if (!logins) throw new SecaggError('not_found', 'this node has no token');
+      const code = await call.body(LOGIN_CODE_BYTES);
+      const cookie = logins.beginProven((login) => links.redeem(code, login), call.headers);
+      return { ...noContent, headers: { 'set-cookie': cookie } };
+    },
+  });
+}

@@ -1,0 +1,31 @@
+import { createLoginCode, hashToken } from '@secagg/host';
+import { LoginLinks } from './login-links';
+
+const TOKEN = 'a-token-of-some-length';
+const LOGIN = { name: 'berlin', role: 'operator', tokenHash: hashToken(TOKEN) } as const;
+const MINUTE_MS = 60_000;
+const NOW_MS = Date.UTC(2027, 0, 1);
+
+const createCode = (ageMs = 0, token = TOKEN): Buffer => Buffer.from(createLoginCode(token, NOW_MS - ageMs));
+const createLinks = (uptimeMs = 60 * MINUTE_MS): LoginLinks => new LoginLinks(() => NOW_MS, NOW_MS - uptimeMs);
+
+it('accepts each code once', () => {
+  const [links, first, second] = [createLinks(), createCode(4 * MINUTE_MS), createCode()];
+  expect([first, second, first, second].map((code) => links.redeem(code, LOGIN))).toEqual([true, true, false, false]);
+});
+
+it.each([
+  ['has expired', createCode(5 * MINUTE_MS + 1)],
+  ['is dated in the future', createCode(-2 * MINUTE_MS)],
+  ['belongs to another token', createCode(0, 'another-token-of-some-length')],
+  ['is truncated', createCode().subarray(1)],
+])('rejects a code that %s', (_, code) => expect(createLinks().redeem(code, LOGIN)).toBe(false));
+
+it('rejects a code from before the restart', () =>
+  expect(createLinks(1000).redeem(createCode(2000), LOGIN)).toBe(false));
+
+it('rejects a code in which any byte has changed', () => {
+  const code = createCode();
+  const changed = [...code.keys()].map((index) => Buffer.from(code.map((byte, i) => (i === index ? byte ^ 1 : byte))));
+  expect(changed.filter((other) => createLinks().redeem(other, LOGIN))).toEqual([]);
+});
