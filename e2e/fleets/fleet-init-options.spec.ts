@@ -52,7 +52,7 @@ it('rejects --sampled with a delta at which its epsilon is not valid', async () 
 });
 
 it('explains that a fleet of five needs all of its nodes', async () => {
-  const { routers } = await json('fleet', 'init', 'five', '--cluster', 'eu', '--dry-run');
+  const { routers } = await json('fleet', 'init', 'five', '--cluster', 'eu', '--models', 'm', '--dry-run');
   expect(routers).toMatch(/exactly 5 has no result while one node is down; run at least 6/);
 });
 

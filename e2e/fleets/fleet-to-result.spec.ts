@@ -58,7 +58,7 @@ it('goes from an empty directory to a verified result', async () => {
   expect(await secagg('audit', '--json')).toMatchObject({ verified: true, round: 1 });
   expect(await secagg('decision', url, '--round', '1', '--json')).toMatchObject({ verified: true });
   expect(await secagg('evidence', 'list', '--json')).toEqual({ evidence: [] });
-  await secagg('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', 'other');
+  await secagg('fleet', 'init', 'trial', '--cluster', 'eu', '--models', 'm', '--dir', 'other');
   await expect(secagg('audit', url, '--cluster', cluster, '--authority', 'other/authority.pub')).rejects.toThrow(
     'NOT VERIFIED',
   );

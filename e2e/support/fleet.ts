@@ -32,6 +32,7 @@ import { readJson } from '../../apps/cli/src/base/files';
 import { readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
+import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { createNodeConsent, listInitOptions, type PolicyChoice } from './policies';
 import { type App, type Environment, type Running, Services } from './services';
@@ -150,8 +151,10 @@ export class Fleet {
   /** Runs `fleet init`, and replaces the schedule with rounds that the test starts, unless `isScheduled` is set. */
   async initialise(choice: PolicyChoice & { readonly isScheduled?: true } = {}): Promise<Output> {
     this.url = `http://127.0.0.1:${await freePort()}`;
-    const options = listInitOptions(this.ids, choice);
-    const created = await this.secagg('fleet', 'init', this.name, '--json', '--coordinator', this.url, ...options);
+    const args = [this.name, '--coordinator', this.url, ...listInitOptions(this.ids, choice)];
+    const created = await (choice.isEarlier
+      ? initEarlierFleet(...args, '--dir', this.directory.path)
+      : this.secagg('fleet', 'init', ...args, '--json'));
     this.cluster = String(created.cluster);
     this.consent = createNodeConsent(choice);
     this.configure({ durationMs: HELD_ROUND_MS, ...(!choice.isScheduled && { trigger: { kind: 'manual' } }) });

@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
+import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { type Fleet, NODE_DEFAULTS } from './fleet';
 import { type Environment } from './services';
 
@@ -14,7 +15,8 @@ import { type Environment } from './services';
  */
 export async function setUpManually(fleet: Fleet, options: readonly string[], plan: object = {}): Promise<void> {
   fleet.operator = 'alice';
-  fleet.cluster = String((await fleet.secagg('fleet', 'init', fleet.name, '--cluster', 'eu', ...options)).cluster);
+  const created = await initEarlierFleet(fleet.name, '--dir', fleet.directory.path, '--cluster', 'eu', ...options);
+  fleet.cluster = String(created.cluster);
   for (const id of fleet.ids) {
     await fleet.secagg('fleet', 'issue', id, '--roles', 'router,committee');
     writeFileSync(fleet.at(`${id}.store.key`), Buffer.from(id.padEnd(32, '.')), { mode: 0o600 });

@@ -3,6 +3,7 @@ import { cpSync, existsSync, rmSync } from 'node:fs';
 import { type FleetView, verifyFleet } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
+import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { type Fleet } from './fleet';
 import { type Running } from './services';
@@ -11,6 +12,13 @@ import { type Running } from './services';
 export async function initFleet(fleet: Fleet, options: string): Promise<Record<string, unknown>> {
   fleet.url ||= `http://127.0.0.1:${await freePort()}`;
   return fleet.json(`fleet init ${fleet.name} --models m --tasks chat --coordinator ${fleet.url} ${options}`);
+}
+
+/** Like {@link initFleet}, for a fleet without owners, which release 0.18.0 creates by default. */
+export async function initFleetWithoutOwners(fleet: Fleet, options: string): Promise<Record<string, unknown>> {
+  fleet.url ||= `http://127.0.0.1:${await freePort()}`;
+  const args = `${fleet.name} --models m --tasks chat --coordinator ${fleet.url} ${options}`.split(' ');
+  return initEarlierFleet(...args, '--dir', fleet.directory.path);
 }
 
 /**

@@ -4,6 +4,8 @@ import { type Environment } from './services';
 export interface PolicyChoice {
   /** Replaces the recommended policy. Use it only if the test is about another policy, or needs an earlier release. */
   readonly policy?: string;
+  /** Lets release 0.18.0 create the fleet, for a `policy` without owners. */
+  readonly isEarlier?: true;
   /** Further options, such as the models. */
   readonly options?: string;
   /** Publishes exact sums, however few requests they cover. */
@@ -19,7 +21,7 @@ const PERIOD_S = 60;
 
 export function listInitOptions(ids: readonly string[], choice: PolicyChoice): string[] {
   const { policy, options, isExact, minRouters, hasPeriods = true } = choice;
-  const recommended = `--owners several --nodes ${ids.join()} ${hasPeriods ? `--every-s ${PERIOD_S}` : '--dev'}`;
+  const recommended = `--nodes ${ids.join()} ${hasPeriods ? `--every-s ${PERIOD_S}` : '--dev'}`;
   const parts = [
     policy ?? recommended,
     isExact && `--unsafe-no-noise${policy ? '' : ' --min-routers-per-pair 1'}`,

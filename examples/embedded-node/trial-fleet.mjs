@@ -17,7 +17,7 @@ export async function startTrialFleet(models) {
   };
   await secagg(
     `fleet init trial --cluster eu --coordinator http://127.0.0.1:8400 --models ${models.join(',')} ` +
-      '--committee 1 --threshold 1',
+      '--owners one --committee 1 --threshold 1',
   );
   // Port 0 selects a free port, so the commands below need the coordinator's actual URL.
   const configFile = join(cwd, 'fleet/parties/coordinator/coordinator.json');

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { CoordinatorClient } from '@secagg/client';
 import { startCoordinator } from 'secagg';
 
 const cli = createRequire(import.meta.url).resolve('secagg/dist/tools/cli/main.js');
@@ -18,7 +17,7 @@ export async function startTrialFleet(ids, length) {
     return JSON.parse(stdout);
   };
   // The noise hides any one sample, at epsilon 1 per round. The last participant is not on the committee.
-  const { cluster } = await secagg(
+  await secagg(
     `fleet init trial --cluster eu --coordinator http://127.0.0.1:8400 --vector-length ${length} --l2-bound 1 ` +
       `--min-participants ${ids.length - 1} --max-participants ${ids.length} --round-s 4 --unit example ` +
       `--candidates ${ids.slice(0, 3).join(',')} --committee 3 --threshold 2`,
@@ -31,21 +30,23 @@ export async function startTrialFleet(ids, length) {
     invitations.map((one) => secagg(`${one.join.replace('secagg ', '')} --unit example`)),
   );
   await operate('routers approve --all');
-  const client = new CoordinatorClient({ url: coordinator.url });
   return {
     configFiles: joined.map(({ config }) => config),
     /** Retries, because the committee may still be forming, and a round aborts if too many nodes are late. */
     async publishRound() {
       let problem;
       for (let attempt = 0; attempt < 20; attempt++) {
-        const started = await secagg(`round start ${coordinator.url}`).catch((error) => void (problem = error));
-        if (!started) await setTimeout(1000);
-        else if ((await client.roundStatus(cluster, started.round, { waitMs: 55_000 })).phase === 'published') return;
+        try {
+          return await secagg(`round start ${coordinator.url} --wait`);
+        } catch (error) {
+          problem = error;
+          await setTimeout(1000);
+        }
       }
       throw new Error('no round was published', { cause: problem });
     },
     async close() {
-      await Promise.all([client.close(), coordinator.close()]);
+      await coordinator.close();
       // Windows cannot delete a closed database until the SQLite driver's statements are garbage-collected.
       await rm(cwd, { recursive: true }).catch((error) => console.warn(`cannot remove ${cwd}: ${error.code}`));
     },

@@ -27,7 +27,20 @@ describe('fleet', () => {
   };
 
   it('produces verifiable documents through offline creation, changes and revocation', async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--committee', '1', '--threshold', '1', ...dir());
+    await json(
+      'fleet',
+      'init',
+      'acme',
+      '--cluster',
+      'eu',
+      '--models',
+      'm',
+      '--committee',
+      '1',
+      '--threshold',
+      '1',
+      ...dir(),
+    );
     await json('fleet', 'issue', 'router-0', '--roles', 'router,committee', ...dir());
     const own = await json('identity', 'create', join(folder, 'own.key'));
     await json('fleet', 'issue', 'router-1', '--roles', 'router', '--public-key', String(own.public_key), ...dir());
@@ -60,7 +73,20 @@ describe('fleet', () => {
   });
 
   it('reissues a certificate only after revocation, with a new serial number', async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--committee', '1', '--threshold', '1', ...dir());
+    await json(
+      'fleet',
+      'init',
+      'acme',
+      '--cluster',
+      'eu',
+      '--models',
+      'm',
+      '--committee',
+      '1',
+      '--threshold',
+      '1',
+      ...dir(),
+    );
     await json('fleet', 'issue', 'op', '--roles', 'operator', '--public-key', 'ab'.repeat(32), ...dir());
     expect((await secagg('fleet', 'issue', 'op', '--roles', 'operator', ...dir())).status).toBe(1);
     await json('fleet', 'roster', '--revoke', 'op', ...dir());
@@ -72,7 +98,7 @@ describe('fleet', () => {
   });
 
   needsPosix(it, 'file modes')('makes private keys readable only by their owner', async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir());
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir());
     await json('fleet', 'issue', 'router-0', '--roles', 'router', ...dir());
     for (const path of [at('authority.key'), at('parties', 'router-0', 'identity.key')]) {
       expectMode(path, 0o600);
@@ -152,7 +178,7 @@ describe('fleet', () => {
   });
 
   it('warns about assuming no colluders and rejects assuming only colluders', async () => {
-    const made = await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir());
+    const made = await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir());
     expect(made).not.toHaveProperty('warnings');
     expect((await json('fleet', 'policy', '--cluster', 'eu', '--assumed-colluders', '0', ...dir())).warnings).toEqual([
       expect.stringContaining('collude'),
@@ -167,7 +193,7 @@ describe('fleet', () => {
       return { least, colluders };
     };
     const committee = ['--committee', '7', '--threshold', '3'];
-    const made = await json('fleet', 'init', 'acme', '--cluster', 'eu', ...committee, ...dir());
+    const made = await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...committee, ...dir());
     await json('fleet', 'roster', ...dir());
     expect(terms()).toEqual({ least: 6, colluders: 3 });
     expect(made.colluders).toContain('2 corrupt committee members');
@@ -183,7 +209,20 @@ describe('fleet', () => {
   });
 
   it('does not publish a policy whose rounds every party would reject', async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--committee', '7', '--threshold', '3', ...dir());
+    await json(
+      'fleet',
+      'init',
+      'acme',
+      '--cluster',
+      'eu',
+      '--models',
+      'm',
+      '--committee',
+      '7',
+      '--threshold',
+      '3',
+      ...dir(),
+    );
     await json('fleet', 'roster', ...dir());
     const authority = new FleetDirectory(at()).authority();
     const terms = policyMessage.decode(new FleetDirectory(at()).document('policy')?.body as Uint8Array);
@@ -197,7 +236,7 @@ describe('fleet', () => {
   });
 
   it('sets, preserves and clears the quarantine length', async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir());
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir());
     await json('fleet', 'roster', ...dir());
     const terms = () => fleetOf().policy.clusters[0];
     expect(terms()).not.toHaveProperty('quarantine_rounds');
@@ -214,9 +253,9 @@ describe('fleet', () => {
   });
 
   it('does not overwrite an existing authority', async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir());
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir());
     const key = readFileSync(at('authority.key'));
-    expect((await secagg('fleet', 'init', 'acme', '--cluster', 'eu', ...dir())).status).toBe(1);
+    expect((await secagg('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir())).status).toBe(1);
     expect(readFileSync(at('authority.key'))).toEqual(key);
   });
 });

@@ -21,6 +21,7 @@ export {
   recommendRoutersPerPair,
   type RecommendedTerms,
   recommendTerms,
+  ASSUMED_ROUTERS,
 } from './core/fleet/recommended-terms';
 export { parseReadProof, type ReaderKeys, signRead } from './core/fleet/signed-read';
 export { MAX_FIRST_NUMBER, minCommitteeSize } from './core/epoch/verified-epoch';

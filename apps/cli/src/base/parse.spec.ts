@@ -35,7 +35,7 @@ describe('on the command line', () => {
   const dir = () => ['--dir', join(folder, 'fleet')];
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'secagg-typed-'));
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir());
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir());
   });
   afterEach(() => rmSync(folder, { recursive: true }));
   const clusters = () => Object.keys(new FleetDirectory(join(folder, 'fleet')).record().clusters);

@@ -1,9 +1,10 @@
 /** The `fleet policy` command. */
 import { command } from './command';
 import { clusterName } from '../fleet-directory/fleet-lookup';
-import { addWarnings } from '../base/output';
+import { addWarnings, UsageError } from '../base/output';
 import { collect, nameList, positiveCount } from '../base/parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
+import { readersOption } from '../authority/policy/signed-terms/readers';
 import { addPolicyOptions } from '../authority/policy/policy-options';
 import { applyPolicyOptions } from '../authority/policy-change/change-policy';
 import { maxScoresPerPairOption, quotasOption } from '../authority/policy/owners/options';
@@ -23,9 +24,11 @@ export const fleetPolicyCommand = () =>
       .option(...quotasOption)
       .option(...maxScoresPerPairOption)
       .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
+      .option('--models <names>', 'the models of a new cluster', collect(nameList))
+      .option(...readersOption)
       .option(
         '--tasks <names>',
-        "the tasks that --owners signs, or with periods, that nodes may detect (initially the cluster's tasks); a change discards the current period",
+        "the cluster's tasks, which nodes may also detect; a change discards the current period",
         collect(nameList),
       )
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
@@ -34,6 +37,9 @@ export const fleetPolicyCommand = () =>
   ).action(async (given) => {
     // The coordinator's advice identifies a cluster by its hash.
     const options = { ...given, cluster: given.cluster && clusterName(given.cluster, given.dir) };
+    const addsCluster = options.cluster !== undefined && !Object.hasOwn(given.dir.record().clusters, options.cluster);
+    if (options.models && !addsCluster)
+      throw new UsageError('--models requires a new --cluster; use secagg cluster add-model for an existing one');
     const warnings = await checkReleaseReadiness(options);
     const sign = () => addWarnings(applyPolicyOptions(options), warnings);
     return options.dryRun ? sign() : options.dir.withLock(sign);

@@ -21,7 +21,21 @@ const read = (...names: string[]): Signed => signedMessage.decode(new Uint8Array
 const iso = (ms: number) => new Date(ms).toISOString();
 
 async function fleet(): Promise<void> {
-  await json('fleet', 'init', 'acme', '--cluster', 'eu', '--committee', '1', '--threshold', '1', '--dir', folder);
+  await json(
+    'fleet',
+    'init',
+    'acme',
+    '--cluster',
+    'eu',
+    '--models',
+    'm',
+    '--committee',
+    '1',
+    '--threshold',
+    '1',
+    '--dir',
+    folder,
+  );
   await json('fleet', 'issue', 'router-0', '--roles', 'router,committee', '--dir', folder);
   await json('fleet', 'issue', 'old', '--roles', 'router', '--days', '3', '--dir', folder);
   await json('fleet', 'issue', 'gone', '--roles', 'router', '--dir', folder);
@@ -91,7 +105,7 @@ describe('secagg fleet show', () => {
   });
 
   it('handles a new fleet and reports a missing one', async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', folder);
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', folder);
     expect(await json('fleet', 'show', '--json', '--dir', folder)).toMatchObject({
       roster: null,
       certificates: [],
@@ -107,7 +121,7 @@ describe('secagg fleet show', () => {
 
 it("reports the committee's tolerance in a dry run without signing", async () => {
   const committee = ['--committee', '7', '--threshold', '3', '--dir', folder];
-  const init = ['fleet', 'init', 'acme', '--cluster', 'eu', ...committee];
+  const init = ['fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...committee];
   const tried = await json(...init, '--dry-run');
   expect(tried.committee).toMatch(/^A 3-of-7 committee: 2 members can collude/);
   expect(readdirSync(folder)).toEqual([]);

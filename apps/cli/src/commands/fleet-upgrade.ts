@@ -20,7 +20,7 @@ export const fleetUpgradeCommand = () =>
     .option(...readersOption)
     .option(
       '--verified-inputs <state>',
-      'with --owners, whether routers prove their contributions: on or off (initially on)',
+      'whether routers prove their contributions: on or off (initially on)',
       oneOf('on', 'off'),
     )
     .option('--dry-run', 'list the changes and the nodes that are too old, without signing anything')

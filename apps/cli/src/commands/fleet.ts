@@ -8,6 +8,7 @@ import { signNextRoster } from '../authority/signing/documents';
 import { command, group } from './command';
 import { signRequests } from '../authority/membership/approval-steps';
 import { warnAboutMembership } from '../authority/membership/membership';
+import { allowHttpOption, checkEncrypted } from '../fleet-directory/coordinator-url';
 import { coordinatorUrl } from '../fleet-directory/fleet-lookup';
 import { addWarnings, UsageError } from '../base/output';
 import { choiceList, collect, parseText, positiveCount, publicKey, serviceUrl, wordList } from '../base/parse';
@@ -104,8 +105,10 @@ export const fleetCommand = () =>
       FLEET_FORMS['fleet coordinator'],
     )
       .argument('<url>', 'URL of the coordinator', withRole('value', serviceUrl))
+      .option(...allowHttpOption)
       .addOption(fleetDir())
-      .action(async (url, { dir: directory }) => {
+      .action(async (url, { dir: directory, allowHttp }) => {
+        checkEncrypted(url, { allowHttp });
         await directory.withLock(() => directory.writeRecord({ ...directory.record(), coordinator: url }));
         return { coordinator: parseServiceUrl(url).shown };
       }),

@@ -17,7 +17,20 @@ import { runCli } from '../program';
 let folder: string;
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
-  await json('fleet', 'init', 'acme', '--cluster', 'eu', '--committee', '1', '--threshold', '1', ...dir());
+  await json(
+    'fleet',
+    'init',
+    'acme',
+    '--cluster',
+    'eu',
+    '--models',
+    'm',
+    '--committee',
+    '1',
+    '--threshold',
+    '1',
+    ...dir(),
+  );
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 

@@ -65,7 +65,7 @@ const EXAMPLES: Readonly<Record<string, string | readonly string[] | undefined>>
   fleet: FLEET_UP,
   'fleet up': FLEET_UP,
   'fleet init':
-    'secagg fleet init acme --owners several --coordinator https://secagg.example --models gpt-4o,gpt-4o-mini ' +
+    'secagg fleet init acme --coordinator https://secagg.example --models gpt-4o,gpt-4o-mini ' +
     '--nodes berlin,lagos,lima,osaka,oslo,perth,pune,quito,seoul',
   join: 'secagg join https://secagg.example @berlin.txt --start',
   round: ROUND_START,

@@ -93,13 +93,13 @@ const planOptions = () =>
     .option('--delta <d>', 'delta at which epsilon is measured', delta, DEFAULT_DELTA)
     .option(
       '--owners <one|several>',
-      'with --routers, use the measures, quorum, quotas and minimum per pair of `fleet init --owners`',
+      'how many organisations own the routers, which selects the terms of `fleet init` (default: several)',
       oneOf('one', 'several'),
     )
-    .option('--routers <n>', 'expected number of contributions per group (default: the minimum)', positiveCount)
+    .option('--routers <n>', 'expected number of contributions per group (default: 6)', positiveCount)
     .option(
       '--min-participants <n>',
-      'minimum number of routers in a group (default: assumed colluders plus 3)',
+      'minimum number of routers in a group (default: three quarters of the routers, and 5 of 6)',
       positiveCount,
     )
     .option(
@@ -123,36 +123,35 @@ const planOptions = () =>
       positiveCount,
       1,
     )
-    .option('--latency-bound <s>', 'clip latencies to this many seconds', positive, 60)
-    .option('--no-cost', 'omit the cost fields')
-    .option('--quality', 'include the quality fields')
+    .option('--latency-bound <s>', 'with --input signals, clip latencies to this many seconds', positive, 60)
+    .option('--no-cost', 'plan a fleet without a signed layout, and omit its cost fields')
+    .option('--quality', 'plan a fleet without a signed layout, and include its quality fields')
     .option(
       '--fleet-fields',
-      'use the fields and weights that `fleet init` configures (default: fields of equal weight, as in a manual setup)',
+      'plan a fleet without a signed layout, with the fields and weights that `fleet init` configures for it',
     )
     .option(
       '--input <kind>',
-      'use the layout of `fleet init --input`: requests or signals',
+      'what routers report: requests or signals (default: requests)',
       oneOf('requests', 'signals'),
     )
     .option(
       '--measures <names>',
-      'with --input, the measures to publish (default: success,latency,quality,cost, and speed with --owners or a minimum)',
+      'the measures to publish (default: success,latency,quality,cost, and speed with the input requests)',
       wordList,
     )
     .option(
       '--min-routers-per-pair <n>',
-      'with --input, decrypt a pair only if this many routers used it (default: 1)',
+      'decrypt a pair only if this many routers used it (default: as in `fleet init`)',
       parseRoutersPerPair,
     )
     .option(
       '--quotas <state>',
-      'with --owners or --input, whether the fleet has quotas, with which epsilon holds at any traffic: on or off ' +
-        '(default: on with --owners several, if its pairs allow quotas)',
+      'whether the fleet has quotas, with which epsilon holds at any traffic: on or off (default: on)',
       oneOf('on', 'off'),
     )
     .option(
       '--scores <n>',
-      'scored requests per model–task pair in a round (default: all requests); --owners several limits them per router',
+      'scored requests per model–task pair in a round (default: all requests); several owners have a limit per router',
       positiveCount,
     );

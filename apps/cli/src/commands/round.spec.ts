@@ -16,7 +16,9 @@ describe('round start', () => {
   it("signs the --force flag and reports the coordinator's rejection", async () => {
     const folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
     const inFolder = ['--dir', join(folder, 'fleet')];
-    const { cluster } = (await json('fleet', 'init', 'acme', '--cluster', 'eu', ...inFolder)) as { cluster: string };
+    const { cluster } = (await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...inFolder)) as {
+      cluster: string;
+    };
     await json('fleet', 'issue', 'alice', '--roles', 'operator', ...inFolder);
     const asked: unknown[] = [];
     const server = createServer((request, response) => {
@@ -59,7 +61,7 @@ describe('round start', () => {
 it('puts the login request in the URL fragment and omits passwords', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
   const dir = ['--dir', join(folder, 'fleet')];
-  await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir);
+  await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir);
   await json('fleet', 'issue', 'alice', '--roles', 'operator', ...dir);
   const operator = join(folder, 'fleet/parties/alice');
   const url = 'https://gate:secret@x.example/fleet/';
@@ -118,7 +120,7 @@ describe('with --wait-s and a round that has not started', () => {
   let url: string;
   beforeAll(async () => {
     url = await listen(server);
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', directory);
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', directory);
   });
   afterAll(() => {
     server.close();

@@ -16,7 +16,7 @@ const at = (...names: string[]) => join(folder, 'fleet', ...names);
 const fleet = (...args: string[]) => json('fleet', ...args, '--dir', at());
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'secagg-folder-'));
-  await fleet('init', 'demo', '--cluster', 'eu');
+  await fleet('init', 'demo', '--cluster', 'eu', '--models', 'm');
   await fleet('issue', 'router-0', '--roles', 'router');
   await fleet('issue', 'router-1', '--roles', 'router');
   await fleet('roster');
@@ -70,7 +70,7 @@ it('generates a new key for a party that rejoins after revocation', async () => 
 it('recovers from an init that was interrupted after writing the key', async () => {
   mkdirSync(join(folder, 'second'));
   writeFileSync(join(folder, 'second/authority.key'), new Uint8Array(32).fill(1), { mode: 0o600 });
-  await json('fleet', 'init', 'demo', '--cluster', 'eu', '--dir', join(folder, 'second'));
+  await json('fleet', 'init', 'demo', '--cluster', 'eu', '--models', 'm', '--dir', join(folder, 'second'));
   await json('fleet', 'roster', '--dir', join(folder, 'second'));
 });
 

@@ -3,7 +3,8 @@
  * - authority.key: the authority's private key, with mode 0600
  * - authority.pub: its public key in hexadecimal, for configuring new parties. Former keys are authority-1.pub and so
  *   on.
- * - fleet.json: the fleet's name, next serial number, revoked serial numbers, and cluster ids with their salts
+ * - fleet.json: the fleet's name, next serial number, revoked serial numbers, and cluster ids with their salts, with
+ *   mode 0600
  * - fleet-extra.json: the fields of that record that earlier releases reject, unless the fleet has `init_options`
  * - invitations.txt: the preapproved invitations, with mode 0600. With several owners, invitations/<id>.txt instead.
  * - policy.cbor, roster.cbor: the latest signed documents
@@ -116,7 +117,7 @@ export class FleetDirectory {
         rmSync(this.at(name), { recursive: true, force: true });
     rmSync(this.at(OWN_FILE), { force: true });
     rmSync(this.at('fleet.json'), { force: true });
-    ignoreSecretsInGit(this.path);
+    ignoreSecretsInGit(this.path, ['fleet.json']);
     replaceSecret(this.at('authority.key'), authority.secretKey);
     this.writeAuthorityKey(authority.publicKey);
     this.writeRecord({
@@ -225,8 +226,8 @@ export class FleetDirectory {
     writeOwn(this.path, { issued: applyChange(this.ownRecord(), before, record) });
     const { invitations, policy_validity, ...compatible } = record;
     const extra = jsonText(record.init_options ? {} : { invitations, policy_validity });
-    if (Buffer.compare(extra, jsonText(this.readExtra())) !== 0) replaceFile(this.at(EXTRA_FILE), extra);
-    replaceFile(this.at('fleet.json'), jsonText(record.init_options ? record : compatible));
+    if (Buffer.compare(extra, jsonText(this.readExtra())) !== 0) replaceSecret(this.at(EXTRA_FILE), extra);
+    replaceSecret(this.at('fleet.json'), jsonText(record.init_options ? record : compatible));
   }
 
   /** Returns undefined if the document has not been signed yet. */

@@ -1,15 +1,15 @@
 /** Derives the options, nodes and ports of a local fleet. */
-import { partyId } from '@secagg/schema';
+import { ASSUMED_ROUTERS } from '@secagg/protocol/internal';
 import { chooseOwnLimits, type SignedPairs } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { type InitOptions } from '../authority/init/init-options';
+import { numberRouters } from '../authority/init/node-defaults';
 import { type NodeDeclarations } from '../joining/signal-declarations';
 import { NEW_NODE_SETTINGS, ROWS_PER_LOCAL_NODE } from '../node/node-directory';
 import { UsageError } from '../base/output';
 import { type NodeChanges } from '../base/configuration-types';
 
-const DEFAULT_NODES = Array.from({ length: 6 }, (_, index) => partyId.parse(`router-${index}`));
 const MAX_PORT = 65_535;
 /** The capacity of the store also delays the send time, by two seconds at this size. */
 const LOCAL_NODE_LIMITS = { maxRequestsPerRound: ROWS_PER_LOCAL_NODE, maxObservations: 40_000 };
@@ -42,7 +42,7 @@ export const formatLocalUrl = ({ port }: LocalParty): string => `http://127.0.0.
 
 export function addLocalDefaults(options: InitOptions): InitOptions {
   if (options.periods) throw new UsageError('--local and --periods are mutually exclusive');
-  return { owners: 'one', nodes: DEFAULT_NODES, ...options, dev: true, local: true };
+  return { nodes: numberRouters(ASSUMED_ROUTERS), ...options, dev: true, local: true };
 }
 
 export const isLocalFleet = (directory: FleetDirectory): boolean =>

@@ -12,7 +12,13 @@ import {
   unitsToRho,
 } from '@secagg/dp-noise';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import { HONEST_BY_DEFAULT, type Owners, planPairMinimum, recommendTerms } from '@secagg/protocol/internal';
+import {
+  ASSUMED_ROUTERS,
+  HONEST_BY_DEFAULT,
+  type Owners,
+  planPairMinimum,
+  recommendTerms,
+} from '@secagg/protocol/internal';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
 import {
   getDenominator,
@@ -28,10 +34,12 @@ import {
   MAX_REQUESTS_PER_PAIR,
   MAX_STORED_REQUESTS,
   MIN_QUOTA,
-  REQUESTS_PER_PAIR,
+  chooseRequestsPerPair,
+  findHighestLimit,
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';
+import { DEFAULT_OWNERS } from '../authority/policy/owners/recommended-options';
 import { UsageError, pluralise } from '../base/output';
 import { summariseLimit, type WindowCost } from './limit-cost';
 
@@ -67,11 +75,13 @@ interface PlanOptions {
   readonly maxScores?: number | undefined;
 }
 
-/** Fills in the omitted options as `fleet init --owners` does. */
+/** Fills in the omitted options as `fleet init` does, unless an option selects fields or groups that it excludes. */
 function applyOwners(options: PlanOptions): PlanOptions {
-  const { owners, routers: nodes, input = 'requests', threshold, minParticipants } = options;
+  const { input = 'requests', threshold, minParticipants, fleetFields, cost, quality, groups } = options;
+  const excludesPairs = fleetFields || !cost || quality || groups > 1;
+  const { owners = excludesPairs ? undefined : DEFAULT_OWNERS } = options;
   if (!owners) return options;
-  if (nodes === undefined) throw new UsageError('--owners requires --routers, the number of routers in the fleet');
+  const { routers: nodes = Math.max(ASSUMED_ROUTERS, minParticipants ?? 0) } = options;
   const terms = recommendTerms({
     ...{ owners, nodes, input, threshold, minParticipants },
     otherColluders: options.assumedColluders,
@@ -79,6 +89,8 @@ function applyOwners(options: PlanOptions): PlanOptions {
   });
   return {
     ...options,
+    owners,
+    routers: nodes,
     input,
     measures: options.measures ?? terms.measures,
     threshold: terms.committee.threshold,
@@ -86,7 +98,7 @@ function applyOwners(options: PlanOptions): PlanOptions {
     minParticipants: terms.minParticipants,
     minRoutersPerPair: options.minRoutersPerPair ?? terms.routersPerPair,
     maxScores: terms.pairs.maxScores,
-    quotas: options.quotas ?? (terms.pairs.quotas && fitsQuotas(options.keys, terms.pairs.maxRequests) ? 'on' : 'off'),
+    quotas: options.quotas ?? 'on',
   };
 }
 
@@ -108,13 +120,15 @@ function createLayout({
 }
 
 /** Warns if `fleet init` would reject quotas with the default limit per pair. */
-function checkQuotas({ quotas, keys, input, owners = 'several' }: PlanOptions): string[] {
+function checkQuotas({ quotas, keys, input, owners = DEFAULT_OWNERS }: PlanOptions): string[] {
   if (quotas !== 'on') return [];
   if (!input) throw new UsageError('--quotas on requires --owners or --input');
   if (!fitsQuotas(keys, 1))
-    throw new UsageError(`quotas allow at most ${MAX_STORED_REQUESTS / MIN_QUOTA} pairs, but --keys is ${keys}`);
-  if (fitsQuotas(keys, REQUESTS_PER_PAIR[owners])) return [];
-  const limit = Math.floor(MAX_STORED_REQUESTS / keys);
+    throw new UsageError(
+      `quotas allow at most ${MAX_STORED_REQUESTS / MIN_QUOTA} pairs, but --keys is ${keys}; to plan without them, pass --quotas off`,
+    );
+  if (fitsQuotas(keys, chooseRequestsPerPair(owners, keys, true))) return [];
+  const limit = findHighestLimit(keys);
   return [`a fleet with ${keys} pairs can have quotas only with a --requests-per-pair of at most ${limit}`];
 }
 
@@ -142,7 +156,7 @@ function planTraffic(
     budget_rho_units: units,
   };
   const { minimum, neededRequests, problem } = planPairMinimum(cluster, minRoutersPerPair, { routers });
-  if (problem) throw new UsageError(problem);
+  if (problem) throw new UsageError(`${problem}; to plan without a minimum, pass --min-routers-per-pair 1`);
   return { closed_below_requests: neededRequests, counted_requests_per_router: minimum.requests };
 }
 

@@ -50,7 +50,7 @@ needsPosix(describe, 'Unix sockets')('with a node on a Unix socket', () => {
   it('publishes with a token only to a single URL', async () => {
     const [node, token] = [`unix:${join(folder, 'node.sock')}`, join(folder, 'token')];
     const fleet = ['--dir', join(folder, 'fleet')];
-    await secagg('fleet', 'init', 'acme', '--cluster', 'eu', ...fleet);
+    await secagg('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...fleet);
     await secagg('fleet', 'roster', ...fleet);
     expect(await secagg('fleet', 'publish', node, '--token-file', token, ...fleet)).toMatchObject({ status: 0 });
     expect(seen).toEqual(['/v1/fleet', '/v1/freshness'].map((path) => `${path} Bearer correct-horse-battery`));

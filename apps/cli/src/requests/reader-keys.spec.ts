@@ -15,7 +15,7 @@ describe('after a hand-over', () => {
   const readState = () => emptyCoordinator(verifyFleet(directory.publicKey(), directory.documents()));
 
   it("lets the operator read, whichever authority's key the coordinator knows", async () => {
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', directory.path);
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', directory.path);
     await json('fleet', 'issue', 'alice', '--roles', 'operator', '--dir', directory.path);
     await json('fleet', 'roster', '--dir', directory.path);
     const before = readState();

@@ -11,7 +11,7 @@ import { listFleetProblems, listNodeProblems } from './problems';
 import { formatProblems } from './report';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-problems-'));
-beforeAll(() => json('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', directory));
+beforeAll(() => json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', directory));
 beforeEach(() => void jest.replaceProperty(process, 'env', { SECAGG_FLEET_DIR: directory }));
 afterEach(() => jest.restoreAllMocks());
 afterAll(() => rmSync(directory, { recursive: true }));

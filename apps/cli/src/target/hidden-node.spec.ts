@@ -137,7 +137,7 @@ describe("if SECAGG_FLEET_DIR selects a node's directory", () => {
     process.env.SECAGG_FLEET_DIR = 'berlin';
   });
 
-  it.each(['fleet init new --cluster eu', 'fleet roster', 'fleet show'])(
+  it.each(['fleet init new --cluster eu --models m', 'fleet roster', 'fleet show'])(
     'rejects %s, and changes no file',
     async (line) => {
       const before = readFiles();

@@ -63,7 +63,7 @@ it.each([
   ['settings', /^SECAGG_FLEET_DIR/m],
   ['privacy rho-to-epsilon --rho 0.5 --delta 1e-6', /^rho +0.5$/m],
   ['privacy plan --epsilon 1', /^standard errors +requests +\d/m],
-  ['fleet init acme --cluster eu --salt 0123456789abcdef --dry-run', /^This is a dry run/],
+  ['fleet init acme --cluster eu --models m --salt 0123456789abcdef --dry-run', /^This is a dry run/],
 ])('summarises %s only on a terminal without --json', async (line, summary) => {
   const args = line.split(' ');
   expect((await onTerminal(...args)).out).toMatch(summary);
@@ -88,7 +88,7 @@ it('prints only the error of a failed calculation', async () => {
 
 it('quotes the fleet directory in the next step', async () => {
   const path = join(directory, 'my fleet');
-  const { out } = await onTerminal('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', path);
+  const { out } = await onTerminal('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', path);
   expect(out).toContain(`\n  ${formatWithVariable('SECAGG_FLEET_DIR', path, '')}`);
 });
 

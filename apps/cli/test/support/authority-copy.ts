@@ -41,7 +41,7 @@ export class AuthorityCopy {
 
   static async create(root: string): Promise<AuthorityCopy> {
     const path = join(root, 'fleet');
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', path);
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', path);
     await json('fleet', 'issue', 'operator', '--roles', 'operator', '--dir', path);
     await json('fleet', 'roster', '--dir', path);
     return new AuthorityCopy(path);

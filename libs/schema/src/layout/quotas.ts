@@ -21,6 +21,9 @@ export const chooseQuota = (pairs: number, requestsPerPair: number): number =>
 export const fitsQuotas = (pairs: number, requestsPerPair: number): boolean =>
   pairs * chooseQuota(pairs, requestsPerPair) <= MAX_STORED_REQUESTS;
 
+/** Returns the highest limit per pair at which this number of pairs fits, unless it is below `MIN_QUOTA`. */
+export const findHighestLimit = (pairs: number): number => Math.floor(MAX_STORED_REQUESTS / pairs);
+
 /** Returns a pair's places. A fifth of them is spare, because a withdrawn row leaves its place vacant. */
 export const countPlaces = (quota: number): number => Math.ceil(1.25 * quota);
 

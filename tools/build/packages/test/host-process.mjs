@@ -41,7 +41,7 @@ export async function runRound(
     JSON.parse((await promisify(execFile)(process.execPath, [cli, ...line.split(' '), '--json'], { cwd })).stdout);
   await secagg(
     `fleet init host --cluster eu --coordinator ${coordinatorUrl} --models a --committee 1 --threshold 1 ` +
-      '--min-participants 1 --assumed-colluders 0',
+      '--owners one --dev --min-participants 1 --assumed-colluders 0',
   );
   const configFile = join(cwd, 'fleet/parties/coordinator/coordinator.json');
   const [plan] = JSON.parse(readFileSync(configFile, 'utf8')).clusters;

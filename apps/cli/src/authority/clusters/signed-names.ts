@@ -22,7 +22,7 @@ import {
   type Load,
 } from '../policy/owners/capacity';
 import { hasPairs, type PairCluster } from '../policy/owners/pair-cluster';
-import { explainOversizedQuotas, hasQuotas } from '../policy/owners/quotas';
+import { chooseRequestLimit, explainOversizedQuotas, hasQuotas } from '../policy/owners/quotas';
 
 export type CatalogueNames = Readonly<Record<'models' | 'tasks', readonly string[]>>;
 
@@ -72,11 +72,17 @@ export async function publishNames(
 
     const { after, capacity } = signNames(directory, before, field, names, keys);
     signedNames = after.layout.pairs[field];
-    return addWarnings(
-      { cluster: clusterName(hash, directory), [field]: signedNames, disk: describeDisk(capacity) },
-      warnAboutDetectedTasks(before, after),
-    );
+    return addWarnings({ cluster: clusterName(hash, directory), [field]: signedNames, disk: describeDisk(capacity) }, [
+      ...warnAboutDetectedTasks(before, after),
+      ...warnAboutLowerLimit(before, after),
+    ]);
   });
+}
+
+function warnAboutLowerLimit(before: PairCluster, after: PairCluster): string[] {
+  const [earlier, limit] = [before, after].map(({ layout }) => layout.pairs.max_requests);
+  if (limit === earlier) return [];
+  return [`a router now counts up to ${limit} requests per pair instead of ${earlier}, so that the quotas still fit`];
 }
 
 /** Returns true if applying the edit to the cluster's signed names gives `names`. */
@@ -90,15 +96,21 @@ function isResultOfEdit(names: readonly string[], edit: Edit, cluster: ClusterPo
   }
 }
 
-/**
- * `applySignedTerms` has the same check, but its remedy is an option that the commands for names lack.
- * @param cluster the signed terms, with the new names
- */
-function checkQuotasFit(directory: FleetDirectory, cluster: PairCluster, load: Load): void {
-  if (!hasQuotas(cluster)) return;
-  const { models, tasks, max_requests: limit } = cluster.layout.pairs;
+/** `applySignedTerms` has the same check, but its remedy is an option that the commands for names lack. */
+function checkQuotasFit(
+  directory: FleetDirectory,
+  before: PairCluster,
+  names: Partial<CatalogueNames>,
+  load: Load,
+): void {
+  if (!hasQuotas(before)) return;
+  const { models, tasks } = { ...before.layout.pairs, ...names };
+  const count = countListedPairs(models, tasks);
+  const limit = chooseRequestLimit(before.layout.pairs, { count, quotas: true }) as number;
+  const pairs = { ...before.layout.pairs, models: [...models], tasks: [...tasks] };
+  const cluster = { ...before, layout: { ...before.layout, pairs } };
   const option = `first run secagg fleet policy --cluster ${shellQuote(clusterName(cluster.cluster, directory))} --requests-per-pair`;
-  const problem = explainOversizedQuotas(countListedPairs(models, tasks), limit, option);
+  const problem = explainOversizedQuotas(count, limit, option);
   if (!problem) return;
   // With the default limit, proofs support exactly as many pairs as quotas do, so a lower limit alone would not help.
   const otherProblem = findCapacityProblem(directory.policy(), cluster, load);
@@ -117,8 +129,7 @@ function signNames(
     throw new CommandError(`cannot remove the task ${GENERAL_TASK}, because requests without a task count under it`);
   if (names.length === 0) throw new CommandError('cannot remove the last model; add another one first');
   const load = { routers: countClusterRouters(directory, before), plannedKeys };
-  const pairs = { ...before.layout.pairs, [field]: names };
-  checkQuotasFit(directory, { ...before, layout: { ...before.layout, pairs } }, load);
+  checkQuotasFit(directory, before, { [field]: names }, load);
 
   const terms = applySignedTerms(directory.policy(), before.cluster, { [field]: names });
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster) as PairCluster;

@@ -4,13 +4,12 @@ import { join } from 'node:path';
 import { DAY_MS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../signing/documents';
 import { jsonText, writeSecret } from '../../base/files';
+import { isLoopbackUrl } from '../../fleet-directory/coordinator-url';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { chooseRetentionDays } from '../policy/owners/capacity';
 import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
 import { type FleetDraft } from './fleet-draft';
 import { type CoordinatorConfiguration } from '../../base/configuration-types';
-
-export const LOOPBACK_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '[::1]'];
 
 const DAYS = 365;
 const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
@@ -59,7 +58,7 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
 /** Listens on loopback behind a TLS proxy, and on all addresses if other machines connect directly. */
 function chooseListenAddress(url: string): Pick<CoordinatorConfiguration, 'host' | 'port'> {
   const { protocol, hostname, port } = new URL(url);
-  const isDirect = protocol === 'http:' && !LOOPBACK_HOSTS.includes(hostname);
-  const loopback = protocol === 'http:' && hostname === '[::1]' ? '::1' : '127.0.0.1';
-  return { host: isDirect ? '::' : loopback, port: protocol === 'http:' ? Number(port || 80) : 8400 };
+  if (protocol !== 'http:') return { host: '127.0.0.1', port: 8400 };
+  const loopback = hostname === 'localhost' ? '127.0.0.1' : hostname.replace(/^\[|\]$/g, '');
+  return { host: isLoopbackUrl(url) ? loopback : '::', port: Number(port || 80) };
 }

@@ -1,7 +1,8 @@
 /** Derives a new fleet from its definition, in memory. */
 import { systemRandom } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol';
-import { DEFAULT_ROUND_PLAN, type PartyId } from '@secagg/schema';
+import { ASSUMED_ROUTERS } from '@secagg/protocol/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import { findConflict, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
 import { checkDecay } from '../policy/decay-option';
@@ -19,9 +20,8 @@ import {
   type VectorSettings,
 } from '../policy/vector-options';
 import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
-import { chooseNodeDefaults } from './node-defaults';
-import { warnAboutLowScoreLimit, warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
-import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas, chooseScoreLimit } from './owner-defaults';
+import { chooseNodeDefaults, numberRouters } from './node-defaults';
+import { chooseOwnerDefaults } from './owner-defaults';
 import { type ClusterConfiguration } from '../../base/configuration-types';
 
 /** A cluster aggregates either the reward signals of model–task pairs, or vectors. */
@@ -41,8 +41,6 @@ export interface FleetDraft {
   readonly cost: RoundCost;
   /** The coordinator's estimated load. Undefined unless the policy signs its model–task pairs. */
   readonly capacity: Capacity | undefined;
-  /** Explains why the fleet lacks the recommended quotas or minimum of routers per pair, or a usable limit on scores. */
-  readonly omittedDefaults: readonly string[];
 }
 
 /**
@@ -51,47 +49,59 @@ export interface FleetDraft {
  * @throws UsageError if the options are incomplete, or contradict each other
  */
 export function draftFleet(name: string, given: FleetDefinition, isMaintained: boolean): FleetDraft {
-  checkGivenOptions(given, isMaintained);
   const options = addDefaults(given, isMaintained);
+  checkOptions(options, isMaintained);
   checkDecay(options);
   const content = chooseFirstContent(options, chooseFirstWatch(options));
 
   const authority = createAuthority(name, systemRandom);
-  const { quotas, warnings: quotaWarnings } = chooseQuotas(given, 'models' in content ? content.models : []);
-  const policyOptions = {
-    ...buildPolicyOptions(options, content, isMaintained),
-    quotas,
-    defaultMaxScores: chooseScoreLimit(given),
-  };
-  const { policy, minimumWarnings } = prepareFirstPolicy(authority, policyOptions, given);
+  const policy = preparePolicy(
+    authority,
+    describeNewFleet(options),
+    undefined,
+    buildPolicyOptions(options, content, isMaintained),
+  );
   const [cluster] = policy.terms.clusters;
   if ('models' in content) checkPlanFits(cluster, content);
   checkMaxParticipants(options, cluster.min_participants_per_group);
 
   const localRounds = options.local && planLocalRounds(options, cluster.min_participants_per_group);
   const cost = chooseRoundCost(options);
-  const capacity = 'models' in content ? estimateFirstCapacity(policy.terms, content, options.nodes) : undefined;
-  const scoreWarnings = [
-    ...warnAboutOmittedScoreLimit(undefined, cluster, given.maxScoresPerPair),
-    ...warnAboutLowScoreLimit(cluster, policy.expected.routers.length),
-  ];
-  const omittedDefaults = [...quotaWarnings, ...minimumWarnings, ...scoreWarnings];
-  return { options, authority, policy, content, localRounds, cost, capacity, omittedDefaults };
+  const capacity =
+    'models' in content ? estimateFirstCapacity(policy.terms, content, policy.expected.routers) : undefined;
+  return { options, authority, policy, content, localRounds, cost, capacity };
 }
 
-function checkGivenOptions(given: FleetDefinition, isMaintained: boolean): void {
-  if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
-  if (given.dev && given.periods) throw new UsageError('--dev and --periods are mutually exclusive');
-  const hasContent = (given.models ?? given.watch ?? given.vectorLength) !== undefined;
-  if (isMaintained && !hasContent) throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
+function checkOptions(
+  { dev, periods, owners, models, watch, vectorLength }: FleetDefinition,
+  isMaintained: boolean,
+): void {
+  const hasDefaultPeriods = isMaintained || owners !== undefined;
+  if (dev && !hasDefaultPeriods) throw new UsageError('--dev requires --nodes');
+  if (dev && periods) throw new UsageError('--dev and --periods are mutually exclusive');
+  if (hasDefaultPeriods && (models ?? watch ?? vectorLength) === undefined)
+    throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
 }
 
-/** Adds the defaults of a maintained fleet, then those of `--owners`, and then those of `--nodes`. */
+/** Adds the defaults of every fleet, then those of a maintained fleet, of its owners, and of its size. */
 function addDefaults(given: FleetDefinition, isMaintained: boolean): FleetDefinition {
-  const options = { ...(isMaintained && LOCAL_DEFAULTS), ...given, ...chooseOwnerDefaults(given) };
-  if (!options.nodes) return options;
-  return { ...options, ...chooseNodeDefaults(options.nodes, options) };
+  const options: FleetDefinition = {
+    cluster: LOCAL_DEFAULTS.cluster,
+    readers: 'members',
+    ...(isMaintained && LOCAL_DEFAULTS),
+    ...given,
+    ...chooseOwnerDefaults(given),
+  };
+  return options.nodes || options.owners ? { ...options, ...chooseNodeDefaults(options) } : options;
 }
+
+const describeNewFleet = ({ nodes, decay }: FleetDefinition): KnownFleet => ({
+  clusters: {},
+  routers: nodes ?? [],
+  expectedRouters: nodes ?? numberRouters(ASSUMED_ROUTERS),
+  // The policy depends only on whether the cost of a round varies, so the allocation can be empty.
+  privacy: decay ? { allocation: {} } : undefined,
+});
 
 /** Completes the options with the privacy unit, the models and the interval that the policy must allow. */
 function buildPolicyOptions(options: FleetDefinition, content: Content, isMaintained: boolean): NextPolicyOptions {
@@ -99,7 +109,7 @@ function buildPolicyOptions(options: FleetDefinition, content: Content, isMainta
   const defaultIntervalMs = options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs;
   const intervalMs = content.trigger?.everyMs ?? defaultIntervalMs;
   return {
-    ...(isMaintained && chooseSignedDefaults({ ...options, unit })),
+    ...((isMaintained || options.owners) && chooseSignedDefaults({ ...options, unit })),
     ...options,
     ...('models' in content && { models: content.models }),
     unit,
@@ -108,37 +118,14 @@ function buildPolicyOptions(options: FleetDefinition, content: Content, isMainta
 }
 
 /**
- * By default, a maintained fleet signs a layout and periods. It signs neither if another option conflicts with one of
- * them, and `--dev` omits only the periods.
+ * A fleet that has owners or is maintained signs a layout and periods by default. It signs neither if another option
+ * conflicts with one of them, and `--dev` omits only the periods.
  */
 function chooseSignedDefaults(options: FleetDefinition): SignedTermOptions {
   const { unit = 'request', verifiedInputs, maxGroups = 1, dev } = options;
   const modes = { otherUnit: unit !== 'request', verified: typeof verifiedInputs === 'object', groups: maxGroups > 1 };
   if (findConflict({ ...modes, layout: true, periods: true }, 'layout', 'periods')) return {};
   return dev ? { input: 'requests' } : { input: 'requests', periods: true };
-}
-
-/**
- * The default minimum of routers per pair depends on the policy's other terms. This function therefore prepares the
- * policy without the minimum first, and prepares it again if a minimum applies.
- * @param given the operator's own options, from which the recommended minimum is derived
- */
-function prepareFirstPolicy(
-  authority: Authority,
-  options: NextPolicyOptions,
-  given: FleetDefinition,
-): { readonly policy: NextPolicy; readonly minimumWarnings: readonly string[] } {
-  const fleet: KnownFleet = {
-    clusters: {},
-    routers: given.nodes ?? [],
-    // The policy depends only on whether the cost of a round varies, so the allocation can be empty.
-    privacy: given.decay ? { allocation: {} } : undefined,
-  };
-  const withoutMinimum = preparePolicy(authority, fleet, undefined, options);
-  const { routers: minRoutersPerPair, warnings: minimumWarnings } = chooseDefaultMinimum(given, withoutMinimum);
-  if (!minRoutersPerPair) return { policy: withoutMinimum, minimumWarnings };
-  const withMinimum = preparePolicy(authority, fleet, undefined, { ...options, minRoutersPerPair });
-  return { policy: withMinimum, minimumWarnings };
 }
 
 /** A local fleet's round closes as soon as every node has contributed. Without `--every-s`, it starts on request. */
@@ -157,9 +144,9 @@ function chooseRoundCost({ rounds, epsilon = 1, budgetEpsilon = 8, decay }: Flee
 function estimateFirstCapacity(
   terms: PolicyTerms,
   { watch, trigger }: SignalSettings,
-  nodes: readonly PartyId[] = [],
+  routers: readonly string[],
 ): Capacity | undefined {
   const [cluster] = terms.clusters;
-  const load = { routers: nodes.length, plannedKeys: listWatchKeys(watch), intervalMs: trigger?.everyMs };
+  const load = { routers: routers.length, plannedKeys: listWatchKeys(watch), intervalMs: trigger?.everyMs };
   return hasPairs(cluster) ? estimateCapacity(terms, cluster, load) : undefined;
 }

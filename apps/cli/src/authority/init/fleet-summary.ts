@@ -32,7 +32,7 @@ export interface FleetSummary extends PolicySummary, Omit<DetectionSummary, 'rou
 
 /** @throws UsageError if `--routers` does not apply to the fleet, or is out of range */
 export function summariseFleet(draft: FleetDraft): FleetSummary {
-  const { options, policy, content, omittedDefaults } = draft;
+  const { options, policy, content } = draft;
   const description = describeFleet(draft);
   const summary =
     'vector' in content
@@ -44,7 +44,7 @@ export function summariseFleet(draft: FleetDraft): FleetSummary {
     ...warnAboutNames('model', [...new Set([...models, ...watch])], tasks),
     ...warnAboutNames('task', tasks),
   ];
-  return addWarnings(summary, [...nameWarnings, ...omittedDefaults, ...sizeWarnings]);
+  return addWarnings(summary, [...nameWarnings, ...sizeWarnings]);
 }
 
 function describeFleet(draft: FleetDraft): FleetSummary {

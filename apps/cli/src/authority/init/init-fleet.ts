@@ -8,6 +8,7 @@
  */
 import { partyId } from '@secagg/schema';
 import { makeDirectory, readSecret } from '../../base/files';
+import { checkEncrypted } from '../../fleet-directory/coordinator-url';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { issueInvitations, locateInvitations } from '../membership/invitations';
 import { type SavedPolicy, savePolicy } from '../policy/next-policy';
@@ -38,7 +39,8 @@ export interface InitialisedFleet
  * @throws UsageError if the options are incomplete, or contradict each other
  */
 export async function initFleet(name: string, given: InitOptions, isMaintained: boolean): Promise<InitialisedFleet> {
-  const { dir: directory, dryRun, json: _json, ...definition } = given;
+  const { dir: directory, dryRun, json: _json, allowHttp, ...definition } = given;
+  if (definition.coordinator !== undefined) checkEncrypted(definition.coordinator, { allowHttp });
   const draft = draftFleet(name, definition, isMaintained);
   const summary = summariseFleet(draft);
   if (dryRun) return summary;

@@ -2,8 +2,8 @@
 import { type Command, Help, type Option } from 'commander';
 
 const GROUPS: Readonly<Record<string, string>> = {
-  'Recommended:': 'owners coordinator nodes models',
-  'Setup:': 'tasks every-s readers dir dry-run dev',
+  'Recommended:': 'coordinator nodes models',
+  'Setup:': 'owners tasks every-s readers allow-http dir dry-run dev',
   'Detecting regressions:': 'watch judge routers sampled',
   'Privacy:':
     'epsilon delta rounds decay budget-epsilon budget-days budget-protects unit min-participants ' +

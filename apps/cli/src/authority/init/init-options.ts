@@ -1,6 +1,5 @@
 /** The options that `fleet init` and `fleet up` share. */
 import { type OptionsOf } from '@secagg/host';
-import { DEFAULT_TASKS } from '@secagg/schema';
 import { type Command } from '../../base/output';
 import { parseNodeNames } from './node-defaults';
 import { maxScoresPerPairOption, ownersOption, quotasOption } from '../policy/owners/options';
@@ -12,6 +11,7 @@ import { addPolicyOptions } from '../policy/policy-options';
 import { addVectorOptions } from '../policy/vector-options';
 import { readersOption } from '../policy/signed-terms/readers';
 import { fleetDir } from '../../fleet-directory/fleet-options';
+import { allowHttpOption } from '../../fleet-directory/coordinator-url';
 import { withRole } from '../../base/parameter-roles';
 
 export const addInitOptions = <Result>(base: Command<Result>) =>
@@ -25,7 +25,7 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
         .option(...readersOption)
         .option(
           '--nodes <names>',
-          'nodes to preapprove and invite; also sizes the committee and the minimum of a round',
+          'nodes to preapprove and invite; also sizes the committee and the minimum of a round (default: the terms for six routers)',
           parseNodeNames,
         )
         .option(
@@ -37,11 +37,8 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
           'also create an operator and a configured coordinator for this URL, so that you can invite routers',
           withRole('value', serviceUrl),
         )
-        .option(
-          '--models <names>',
-          'models to aggregate signals for (default: the watched ones); requires --coordinator',
-          collect(nameList),
-        )
+        .option(...allowHttpOption)
+        .option('--models <names>', 'models to aggregate signals for (default: the watched ones)', collect(nameList))
         .option(
           '--watch <models>',
           'compare these models in daily rounds to detect regressions; recommended for LiteLLM fleets',
@@ -49,11 +46,7 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
         )
         .option(...fleetJudgeOption)
         .option('--routers <n>', 'expected number of gateways, used only to estimate the detectable loss', groupedCount)
-        .option(
-          '--tasks <names>',
-          `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')}; with --owners, only general)`,
-          collect(nameList),
-        )
+        .option('--tasks <names>', 'tasks to aggregate for each model, in addition to general', collect(nameList))
         .option(
           '--sampled',
           'use sampled rounds, which contain only requests that nodes route; for LiteLLM fleets, prefer --watch',
@@ -70,7 +63,12 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
 export type InitOptions = OptionsOf<typeof addInitOptions> & { readonly local?: true };
 
 /** Returns the options that define the fleet, by flag. */
-export function listGivenOptions({ dir: _dir, json: _json, ...options }: InitOptions): Record<string, string> {
+export function listGivenOptions({
+  dir: _dir,
+  json: _json,
+  allowHttp: _allowHttp,
+  ...options
+}: InitOptions): Record<string, string> {
   return Object.fromEntries(
     Object.entries(options).map(([name, value]: [string, unknown]) => [
       `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,

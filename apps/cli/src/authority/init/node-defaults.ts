@@ -1,13 +1,14 @@
-/** Derives a first policy and the invitations from the names in `--nodes`. */
+/** Derives a first policy and the invitations from the names in `--nodes`, or from an assumed number of routers. */
 import { corruptCandidates, type PolicyTerms } from '@secagg/protocol';
 import {
+  ASSUMED_ROUTERS,
   type FleetChoices,
   minCommitteeSize,
   type Owners,
   recommendCommittee,
   recommendQuorum,
 } from '@secagg/protocol/internal';
-import { type PartyId } from '@secagg/schema';
+import { type PartyId, partyId } from '@secagg/schema';
 import { type PolicyOptions } from '../policy/policy-options';
 import { UsageError } from '../../base/output';
 import { collect, wordList } from '../../base/parse';
@@ -28,43 +29,43 @@ function checkNames(names: readonly string[]): PartyId[] {
   return [...seen];
 }
 
-type NodeOptions = PolicyOptions & { readonly owners?: Owners };
+type NodeOptions = PolicyOptions & { readonly owners?: Owners; readonly nodes?: readonly PartyId[] };
 
-/** Returns the choices of a new fleet, with the committee and the cluster's members that they imply. */
-export function resolveChoices(nodes: readonly PartyId[], options: NodeOptions) {
-  const { owners, assumedColluders: otherColluders, minParticipants } = options;
-  const given = { owners, nodes: nodes.length, candidates: options.candidates?.length };
-  const { size, threshold } = recommendCommittee({
-    ...given,
-    committeeSize: options.committee,
-    threshold: options.threshold,
-  });
-  const candidates = checkNames(options.candidates ?? nodes.slice(0, size));
+/** Returns the default names `router-0`, `router-1` and so on. */
+export const numberRouters = (count: number): PartyId[] =>
+  Array.from({ length: count }, (_, index) => partyId.parse(`router-${index}`));
+
+/** Returns the choices that determine the committee. Without `--nodes`, every seat gets a numbered candidate. */
+export const describeSize = ({ owners, nodes, candidates, committee, threshold }: NodeOptions): FleetChoices => ({
+  owners,
+  nodes: nodes?.length ?? ASSUMED_ROUTERS,
+  candidates: candidates?.length ?? nodes?.length ?? Infinity,
+  committeeSize: committee,
+  threshold,
+});
+
+/** Fills in the omitted options so that the fleet survives the loss of one node, if it has enough nodes for that. */
+export function chooseNodeDefaults(options: NodeOptions): Partial<PolicyOptions> {
+  const { nodes } = options;
+  const choices = describeSize(options);
+  const { size, threshold } = recommendCommittee(choices);
+  const candidates = checkNames(options.candidates ?? nodes?.slice(0, size) ?? numberRouters(size));
   if (candidates.length < size)
     throw new UsageError(
       `the committee needs ${size} candidates, got ${candidates.length}; name more in --nodes or --candidates`,
     );
   // Without a list of members, the policy would have to assume that committee-only candidates are routers too.
-  const { members = candidates.every((id) => nodes.includes(id)) ? [] : [...nodes] } = options;
-  const choices = {
-    ...given,
-    committeeSize: size,
-    threshold,
+  const { members = !nodes || candidates.every((id) => nodes.includes(id)) ? [] : [...nodes] } = options;
+  const { otherColluders, baseMinimum } = recommendQuorum({
+    ...choices,
     corruptCandidates: corruptCandidates({ candidates, threshold }, { members: members as PartyId[] }),
-    otherColluders,
-    minParticipants,
-  } satisfies FleetChoices;
-  return { choices, candidates, members };
-}
-
-/** Fills in the omitted options so that the fleet survives the loss of one node, if it has enough nodes for that. */
-export function chooseNodeDefaults(nodes: readonly PartyId[], options: NodeOptions): Partial<PolicyOptions> {
-  const { choices, candidates, members } = resolveChoices(nodes, options);
-  const { otherColluders, baseMinimum } = recommendQuorum(choices);
+    otherColluders: options.assumedColluders,
+    minParticipants: options.minParticipants,
+  });
   return {
     candidates,
-    committee: choices.committeeSize,
-    threshold: choices.threshold,
+    committee: size,
+    threshold,
     members,
     assumedColluders: otherColluders,
     minParticipants: options.minParticipants ?? baseMinimum,

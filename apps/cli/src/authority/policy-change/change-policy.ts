@@ -7,8 +7,8 @@
  * 3. Check that rounds can run under it, and collect the warnings.
  * 4. Save it, unless this is a dry run. The caller publishes it.
  */
-import { type PolicyTerms } from '@secagg/protocol';
-import { type ClusterPolicy, type FleetPolicy, policyMessage } from '@secagg/schema';
+import { type ClusterPolicy, createClusterHash, type FleetPolicy, policyMessage } from '@secagg/schema';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { addWarnings, UsageError } from '../../base/output';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
@@ -28,6 +28,7 @@ import {
   savePolicy,
 } from '../policy/next-policy';
 import { readExpectedRounds, warnAboutLiars } from '../signing/pair-minimum';
+import { hasPairs } from '../policy/owners/pair-cluster';
 import { checkFleetTerms, type PairReview, reviewPairTerms } from '../policy/owners/review';
 import {
   checkPlanFits,
@@ -36,8 +37,8 @@ import {
   readConfiguredBounds,
 } from '../policy/signed-terms/configured-terms';
 import { warnAboutNewTerms, warnAboutReleases } from '../policy/signed-terms/describe';
-import { warnAboutLowScoreLimit, warnAboutOmittedScoreLimit } from '../policy/owners/score-limit';
 import { needsSignedLayout } from '../policy/signed-terms/options';
+import { addClusterDefaults } from './new-cluster';
 
 export type PolicyChangeOptions = NextPolicyOptions & {
   readonly dir: FleetDirectory;
@@ -57,16 +58,17 @@ interface CurrentFleet {
   readonly record: FleetRecord;
   /** Undefined until the first policy is signed. */
   readonly policy: FleetPolicy | undefined;
-  /** The hash of the cluster that `--cluster` names. Undefined without that option, and for a new cluster. */
+  /** The hash of the cluster that `--cluster` names. Undefined without that option, or if its salt is not known yet. */
   readonly hash: string | undefined;
   /** That cluster's terms. */
   readonly cluster: ClusterPolicy | undefined;
 }
 
 /** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
-export function applyPolicyOptions(options: PolicyChangeOptions): PolicyChange {
-  const { dir: directory, candidates } = options;
-  const current = readCurrentFleet(directory, options.cluster);
+export function applyPolicyOptions(given: PolicyChangeOptions): PolicyChange {
+  const { dir: directory, candidates, plannedKeys } = given;
+  const current = readCurrentFleet(directory, given);
+  const options = addOwnerDefaults(given, current);
   checkPeriodOptions(options, current.cluster);
   const plan = findLocalPlan(directory, current.hash);
   const completed = withPlanDefaults(options, current.cluster, plan);
@@ -77,17 +79,14 @@ export function applyPolicyOptions(options: PolicyChangeOptions): PolicyChange {
   const changed = next.terms.clusters.find(({ cluster }) => cluster === current.hash);
   if (changed) checkPlanFits(changed, plan);
   if (current.policy) checkFleetTerms(directory, next.terms, current.policy);
-  const review = current.cluster && reviewPairTerms(directory, next.terms, current.cluster, options.plannedKeys);
+  const review = current.cluster && reviewPairTerms(directory, next.terms, current.cluster, plannedKeys);
   const hasRoster = directory.document('roster') !== undefined;
   const warnings = [
     ...warnAboutNames('task', options.tasks),
     ...(hasRoster && affectsMembership(options) ? warnAboutMembership(directory, next.terms, candidates) : []),
     ...(changed ? warnAboutNewTerms(current.cluster, changed) : []),
-    ...(changed ? warnAboutOmittedScoreLimit(current.cluster, changed, options.maxScoresPerPair) : []),
-    ...(changed ? warnAboutLowScoreLimit(changed, next.expected.routers.length) : []),
     ...warnAboutReaders(current.policy, options),
     ...(options.threshold === undefined ? [] : warnAboutOtherClusters(directory, next)),
-    ...warnAboutNewCluster(current, next.terms),
     ...warnAboutSlowSchedule(completed.everyS, plan),
   ];
   if (options.dryRun) return addWarnings({ ...describePolicy(next), ...review }, warnings);
@@ -99,12 +98,22 @@ export function applyPolicyOptions(options: PolicyChangeOptions): PolicyChange {
   return addWarnings({ ...saved, ...review, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
 }
 
-function readCurrentFleet(directory: FleetDirectory, clusterId: string | undefined): CurrentFleet {
+function readCurrentFleet(directory: FleetDirectory, { cluster: id, salt }: NextPolicyOptions): CurrentFleet {
   const signed = directory.document('policy');
   const policy = signed && policyMessage.decode(signed.body);
   const record = directory.record();
-  const hash = clusterId === undefined ? undefined : record.clusters[clusterId]?.hash;
+  // The salt identifies a cluster whose name this copy of the directory has not recorded.
+  const hash = id && (record.clusters[id]?.hash ?? (salt && createClusterHash(id, salt)));
   return { record, policy, hash, cluster: policy?.clusters.find(({ cluster }) => cluster === hash) };
+}
+
+/** A new cluster gets the recommended terms, and a cluster of several owners gets a limit on scores once it needs one. */
+function addOwnerDefaults(given: NextPolicyOptions, { record, policy, cluster }: CurrentFleet): NextPolicyOptions {
+  const { cluster: id } = given;
+  const isNew = id !== undefined && policy !== undefined && !cluster;
+  const options = isNew ? addClusterDefaults({ ...given, cluster: id }, record, policy) : given;
+  const hasDefaultLimit = (options.owners ?? record.owners) === 'several' && (isNew || hasPairs(cluster));
+  return hasDefaultLimit ? { ...options, defaultMaxScores: SCORES_PER_PAIR } : options;
 }
 
 const willSignPairs = (options: NextPolicyOptions, cluster: ClusterPolicy | undefined): boolean =>
@@ -177,15 +186,6 @@ function warnAboutOtherClusters(directory: FleetDirectory, { terms, cluster: sel
       warnings.push(`in cluster ${clusterName(other.cluster, directory)}, ${warning}`);
   }
   return warnings;
-}
-
-function warnAboutNewCluster({ record, policy }: CurrentFleet, terms: PolicyTerms): string[] {
-  const addsCluster = policy !== undefined && terms.clusters.length > policy.clusters.length;
-  if (!addsCluster || !record.owners) return [];
-  return [
-    'a new cluster does not inherit --owners; once the coordinator has its plan, run secagg fleet upgrade ' +
-      `--cluster <id> --owners ${record.owners}`,
-  ];
 }
 
 /** A period is only a minimum, so shortening it does not make the coordinator start rounds more often. */

@@ -111,7 +111,7 @@ function chooseRecommendation(options: PolicyChangeOptions, { clusterId, hash }:
   const cluster = findSignedCluster(directory, hash);
   const minimumPerPair = options.minRoutersPerPair ?? cluster?.layout?.pairs?.minimum;
   if (owners === 'several' && minimumPerPair === undefined) return MINIMUM_HINT;
-  if (owners === 'several' && !hasQuotas(cluster)) return recommendQuotas(clusterId);
+  if (owners && !hasQuotas(cluster)) return recommendQuotas(clusterId);
   const recorded = owners ?? directory.record().owners;
   if (!recorded) return OWNERS_HINT;
   const layout = cluster?.layout;

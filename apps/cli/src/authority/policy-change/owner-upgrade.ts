@@ -10,10 +10,11 @@ import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { shellQuote } from '@secagg/host';
 import { allowsSampledRounds, type Owners } from '@secagg/protocol/internal';
 import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
-import { GENERAL_TASK, isWatchKey, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { GENERAL_TASK, isWatchKey, type SignedPairs } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { CommandError } from '../../base/output';
+import { hasOneOwnerLimit } from '../policy/owners/quotas';
 import { findLocalPlan, findSignedCluster, formatDetectableTasks } from '../policy/signed-terms/configured-terms';
 import { rejectConflicts } from '../policy/signed-terms/conflicts';
 import { warnAboutServedTerms } from './plan-differences';
@@ -89,7 +90,7 @@ export function chooseUpgradeOptions(
 
   // The cluster was upgraded before. Its signed models, tasks and cost stay, whatever the coordinator reports.
   const limit = signedPairs.max_requests;
-  const retainsLimit = shouldRetainPairLimit(directory, owners, limit);
+  const retainsLimit = shouldRetainPairLimit(directory, owners, signedPairs);
   const implied = { plannedKeys: plan.plannedKeys, ...(retainsLimit && { requestsPerPair: limit }) };
   return { implied, differences: [] };
 }
@@ -115,9 +116,9 @@ function adoptRunningPlan(directory: FleetDirectory, cluster: ClusterPolicy, pla
  * does so before it saves the policy. After an upgrade of another cluster, or an interrupted upgrade, the record can
  * therefore state `several` while this cluster still has the limit for one owner.
  */
-function shouldRetainPairLimit(directory: FleetDirectory, owners: Owners, limit: number): boolean {
+function shouldRetainPairLimit(directory: FleetDirectory, owners: Owners, pairs: SignedPairs): boolean {
   const repeatsChoice = directory.record().owners === owners;
-  return repeatsChoice && limit !== REQUESTS_PER_PAIR.one;
+  return repeatsChoice && !hasOneOwnerLimit(pairs);
 }
 
 /**

@@ -49,13 +49,11 @@ export async function checkReleaseReadiness(options: PolicyChangeOptions): Promi
 
 /** Returns undefined if the options add no such term, or if the cluster has no signed pairs and so rejects them. */
 function findRequiredRelease(options: PolicyChangeOptions): RequiredRelease | undefined {
-  const { dir: directory, cluster: id, quotas, maxScoresPerPair: scores, requestsPerPair } = options;
+  const { dir: directory, cluster: id, quotas, maxScoresPerPair: scores } = options;
   if (id === undefined || (quotas !== 'on' && typeof scores !== 'number')) return undefined;
   const pairs = findSignedCluster(directory, directory.record().clusters[id]?.hash)?.layout?.pairs;
   if (!pairs) return undefined;
-  // The policy omits a limit that cannot bind.
-  const limitsScores = typeof scores === 'number' && scores < (requestsPerPair ?? pairs.max_requests);
-  if (limitsScores && pairs.max_scores === undefined) return '0.18.0';
+  if (typeof scores === 'number' && pairs.max_scores === undefined) return '0.18.0';
   return quotas === 'on' && pairs.quota === undefined ? '0.13.0' : undefined;
 }
 

@@ -20,6 +20,7 @@ import { applyMinimums, type ChosenMinimums } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
 import { describeCommittee } from './committee';
 import { describePairs } from './owners/describe';
+import { warnAboutLowScoreLimit } from './owners/score-limit';
 import { derivePairMinimum, type ExpectedRounds, explainClosedPairs, reviewPairMinimum } from '../signing/pair-minimum';
 import { type PolicyOptions } from './policy-options';
 import { buildPolicyTerms } from './policy-terms';
@@ -39,6 +40,8 @@ export type NextPolicyOptions = PolicyOptions &
 
 /** The authority's knowledge of its fleet, apart from the policy. */
 export interface KnownFleet extends Pick<FleetRecord, 'clusters' | 'chosen_minimums'>, ExpectedRounds {
+  /** The routers for which a new fleet plans its rounds. Defaults to `routers`. */
+  readonly expectedRouters?: readonly string[];
   /** Returns the expected rounds of a cluster that the options do not select. */
   readonly readRounds?: (cluster: ClusterPolicy) => ExpectedRounds | undefined;
 }
@@ -104,7 +107,7 @@ export function preparePolicy(
   const draft = applySignedTerms(basicTerms, hash, options);
 
   const minimums = updateChosenMinimums(fleet.chosen_minimums, findCluster(draft, hash), options);
-  const expected = { routers: fleet.routers, privacy: fleet.privacy };
+  const expected = { routers: fleet.expectedRouters ?? fleet.routers, privacy: fleet.privacy };
   const clusters = applyMinimums(draft.clusters, fleet.routers, minimums).map((cluster) => {
     if (cluster.cluster === hash) return adaptSelectedCluster(cluster, expected, options);
     return adaptOtherCluster(cluster, findCluster(before, cluster.cluster), fleet);
@@ -137,7 +140,7 @@ function selectCluster(
 }
 
 /** @throws CommandError if an id that the record does not list may refer to an existing cluster */
-function rejectAmbiguousCluster(
+export function rejectAmbiguousCluster(
   named: FleetRecord['clusters'],
   before: PolicyTerms | undefined,
   id: string,
@@ -216,6 +219,7 @@ export function describePolicy({ terms, cluster: identity, expected }: NextPolic
   const pairMinimum = cluster && reviewPairMinimum(committee, cluster, expected);
   const warnings = cluster ? listPolicyWarnings(terms, cluster) : [];
   if (pairMinimum) warnings.push(...pairMinimum.warnings);
+  if (cluster) warnings.push(...warnAboutLowScoreLimit(cluster, expected.routers.length));
   return {
     version: terms.version,
     cluster: identity?.hash,

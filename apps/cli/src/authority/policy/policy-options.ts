@@ -34,7 +34,7 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
     .option(
       '--cluster <id>',
       signs === 'first'
-        ? 'id of the first cluster (default with --nodes: default)'
+        ? 'id of the first cluster (default: default)'
         : 'cluster that the following options, up to --quarantine-rounds, apply to; a new id adds a cluster',
     )
     .option('--salt <text>', 'salt that hides the cluster id in its hash (16 random bytes by default)')
@@ -60,7 +60,7 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
       count,
     )
     .option('--max-groups <n>', `maximum number of groups per round${clusterDefault('1')}`, positiveCount)
-    .option('--epsilon <e>', `maximum privacy cost of one round${clusterDefault('1, or 0.5 with --owners')}`, positive)
+    .option('--epsilon <e>', `maximum privacy cost of one round${clusterDefault('0.5, or 1 for vectors')}`, positive)
     .option(
       '--rounds <n>',
       'instead of --epsilon, divide --budget-epsilon evenly among this many rounds' +
@@ -88,8 +88,8 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
     .option('--require-noise', `forbid rounds without noise${clusterDefault('forbidden')}`)
     .option(
       '--verified-inputs <limits>',
-      'require routers to prove that each contribution is within limits: on or off with --owners, and otherwise ' +
-        `off or <requests>,<scored> per round, such as 1000,100${clusterDefault('off, or on with --owners')}`,
+      'require routers to prove that each contribution is within limits: on or off; <requests>,<scored> selects ' +
+        `limits per router instead of signed pairs${clusterDefault('on')}`,
       inputLimits,
     )
     .option(

@@ -60,7 +60,13 @@ export interface SignalSettings extends Pick<ClusterConfiguration, 'tasks' | 'wa
   readonly trigger?: IntervalTrigger;
 }
 
-const hasVectorOptions = ({ vectorLength, l2Bound, maxExamples, maxParticipants, roundS }: VectorOptions): boolean =>
+export const hasVectorOptions = ({
+  vectorLength,
+  l2Bound,
+  maxExamples,
+  maxParticipants,
+  roundS,
+}: VectorOptions): boolean =>
   [vectorLength, l2Bound, maxExamples, maxParticipants, roundS].some((value) => value !== undefined);
 
 /**
@@ -94,6 +100,7 @@ export function createVectorSettings(options: VectorOptions, before?: VectorShap
 
 type FirstContentOptions = VectorOptions & {
   readonly coordinator?: string;
+  readonly owners?: string;
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
   readonly unit?: string;
@@ -111,13 +118,13 @@ export function chooseFirstContent(
 }
 
 function createFirstSignals(
-  { coordinator, tasks, unit, everyS }: FirstContentOptions,
+  { coordinator, owners, tasks, unit, everyS }: FirstContentOptions,
   models: readonly string[],
   watch: WatchSettings | undefined,
 ): SignalSettings {
-  const hasCoordinator = coordinator !== undefined;
-  const hasModels = models.length > 0;
-  if (hasCoordinator !== hasModels)
+  // Only the coordinator's plan or signed pairs can store the models and the interval.
+  const storesModels = (coordinator ?? owners) !== undefined;
+  if (storesModels !== models.length > 0)
     throw new UsageError(
       '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
     );
@@ -130,7 +137,7 @@ function createFirstSignals(
   checkCatalogue(settings.models, settings.tasks);
   if (everyS === undefined) return watch ? { ...settings, trigger: DAILY_TRIGGER } : settings;
 
-  if (!hasCoordinator) throw new UsageError('--every-s requires --coordinator');
+  if (!storesModels) throw new UsageError('--every-s requires --coordinator');
   checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
   const everyMs = everyS * 1000;
   return { ...settings, trigger: { kind: 'interval', everyMs, sampledEveryMs: everyMs } };

@@ -11,7 +11,21 @@ afterAll(() => rmSync(root, { recursive: true }));
 
 it('replaces a future-dated freshness statement after the clock is corrected', async () => {
   const path = join(root, 'fleet');
-  await json('fleet', 'init', 'acme', '--cluster', 'eu', '--committee', '1', '--threshold', '1', '--dir', path);
+  await json(
+    'fleet',
+    'init',
+    'acme',
+    '--cluster',
+    'eu',
+    '--models',
+    'm',
+    '--committee',
+    '1',
+    '--threshold',
+    '1',
+    '--dir',
+    path,
+  );
   await json('fleet', 'roster', '--dir', path);
   const renewAt = (timeMs: number): number | undefined => {
     const directory = new FleetDirectory(path, () => timeMs);

@@ -4,7 +4,7 @@ import { formatWithVariable, shellQuote } from '@secagg/host';
 import { type ChangedWatch } from '../../authority/clusters/changes';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
-import { LOOPBACK_HOSTS } from '../../authority/init/first-coordinator';
+import { isLoopbackUrl } from '../../fleet-directory/coordinator-url';
 import { type InitialisedFleet } from '../../authority/init/init-fleet';
 import { type OfflineApproval, type PublishedApproval } from '../../authority/membership/approval-steps';
 import { describeContact } from '../../authority/membership/contacts';
@@ -84,9 +84,9 @@ const publishFile = (invocation: Invocation): Step => [
 
 /** Only an https URL implies a proxy. Without a proxy, trusting one would let clients forge their addresses. */
 function suggestServerCommand(config: string, invocation: Invocation, { isCopied = false } = {}): string {
-  const { protocol, hostname } = new URL(String(invocation.target.fleet.record().coordinator));
-  const hasProxy = protocol === 'https:';
-  const isLocal = !hasProxy && LOOPBACK_HOSTS.includes(hostname);
+  const url = String(invocation.target.fleet.record().coordinator);
+  const hasProxy = new URL(url).protocol === 'https:';
+  const isLocal = !hasProxy && isLoopbackUrl(url);
   const variables = {
     ...(hasProxy && { SECAGG_LIMITS_TRUSTED_PROXIES: '1' }),
     ...(!isLocal && { SECAGG_MONITOR_HOST: '127.0.0.1', SECAGG_MONITOR_PORT: '9400' }),

@@ -51,8 +51,6 @@ const converted: TerminalForm<PrivacyCost> = (result, invocation) => {
   };
 };
 
-const OWNERS_HINT = 'For a fleet with --owners or --local, add --owners one|several and --routers.';
-
 /** In the budget mode `event`, the limit does not apply to the total, and the remaining amount never decreases. */
 const EVENT_AMOUNTS = Object.entries({
   budget: 'limit per request',
@@ -65,7 +63,7 @@ export const PRIVACY_FORMS = {
   'privacy rho-to-epsilon': converted,
   'privacy epsilon-to-rho': converted,
   'privacy sum': converted,
-  'privacy plan': (result: PrivacyPlan, { options }) => ({
+  'privacy plan': (result: PrivacyPlan) => ({
     title: 'The estimated privacy cost and accuracy of one round:',
     fields: {
       ...roundCosts(result),
@@ -82,7 +80,6 @@ export const PRIVACY_FORMS = {
       // With quotas, these values only repeat the ledger's.
       ...(result.quotas && hide<PrivacyPlan>('at_limit_epsilon_in_window', 'at_limit_epsilon_of_budget')),
     },
-    verbatim: options.owners ? undefined : OWNERS_HINT,
     next: ['vary --routers and --requests to match your fleet, or add --json for the parameters of the noise'],
   }),
   'budget show': (result: BudgetReport, invocation) => {

@@ -5,10 +5,10 @@
  */
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import {
+  chooseRequestsPerPair,
   DEFAULT_MEASURES,
   LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
-  REQUESTS_PER_PAIR,
   SCORES_PER_PAIR,
   SIGNED_MEASURES,
   SIGNED_ROUND_VERSION,
@@ -23,6 +23,9 @@ export type Owners = 'one' | 'several';
 export const HONEST_BY_DEFAULT = 3;
 /** By default, a node declines a round that relies on the noise of fewer routers. */
 export const MIN_HONEST = 2;
+
+/** The terms assume this many routers if the operator has not stated their number. */
+export const ASSUMED_ROUTERS = 6;
 
 const DEFAULT_THRESHOLD = 2;
 /** With two routers per pair, each could subtract its own values to learn the other's. */
@@ -52,7 +55,9 @@ export interface FleetChoices {
   readonly input?: SignedLayout['input'];
   readonly requestsPerPair?: number;
   readonly proofs?: boolean;
-  /** Defaults to true with several owners. `fitsQuotas` decides whether the pairs and their limit allow them. */
+  /** The number of model–task pairs, on which the default limit for one owner depends. Defaults to 1. */
+  readonly pairs?: number;
+  /** Defaults to true. `fitsQuotas` decides whether the pairs and their limit allow them. */
   readonly quotas?: boolean;
   readonly epsilon?: number;
 }
@@ -133,7 +138,8 @@ export function recommendRoutersPerPair(choices: FleetChoices): number | undefin
 
 /** Returns the terms that `owners` selects. */
 export function recommendTerms(choices: FleetChoices & { readonly owners: Owners }): RecommendedTerms {
-  const { owners, requestsPerPair = REQUESTS_PER_PAIR[owners], proofs = true, quotas = owners === 'several' } = choices;
+  const { owners, pairs = 1, proofs = true, quotas = true } = choices;
+  const { requestsPerPair = chooseRequestsPerPair(owners, pairs, quotas) } = choices;
   const hasSpeed = choices.input !== 'signals';
   const limitsScores = owners === 'several' && choices.input !== 'signals';
   const versions = [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, ...(hasSpeed ? [LAYOUT_V2_ROUND_VERSION] : [])];

@@ -1,5 +1,5 @@
 /**
- * The option `--owners`, which selects the recommended fleet (docs/reference/fleet.md, "The recommended fleet").
+ * The option `--owners`, and the options for the terms of the recommended fleet (docs/reference/fleet.md, "The recommended fleet").
  *
  * Services never see this option, only its results in the policy. A later release can therefore recommend other values
  * without changing a running fleet.
@@ -16,14 +16,14 @@ import { groupedCount, oneOf, rejectValue } from '../../../base/parse';
 
 export const ownersOption = [
   '--owners <one|several>',
-  'how many organisations own the routers; selects the recommended limits and proofs',
+  'how many organisations own the routers, which selects the limits and protections (initially several)',
   oneOf<Owners>('one', 'several'),
 ] as const;
 
 export const requestsPerPairOption = [
   '--requests-per-pair <n>',
-  'with --owners, the most requests that a router counts for one model–task pair in a round ' +
-    `(initially ${REQUESTS_PER_PAIR.one} for one, and ${REQUESTS_PER_PAIR.several} for several)`,
+  'the most requests that a router counts for one model–task pair in a round ' +
+    `(initially ${REQUESTS_PER_PAIR.several}; with --owners one, the most that quotas allow, up to ${REQUESTS_PER_PAIR.one})`,
   (text: string): number => {
     const limit = groupedCount(text);
     return limit <= MAX_REQUESTS_PER_PAIR ? limit : rejectValue(`at most ${MAX_REQUESTS_PER_PAIR}`);
@@ -33,7 +33,7 @@ export const requestsPerPairOption = [
 export const maxScoresPerPairOption = [
   '--max-scores-per-pair <n|off>',
   'with quotas, the most scores that a router counts for one model–task pair in a round, so that no member decides ' +
-    `its quality (initially ${SCORES_PER_PAIR} in a new fleet of several that reports requests, and otherwise off)`,
+    `its quality (initially ${SCORES_PER_PAIR}, and off with --owners one or --input signals)`,
   (text: string): number | 'off' => {
     if (text.trim().toLowerCase() === 'off') return 'off';
     const limit = /^\s*[1-9]/.test(text) ? groupedCount(text) : Infinity;
@@ -45,8 +45,8 @@ export const maxScoresPerPairOption = [
 
 export const quotasOption = [
   '--quotas <state>',
-  'with --owners, on or off: whether nodes store each model–task pair separately, so that epsilon holds for busy ' +
-    'routers; a change discards the current period (initially off for one, and on in a new fleet of several)',
+  'on or off: whether nodes store each model–task pair separately, so that epsilon holds for busy ' +
+    'routers; a change discards the current period (initially on)',
   oneOf('on', 'off'),
 ] as const;
 
@@ -58,8 +58,8 @@ export function parseRoutersPerPair(text: string): number {
 
 export const minRoutersPerPairOption = [
   '--min-routers-per-pair <n>',
-  'with --owners, decrypt a model–task pair only if this many routers used it; 1 decrypts every pair ' +
-    '(initially 1 for one, and 3 for several, or 4 with a 3-of-7 committee)',
+  'decrypt a model–task pair only if this many routers used it; 1 decrypts every pair ' +
+    '(initially 3, or 4 with a 3-of-7 committee, and 1 with --owners one)',
   parseRoutersPerPair,
 ] as const;
 

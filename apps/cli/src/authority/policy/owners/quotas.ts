@@ -1,9 +1,37 @@
 /** Checks and describes a cluster's quotas (docs/reference/fleet.md, "Quotas"). */
 import { shellQuote } from '@secagg/host';
+import { type Owners } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { fitsQuotas, MAX_STORED_REQUESTS, MIN_QUOTA, ROWS_PER_NODE } from '@secagg/schema/internal';
+import {
+  chooseRequestsPerPair,
+  countPairs,
+  findHighestLimit,
+  type SignedPairs,
+  fitsQuotas,
+  MAX_STORED_REQUESTS,
+  MIN_QUOTA,
+  ROWS_PER_NODE,
+} from '@secagg/schema/internal';
 
 export const hasQuotas = (cluster: ClusterPolicy | undefined): boolean => cluster?.layout?.pairs?.quota !== undefined;
+
+/** Returns true if the limit per pair is the default for one owner, which depends on the number of pairs. */
+export const hasOneOwnerLimit = (pairs: SignedPairs): boolean =>
+  pairs.max_requests === chooseRequestsPerPair('one', countPairs(pairs), pairs.quota !== undefined);
+
+/**
+ * Returns the limit per pair for a command that does not set it, or undefined if the cluster has no signed pairs.
+ * `--owners` resets the limit to its default. The default for one owner also falls if further pairs need the space.
+ * @param next.count the number of pairs in the next policy
+ */
+export function chooseRequestLimit(
+  before: SignedPairs | undefined,
+  { owners, count, quotas }: { readonly owners?: Owners; readonly count: number; readonly quotas: boolean },
+): number | undefined {
+  if (owners) return chooseRequestsPerPair(owners, count, quotas);
+  if (!before || !hasOneOwnerLimit(before)) return before?.max_requests;
+  return Math.min(before.max_requests, chooseRequestsPerPair('one', count, quotas));
+}
 
 /**
  * Explains why quotas would exceed a node's store, and how to make them fit. Returns undefined if they fit.
@@ -15,7 +43,7 @@ export function explainOversizedQuotas(
   option = 'pass --requests-per-pair',
 ): string | undefined {
   if (fitsQuotas(pairs, requestsPerPair)) return undefined;
-  const highestLimit = Math.floor(MAX_STORED_REQUESTS / pairs);
+  const highestLimit = findHighestLimit(pairs);
   const problem =
     `quotas for ${pairs} pairs with ${requestsPerPair} requests each would exceed ` +
     `the ${MAX_STORED_REQUESTS} requests that a node stores`;

@@ -12,43 +12,55 @@ import {
 import { UsageError } from '../../../base/output';
 import { hasPairs } from './pair-cluster';
 
-type Option = number | 'off' | undefined;
+export interface ScoreOptions {
+  readonly maxScoresPerPair?: number | 'off';
+  /** The recommended limit for the fleet's owners, if they need one. */
+  readonly defaultMaxScores?: number | undefined;
+}
 
-export const getSignedScoreLimit = (cluster: ClusterPolicy | undefined): number | undefined =>
+const getSignedScoreLimit = (cluster: ClusterPolicy | undefined): number | undefined =>
   cluster?.layout?.pairs?.max_scores;
 
-/** Names what a layout lacks for any limit on scores, or returns undefined if it can have one. */
-function findMissingTerm(layout: SignedLayout | undefined): string | undefined {
-  if (!layout || !countsScoredRequests(layout)) return '--input requests and the measure quality';
+/** Names what a layout lacks for this limit on scores, or returns undefined if it can have the limit. */
+function findMissingTerm(layout: SignedLayout, limit: number): string | undefined {
+  if (!countsScoredRequests(layout)) return '--input requests and the measure quality';
+  if (!exceedsLimit(layout, limit)) return `a --requests-per-pair above ${limit}`;
   return layout.pairs?.quota === undefined ? '--quotas on' : undefined;
 }
 
-/** @throws UsageError if the operator has requested a limit that the new layout cannot have */
-export function checkScoreLimit(layout: SignedLayout, option: Option): void {
-  const missing = typeof option === 'number' && findMissingTerm(layout);
-  if (missing) throw new UsageError(`--max-scores-per-pair requires ${missing}`);
+/** Returns true if the layout would let a router count more scores per pair than this. */
+const exceedsLimit = (layout: SignedLayout | undefined, limit: number): boolean =>
+  layout?.pairs !== undefined && countsScoredRequests(layout) && layout.pairs.max_requests > limit;
+
+/**
+ * Returns the limit on scores that a cluster must sign. The default applies as soon as a router could count more scores
+ * than it allows. A cluster that already allowed that retains its choice.
+ * @param after the new layout, apart from its limit on scores
+ * @throws UsageError if the layout cannot have that limit
+ */
+export function chooseScoreLimit(
+  before: SignedLayout | undefined,
+  after: SignedLayout,
+  { maxScoresPerPair, defaultMaxScores: recommended }: ScoreOptions,
+): number | undefined {
+  const needsDefault = recommended && exceedsLimit(after, recommended) && !exceedsLimit(before, recommended);
+  const limit = maxScoresPerPair ?? before?.pairs?.max_scores ?? (needsDefault ? recommended : 'off');
+  if (limit === 'off') return undefined;
+  const missing = findMissingTerm(after, limit);
+  if (!missing) return limit;
+  const command = before ? 'secagg fleet policy ' : '';
+  throw new UsageError(
+    `the limit of ${limit} scores per pair requires ${missing}; to give up that limit, use ${command}--max-scores-per-pair off`,
+  );
 }
 
 /** Returns undefined if the layout has a limit, or cannot have the recommended one. */
 export function recommendScoreLimit(clusterId: string, layout: SignedLayout): string | undefined {
-  const { max_requests: requests = 0, max_scores: limit } = layout.pairs ?? {};
-  if (limit || findMissingTerm(layout) || requests <= SCORES_PER_PAIR) return undefined;
+  if (layout.pairs?.max_scores || findMissingTerm(layout, SCORES_PER_PAIR)) return undefined;
   return (
     "this fleet has no limit on scores, so one member that scores every request can decide a model's quality; add one " +
     `with secagg fleet policy --cluster ${shellQuote(clusterId)} --max-scores-per-pair ${SCORES_PER_PAIR}`
   );
-}
-
-/** Explains why the policy has no limit, although the operator has requested one or has not removed the signed one. */
-export function warnAboutOmittedScoreLimit(
-  before: ClusterPolicy | undefined,
-  after: ClusterPolicy,
-  option: Option,
-): string[] {
-  const expected = option ?? getSignedScoreLimit(before) ?? 'off';
-  if (expected === 'off' || getSignedScoreLimit(after)) return [];
-  const missing = findMissingTerm(after.layout) ?? `a --requests-per-pair above ${expected}`;
-  return [`this policy omits the limit of ${expected} scores per pair, because that limit requires ${missing}`];
 }
 
 /** Warns if a round withholds quality although every router reaches the limit. */

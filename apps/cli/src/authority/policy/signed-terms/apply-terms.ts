@@ -10,10 +10,11 @@
  *   `--periods` adds one.
  *
  * An omitted option keeps its signed value, or gets its default if the cluster has no such value yet. There are three
- * exceptions: `--owners` resets the limit per pair, any input other than `requests` drops the measure speed, and the
- * limit on scores is dropped if the other terms exclude it. No option removes any of the three parts.
+ * exceptions: `--owners` resets the limit per pair, further pairs can lower that limit, and any input other than
+ * `requests` drops the measure speed. No option removes any of the three parts. If the new terms exclude a protection,
+ * the command fails until the operator gives that protection up.
  *
- * `fleet init` adds the defaults of `--nodes` to the options before they reach this module (init/fleet-draft.ts).
+ * A new cluster's defaults are added to the options before they reach this module (../owners/recommended-options.ts).
  */
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
@@ -25,15 +26,14 @@ import {
   getModes,
   LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
-  REQUESTS_PER_PAIR,
   SAMPLED_ROUND_VERSION,
   SIGNED_ROUND_VERSION,
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';
 import { UsageError } from '../../../base/output';
-import { explainOversizedQuotas } from '../owners/quotas';
-import { checkScoreLimit } from '../owners/score-limit';
+import { chooseRequestLimit, explainOversizedQuotas } from '../owners/quotas';
+import { chooseScoreLimit } from '../owners/score-limit';
 import { formatDetectableTasks } from './configured-terms';
 import { rejectConflicts } from './conflicts';
 import { hasBounds, needsSignedLayout, type SignedTermOptions } from './options';
@@ -100,15 +100,16 @@ function updateLayout(before: SignedLayout | undefined, options: SignedTermOptio
     throw new UsageError('the measure speed requires --owners and --input requests');
 
   const { maxLatencyS, maxUsdPerMillionTokens } = options;
-  const changes = createLayout({
+  const layoutOptions = {
     input,
     measures,
     suites: terms.suites,
     pairs,
     latencyBoundSeconds: maxLatencyS,
     costBoundUsdPerToken: maxUsdPerMillionTokens === undefined ? undefined : maxUsdPerMillionTokens / 1e6,
-  });
-  checkScoreLimit(changes, options.maxScoresPerPair);
+  };
+  const maxScores = chooseScoreLimit(before, createLayout(layoutOptions), options);
+  const changes = createLayout({ ...layoutOptions, pairs: pairs && { ...pairs, maxScores } });
   // `changes` omits the bounds that no option sets, so the signed ones remain. The version is never retained, so that a
   // cluster that no longer needs it accepts nodes of earlier releases again.
   const { version: _version, ...retained } = before ?? {};
@@ -131,23 +132,20 @@ function createLayout(options: LayoutOptions): SignedLayout {
   }
 }
 
-/** Returns undefined if the cluster does not sign pairs. */
+/** Returns the pairs without their limit on scores, or undefined if the cluster does not sign pairs. */
 function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions): LayoutOptions['pairs'] {
-  // `--owners` resets a signed limit to the recommended one, unless `--requests-per-pair` is also given.
-  const recommendedLimit = options.owners && REQUESTS_PER_PAIR[options.owners];
-  const maxRequests = options.requestsPerPair ?? recommendedLimit ?? before?.max_requests;
-  if (maxRequests === undefined) return undefined;
-
   const models = options.models ?? before?.models ?? [];
   const tasks = options.tasks ?? before?.tasks;
-  // For new pairs without `--verified-inputs`, this is undefined, and `createSignedLayout` then requires proofs.
-  const proofs = options.verifiedInputs === undefined ? before?.proofs : options.verifiedInputs !== 'off';
+  const count = countListedPairs(models, tasks);
   const quotas = options.quotas === undefined ? before?.quota !== undefined : options.quotas === 'on';
-  const oversized = quotas && explainOversizedQuotas(countListedPairs(models, tasks), maxRequests);
+  const maxRequests = options.requestsPerPair ?? chooseRequestLimit(before, { ...options, count, quotas });
+  if (maxRequests === undefined) return undefined;
+  const oversized = quotas && explainOversizedQuotas(count, maxRequests);
   if (oversized) throw new UsageError(`${oversized}. Otherwise, the cluster needs --quotas off`);
 
-  const maxScores = options.maxScoresPerPair ?? options.defaultMaxScores ?? before?.max_scores;
-  const pairs = { models, tasks, maxRequests, proofs, quotas, ...(maxScores !== 'off' && { maxScores }) };
+  // For new pairs without `--verified-inputs`, this is undefined, and `createSignedLayout` then requires proofs.
+  const proofs = options.verifiedInputs === undefined ? before?.proofs : options.verifiedInputs !== 'off';
+  const pairs = { models, tasks, maxRequests, proofs, quotas };
   const minRouters = options.minRoutersPerPair ?? before?.minimum?.routers ?? 1;
   if (minRouters === 1) return pairs;
 

@@ -5,7 +5,7 @@ export type Readers = 'members' | 'anyone';
 
 export const readersOption = [
   '--readers <who>',
-  "members or anyone: who can read the coordinator's results and roster (initially members with --owners, and otherwise anyone)",
+  "members or anyone: who can read the coordinator's results and roster (initially members)",
   oneOf<Readers>('members', 'anyone'),
 ] as const;
 

@@ -1,0 +1,38 @@
+/** Chooses the defaults of a cluster that `secagg fleet policy` adds to an existing fleet. */
+import { type FleetPolicy } from '@secagg/schema';
+import { UsageError } from '../../base/output';
+import { type FleetRecord } from '../../fleet-directory/fleet-record';
+import { checkCatalogue } from '../policy/catalogue-names';
+import { type NextPolicyOptions, rejectAmbiguousCluster } from '../policy/next-policy';
+import { DEFAULT_OWNERS, excludesSignedPairs, recommendClusterOptions } from '../policy/owners/recommended-options';
+
+/**
+ * Gives the cluster the terms that `fleet init` would sign for the fleet's owners.
+ * @throws UsageError if the cluster would be public by default, or needs models
+ */
+export function addClusterDefaults(
+  options: NextPolicyOptions & { readonly cluster: string },
+  { clusters, owners = DEFAULT_OWNERS, init_options: initOptions }: FleetRecord,
+  policy: FleetPolicy,
+): NextPolicyOptions {
+  const { readers, committee } = policy;
+  // A misspelt name has its own error.
+  if (!options.new) rejectAmbiguousCluster(clusters, policy, options.cluster, options.salt);
+  if (!readers && !options.readers)
+    throw new UsageError(
+      'anyone can read the results of this fleet, and so could read those of a new cluster; pass --readers members to ' +
+        'restrict every cluster, or --readers anyone',
+    );
+  if (excludesSignedPairs(options)) {
+    if (options.models)
+      throw new UsageError("these options exclude --models; list the models in the coordinator's plan");
+    return options;
+  }
+  if (!options.models)
+    throw new UsageError(
+      `the fleet has no cluster named ${options.cluster}; to add it, pass --models, or --unit router or example for vectors`,
+    );
+  checkCatalogue(options.models, options.tasks);
+  const recommended = recommendClusterOptions(options, owners, options.threshold ?? committee.threshold);
+  return { ...(!initOptions?.['--dev'] && { periods: true }), ...options, ...recommended };
+}

@@ -1,0 +1,22 @@
+/** Checks the coordinator's URL before a fleet directory records it, and passes it on to every member. */
+import { UsageError } from '../base/output';
+
+/** Matches the loopback hosts in the form to which `URL` normalises them. */
+const LOOPBACK_HOST = /^(localhost|127(\.\d+){3}|\[::1\])$/;
+
+export const allowHttpOption = [
+  '--allow-http',
+  'accept an http:// URL of another machine, although its network can then read login tokens and results',
+] as const;
+
+export const isLoopbackUrl = (url: string): boolean => LOOPBACK_HOST.test(new URL(url).hostname);
+
+/** @throws UsageError if the URL would send unencrypted requests to another machine, unless the operator allows that */
+export function checkEncrypted(url: string, { allowHttp }: { readonly allowHttp?: true }): void {
+  const { protocol, host } = new URL(url);
+  if (protocol !== 'http:' || isLoopbackUrl(url) || allowHttp) return;
+  throw new UsageError(
+    `the coordinator at ${host} would have no TLS, so the network could read login tokens and results; use an ` +
+      'https:// URL, or pass --allow-http on a private network',
+  );
+}
