@@ -124,12 +124,12 @@ describeOnPostgres('with a URL that psql accepts', () => {
     expect(pool.options).toMatchObject({ query_timeout: 31_000, connectionTimeoutMillis: 60_000 });
   });
 
-  it('logs that the connection is not encrypted, and an ignored variable', async () => {
+  it('warns about an ignored variable', async () => {
     const url = postgres.createDatabase();
     jest.replaceProperty(process, 'env', { ...process.env, PGCHANNELBINDING: 'require' });
     const lines: string[] = [];
     expect(await start(url, pino({}, { write: (line) => lines.push(line) }))).toBe('started');
-    expect(lines.join('')).toMatch(/"level":30.*not encrypted.*sslmode.*\n.*"level":40.*PGCHANNELBINDING/);
+    expect(lines.join('')).toMatch(/"level":40.*PGCHANNELBINDING/);
   });
 
   it('states that several hosts are not supported', async () => {

@@ -60,20 +60,21 @@ it.each([
   expect(getEnvironment(`postgres://h/db?${query}`).PGSSLMODE).toBe(mode);
 });
 
-it('warns about an unencrypted connection and an ignored PGCHANNELBINDING', () => {
-  const environment = { DATABASE_URL: 'postgres://db.invalid/db', PGCHANNELBINDING: 'require', PGSSLROOTCERT: 'ca' };
-  expect(postgresUrl(environment).warnings).toEqual([
-    expect.stringContaining('sslmode'),
-    expect.stringContaining('PGCHANNELBINDING'),
-  ]);
+it('rejects a database on another machine without sslmode', () => {
+  expect(() => getEnvironment('postgres://db.invalid/db')).toThrow('sslmode=verify-full');
+});
+
+it('warns about an ignored PGCHANNELBINDING', () => {
+  const environment = { DATABASE_URL: 'postgres://localhost/db', PGCHANNELBINDING: 'require', PGSSLROOTCERT: 'ca' };
+  expect(postgresUrl(environment).warnings).toEqual([expect.stringContaining('PGCHANNELBINDING')]);
 });
 
 it('redacts the plain and percent-encoded password from messages', () => {
-  const { withoutPassword } = postgresUrl({ DATABASE_URL: 'postgres://u:p%40ss@h/db' });
+  const { withoutPassword } = postgresUrl({ DATABASE_URL: 'postgres://u:p%40ss@localhost/db' });
   expect(withoutPassword('wrong: p@ss, or p%40ss')).toBe('wrong: (password), or (password)');
 });
 
 it('hides a message that may contain a piece of an unencoded password', () => {
-  const { withoutPassword } = postgresUrl({ DATABASE_URL: 'postgres://u:p@piece/s@h/db' });
+  const { withoutPassword } = postgresUrl({ DATABASE_URL: 'postgres://u:p@piece/s@h/db?sslmode=disable' });
   expect(withoutPassword('getaddrinfo ENOTFOUND piece')).toMatch(/^(?!.*piece).*percent-encode/);
 });

@@ -5,7 +5,7 @@ import {
   checkDatabaseUrl,
   type ClientOptions,
   ENCODING_ADVICE,
-  listNotices,
+  listIgnoredVariables,
   PostgresClient,
 } from '@secagg/postgres';
 import { type ToolTls, translateTls } from './postgres-tls';
@@ -46,10 +46,7 @@ export function postgresUrl(environment: Readonly<Record<string, string | undefi
   const { options, parameters, mayExposePassword } = parsed;
   const { variables: tlsVariables, ...tls } = translateTls(parsed, environment);
   // The tools use the variables that name TLS files, so the command does not ignore those.
-  const notices = listNotices(parsed, {
-    PGSSLMODE: environment.PGSSLMODE,
-    PGCHANNELBINDING: environment.PGCHANNELBINDING,
-  });
+  const warnings = listIgnoredVariables(parsed, { PGCHANNELBINDING: environment.PGCHANNELBINDING });
   const { host, port, user, password, database } = new PostgresClient(options);
   const variables: [name: string, value: string | undefined][] = [
     ...INHERITED.map((name): [string, string | undefined] => [name, environment[name]]),
@@ -68,7 +65,7 @@ export function postgresUrl(environment: Readonly<Record<string, string | undefi
     options,
     environment: { ...given, LC_ALL: 'C', TZ: 'UTC' },
     ...tls,
-    warnings: notices.filter(({ level }) => level === 'warn').map(({ message }) => message),
+    warnings,
     advise: (error) => adviseOnPassword(error, parsed),
     withoutPassword: (message) =>
       mayExposePassword

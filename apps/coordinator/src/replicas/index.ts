@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { listNotices } from '@secagg/postgres';
+import { listIgnoredVariables } from '@secagg/postgres';
 import { sql } from 'kysely';
 import type pg from 'pg';
 import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
@@ -48,7 +48,7 @@ export async function openReplica(
 ): Promise<StorageBackend & { contributionStore: SharedContributionStore }> {
   const { changes, logger, now } = needs;
   // The driver reads the process's variables, even if the coordinator is embedded.
-  for (const { level, message } of listNotices(parseUrl(url), process.env)) logger[level](message);
+  for (const warning of listIgnoredVariables(parseUrl(url), process.env)) logger.warn(warning);
   const journalPool = openPool(url, JOURNAL_CONNECTIONS);
   const storePool = openPool(url, STORE_CONNECTIONS);
   const contributionPool = openPool(url, CONTRIBUTION_CONNECTIONS);

@@ -106,6 +106,7 @@ export {
   createLoginReader,
   fileVersion,
 } from './public-files';
+export { isLoopbackHost } from './loopback';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
 export { commonVariables, ConfigError, type Environment, readSettings, settingRows } from './settings/read-settings';
 export { decodeTextFile, parseJsonFile, parseStrictJson, requireUtf8 } from './settings/text-file';

@@ -16,7 +16,7 @@ it.each([
   ['postgresql://u:p@%2Frun%2Fpostgresql:5433/db', ['/run/postgresql', 5433, 'u', 'p', 'db']],
   ['postgresql://u:p@?host=/run/postgresql&port=5433&dbname=db', ['/run/postgresql', 5433, 'u', 'p', 'db']],
   [
-    'postgresql://?hostaddr=10.0.0.1&port=5433&user=u@corp&password=p@ss&dbname=db',
+    'postgresql://?hostaddr=10.0.0.1&sslmode=disable&port=5433&user=u@corp&password=p@ss&dbname=db',
     ['10.0.0.1', 5433, 'u@corp', 'p@ss', 'db'],
   ],
   ['postgres://u:p%40,s@[::1]:6000/db?dbname=other\n', ['::1', 6000, 'u', 'p@,s', 'db']],
@@ -42,7 +42,7 @@ it.each([
   ['700', '700'],
   ['0', '0'],
 ])('converts the timeout %s to %s milliseconds', (text, ms) => {
-  expect(parse(`postgres://h/db?lock_timeout=${text}`).parameters.get('lock_timeout')).toBe(ms);
+  expect(parse(`postgres://localhost/db?lock_timeout=${text}`).parameters.get('lock_timeout')).toBe(ms);
 });
 
 it.each([
@@ -51,7 +51,7 @@ it.each([
   ['0', 0],
   ['-1', 0],
 ])('reads connect_timeout=%s in seconds', (text, ms) => {
-  expect(parse(`postgres://h/db?connect_timeout=${text}`).options.connectionTimeoutMillis).toBe(ms);
+  expect(parse(`postgres://localhost/db?connect_timeout=${text}`).options.connectionTimeoutMillis).toBe(ms);
 });
 
 it.each([
@@ -61,21 +61,21 @@ it.each([
   ['options=-clock_timeout=soon', 'invalid lock_timeout'],
   ['ssl=require', 'invalid ssl'],
   ['channel_binding=yes', 'invalid channel_binding'],
-])('names the cause for %s', (query, cause) => expect(() => parse(`postgres://h/db?${query}`)).toThrow(cause));
+])('names the cause for %s', (query, cause) => expect(() => parse(`postgres://localhost/db?${query}`)).toThrow(cause));
 
 it.each([
   ['ssl=false', false],
   ['ssl=true', true],
   ['ssl=anything&sslmode=verify-full', {}],
 ])('reads %s as the TLS setting %j', (query, ssl) => {
-  expect(new PostgresClient(parse(`postgres://h/db?${query}`).options).ssl).toEqual(ssl);
+  expect(new PostgresClient(parse(`postgres://localhost/db?${query}`).options).ssl).toEqual(ssl);
 });
 
 describe('when options has a timeout', () => {
   afterEach(() => jest.restoreAllMocks());
   const split = (options: string): unknown[] => {
-    const parsed = parse(`postgres://h/db?options=${encodeURIComponent(options)}`);
-    expect(parsed.options.connectionString).toBe('postgres://h/db');
+    const parsed = parse(`postgres://localhost/db?options=${encodeURIComponent(options)}`);
+    expect(parsed.options.connectionString).toBe('postgres://localhost/db');
     return [Object.fromEntries(parsed.optionTimeouts), parsed.options.options];
   };
 
@@ -117,8 +117,8 @@ describe('for any password', () => {
   it('reads the percent-encoded form', () => {
     fc.assert(
       fc.property(passwords, (password) => {
-        const url = `postgres://u:${encodeURIComponent(password)}@h:5433/db?statement_timeout=1s`;
-        expect(resolve(url)).toEqual(['h', 5433, 'u', password, 'db']);
+        const url = `postgres://u:${encodeURIComponent(password)}@localhost:5433/db?statement_timeout=1s`;
+        expect(resolve(url)).toEqual(['localhost', 5433, 'u', password, 'db']);
       }),
     );
   });
@@ -126,7 +126,7 @@ describe('for any password', () => {
   it('never exposes a piece of the unencoded form', () => {
     fc.assert(
       fc.property(passwords, (password) => {
-        const url = `postgres://u:${password}@h:5433/db`;
+        const url = `postgres://u:${password}@localhost:5433/db`;
         let visible: string;
         try {
           visible = parse(url).mayExposePassword ? '' : resolve(url).toSpliced(3, 1).join();
@@ -145,6 +145,50 @@ it.each(['h/db&password=QZ', 'h/db;user=u;password=QZ', 'h/db?user=u?password=QZ
 );
 
 it('accepts password= in the password itself', () => {
-  expect(resolve('postgres://u:a;password=b@h:5433/db')[3]).toBe('a;password=b');
-  expect(resolve('postgres://u@h:5433/db?password=a?password=b')[3]).toBe('a?password=b');
+  expect(resolve('postgres://u:a;password=b@localhost:5433/db')[3]).toBe('a;password=b');
+  expect(resolve('postgres://u@localhost:5433/db?password=a?password=b')[3]).toBe('a?password=b');
+});
+
+describe('the encryption of the connection', () => {
+  afterEach(() => jest.restoreAllMocks());
+  const check = (rest: string, environment: object) => () => {
+    jest.replaceProperty(process, 'env', { ...environment });
+    return parse(`postgres://u:QZ@${rest}`);
+  };
+
+  it.each([
+    ['db.invalid/db', {}],
+    ['192.0.2.1/db', {}],
+    ['[2001:db8::1]/db', {}],
+    ['127.0.0.1.invalid/db', {}],
+    ['db.invalid/db?sslmode=', {}],
+    ['db.invalid/db?sslMode=verify-full', {}],
+    ['localhost/db?host=db.invalid', {}],
+    ['/db?hostaddr=192.0.2.1', {}],
+    ['/db', { PGHOST: 'db.invalid' }],
+    // The driver never encrypts in this mode.
+    ['db.invalid/db', { PGSSLMODE: 'allow' }],
+  ])('must be stated for %s with %j', (rest, environment) => {
+    expect(check(rest, environment)).toThrow(/^DATABASE_URL(?!.*QZ).*sslmode=verify-full.*sslmode=disable/);
+  });
+
+  it.each([
+    ['localhost/db', { PGHOST: 'db.invalid' }],
+    ['127.0.1.1/db', {}],
+    ['[::1]/db', {}],
+    ['/db', {}],
+    ['/db', { PGHOST: '/run/postgresql' }],
+    ['db.invalid/db?host=/run/postgresql', {}],
+  ])('need not be stated for %s with %j', (rest, environment) => expect(check(rest, environment)).not.toThrow());
+
+  it.each([
+    ['?sslmode=disable', {}],
+    ['?sslmode=verify-full', {}],
+    ['?ssl=false', {}],
+    ['?ssl=true', {}],
+    ['', { PGSSLMODE: 'disable' }],
+    ['', { PGSSLMODE: 'require' }],
+  ])('is stated by "%s" with %j', (query, environment) => {
+    expect(check(`db.invalid/db${query}`, environment)).not.toThrow();
+  });
 });

@@ -3,7 +3,7 @@
  * are rewritten as parameters that it understands. No error quotes the URL or the driver's message, because a typo can
  * put the password anywhere.
  */
-import { ConfigError, readCertificates, readPublicFile } from '@secagg/host';
+import { ConfigError, type Environment, isLoopbackHost, readCertificates, readPublicFile } from '@secagg/host';
 import pg from 'pg';
 import { type ClientOptions } from './client';
 import { convertTimeouts, type Reject, SERVER_TIMEOUTS, splitOptions } from './timeouts';
@@ -83,8 +83,13 @@ function readChannelBinding(mode: string | undefined, reject: Reject): ClientOpt
   return { enableChannelBinding: true, requiresChannelBinding: mode === 'require' };
 }
 
+/** Returns whether the operator has switched TLS off, as opposed to leaving the default. */
+export const disablesTls = ({ parameters }: DatabaseUrl, environment: Environment): boolean =>
+  (parameters.get('sslmode') || (parameters.get('ssl') === '0' ? 'disable' : environment.PGSSLMODE)) === 'disable';
+
 /**
- * Like {@link parseDatabaseUrl}, but also checks the files that the URL names, and that the driver accepts it.
+ * Like {@link parseDatabaseUrl}, but also checks the files that the URL names, that the driver accepts it, and that a
+ * connection to another machine is unencrypted only by the operator's choice.
  * @throws HostFault if the URL is unusable
  */
 export function checkDatabaseUrl(setting: string, url: string): DatabaseUrl {
@@ -104,14 +109,21 @@ export function checkDatabaseUrl(setting: string, url: string): DatabaseUrl {
   const usesLibpqModes = parameters.get('uselibpqcompat') === 'true';
   if (usesLibpqModes && parameters.get('sslmode') === 'verify-ca' && !parameters.get('sslrootcert'))
     reject("sslmode=verify-ca requires sslrootcert, the file with the certificate of the server's authority");
+  // The driver also applies the parameter `host`, and this process's PGHOST and PGSSLMODE.
+  let host: string;
   let ssl: unknown;
   try {
-    ({ ssl } = new pg.Client(options));
+    ({ host, ssl } = new pg.Client(options));
   } catch {
     const advice = 'check its host, port and parameters, and that it is percent-encoded';
-    reject(`invalid URL; ${mayExposePassword ? ENCODING_ADVICE : advice}`);
+    return reject(`invalid URL; ${mayExposePassword ? ENCODING_ADVICE : advice}`);
   }
   // The driver leaves an unknown value as a string, and then crashes during the handshake.
   if (typeof ssl === 'string') reject('invalid ssl: expected true, false or no-verify; use sslmode for other modes');
+  if (!ssl && !host.startsWith('/') && !isLoopbackHost(host) && !disablesTls(parsed, process.env))
+    reject(
+      'the database is on another machine, but the URL has no sslmode; add the parameter sslmode=verify-full, or ' +
+        `sslmode=disable if you trust the network${mayExposePassword ? `; ${ENCODING_ADVICE}` : ''}`,
+    );
   return parsed;
 }

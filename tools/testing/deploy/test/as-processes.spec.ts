@@ -120,10 +120,12 @@ interface Container {
       copy(name === 'coordinator' ? 'coordinator.key' : 'router-1.key', 'etc/secagg/identity/identity.key');
       copy('router-1.store.key', 'etc/secagg/identity/store.key');
       // A variable without a value comes from a Secret. The database URL is the only such variable.
-      const given = env.map(({ name: variable, value = 'postgres://secagg:password@postgres/secagg' }) => [
-        variable,
-        value,
-      ]);
+      const given = env.map(
+        ({ name: variable, value = 'postgres://secagg:password@postgres/secagg?sslmode=verify-full' }) => [
+          variable,
+          value,
+        ],
+      );
       const variables = [...Object.entries(getImageEnvironment(name)), ...given].map(
         ([variable, value]) => `${variable}=${relocatePath(value)}`,
       );
