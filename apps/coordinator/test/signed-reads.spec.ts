@@ -178,7 +178,7 @@ describe('if only members can read', () => {
   });
 
   it.each([
-    ['/metrics', /SECAGG_MONITOR_PORT.*SECAGG_MONITOR_HOST.*restart/],
+    ['/metrics', /SECAGG_MONITOR_PORT.*restart/],
     ['/v1/fleet', /login add NAME --file FILE.*loginsFile.*restart/],
   ])('names every step that gives access to %s', async (path, advice) => {
     const { statusCode, body } = await get(path, stranger);

@@ -48,10 +48,10 @@ export function rejectForeign({ method, headers }: Pick<IncomingMessage, 'method
   if (!isOwnSite(method, headers)) throw new SecaggError('foreign_request', 'cross-site requests are not allowed');
 }
 
-/** Explains a rejected scrape of the main port. It advises loopback, because `monitorHost` defaults to all addresses. */
+/** Explains a rejected scrape of the main port. */
 export const SCRAPE_ADVICE =
   `/metrics requires a valid token on this port; to scrape without one, set ${settingName('monitorPort')} to a free ` +
-  `port and ${settingName('monitorHost')} to 127.0.0.1, restart the service, and scrape that port from its machine`;
+  'port, restart the service, and scrape that port from its machine';
 
 /** Throws `bad_token` if a required login is missing, or `wrong_role` if a viewer calls an operator's operation. */
 export function requireLogin(

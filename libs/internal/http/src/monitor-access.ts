@@ -3,8 +3,7 @@
  *
  * Every node has the whole fleet's results, so one open monitor port would defeat `--readers members`. The port has its
  * own token, because the gateway's token can also write. A caller without a token still receives the operational
- * series, so existing alerts continue to work. The images do not set the token's file, because that would change
- * existing deployments.
+ * series, so existing alerts continue to work.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { getErrorMessage, hashToken, readTokenFile, settingName, cacheUntilChanged } from '@secagg/host';

@@ -21,7 +21,7 @@ import { createListener, type ServeOptions } from './serve';
 
 /** The HTTP settings that all services share. */
 interface Settings extends Where {
-  readonly monitorHost: string;
+  readonly monitorHost?: string | undefined;
   readonly monitorPort?: number | undefined;
   readonly monitorTokenFile?: string | undefined;
   readonly groupAccess?: boolean;
@@ -107,7 +107,7 @@ export function httpServers(
       },
     };
   };
-  const { monitorHost: host, monitorPort: port } = config;
+  const { monitorHost: host = config.monitorTokenFile ? '::' : '127.0.0.1', monitorPort: port } = config;
   const settings = { host: settingName('monitorHost'), port: settingName('monitorPort') };
   return {
     direct: new DirectCaller(operations, options),
