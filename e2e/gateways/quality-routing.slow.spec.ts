@@ -12,7 +12,7 @@
  *   one, so that a single round is conclusive.
  * - The judged gateway scores every answer, so that half of its calls are in the trial. The learner follows the fleet
  *   without verifying its advice, because it has no scores.
- * - The nodes have no spending ceiling, so that a few calls suffice to move to an expensive model.
+ * - The nodes have the highest spending ceiling, so that a few calls suffice to move to an expensive model.
  * - The timeouts allow for a busy machine.
  */
 import { randomUUID } from 'node:crypto';
@@ -77,7 +77,7 @@ async function startFleet(): Promise<void> {
   await fleet.enrol();
   for (const id of ROUTERS) {
     const file = fleet.at(id, 'router-node.json');
-    writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), maxCostRatio: undefined }));
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), maxCostRatio: 1000 }));
     await fleet.startNode(id, id === ROUTERS[0] ? { SECAGG_FLEET_ADVICE: 'follow' } : { SECAGG_SCORED_SHARE: '1' });
   }
   await fleet.waitForNodes();

@@ -36,7 +36,41 @@ const catchConfigError = (environment: Record<string, string>): string => {
   throw new Error('the configuration was accepted');
 };
 
+describe('a node without a token', () => {
+  const OPEN = ['::', '0.0.0.0', '0', '192.0.2.1', '::ffff:192.0.2.1', 'node', '127.0.0.1.invalid', 'a.localhost'];
+  const LOCAL = ['127.0.0.1', '127.0.0.2', '::1', '0:0:0:0:0:0:0:1', '::ffff:127.0.0.1', 'localhost', 'LocalHost'];
+  const open = { ...needed, SECAGG_HOST: '::' };
+
+  it.each(OPEN)('rejects the host %s, and names every fix', (host) => {
+    expect(catchConfigError({ ...needed, SECAGG_HOST: host })).toMatch(
+      /^host \(SECAGG_HOST\): .*SECAGG_TOKEN_FILE.*127\.0\.0\.1.*SECAGG_UNSAFE_NO_TOKEN/,
+    );
+  });
+
+  it.each(LOCAL)('accepts the host %s', (host) => {
+    expect(readConfig({ ...needed, SECAGG_HOST: host }).host).toBe(host);
+  });
+
+  it.each([
+    ['SECAGG_TOKEN', 'a-token-of-sufficient-length'],
+    ['SECAGG_TOKEN_FILE', '/etc/secagg/token.key'],
+    ['SECAGG_SOCKET_PATH', '/run/node.sock'],
+    ['SECAGG_UNSAFE_NO_TOKEN', 'true'],
+  ])('accepts any host once %s is set', (name, value) => {
+    expect(readConfig({ ...open, [name]: value }).host).toBe('::');
+  });
+
+  it('does not count an empty token', () => {
+    expect(catchConfigError({ ...open, SECAGG_TOKEN: '', SECAGG_TOKEN_FILE: '' })).toContain('without a token');
+    expect(catchConfigError({ ...open, SECAGG_CONFIG: file({ token: '' }) })).toContain('without a token');
+  });
+});
+
 describe('configuration', () => {
+  it('limits spending and verifies the fleet by default', () => {
+    expect(readConfig(needed)).toMatchObject({ maxCostRatio: 2, fleetAdvice: 'verify' });
+  });
+
   it('defaults to a window budget and requires unit request for event', () => {
     expect(readConfig(needed).budgetProtects).toBe('window');
     expect(readConfig({ ...needed, SECAGG_BUDGET_PROTECTS: 'event' }).budgetProtects).toBe('event');

@@ -4,6 +4,8 @@ import { parentSettings, routingSettings } from '@secagg/node-routing/settings';
 
 /** The default of `scoredShare`. The core declares that setting, because the trial's draw depends on it. */
 export { SCORED_SHARE } from '@secagg/priors/internal';
+/** The default of `maxCostRatio`, which the core declares for the same reason. */
+export { INITIAL_MAX_COST_RATIO } from '@secagg/node-routing/settings';
 
 export const featureSettings = { ...routingSettings, ...comparisonSettings, ...parentSettings };
 

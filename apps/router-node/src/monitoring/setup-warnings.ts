@@ -2,12 +2,11 @@
 import { type Condition } from '@secagg/conditions';
 import { type IngestSource } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
-import { type Config } from '../config';
+import { type Config, isExposed } from '../config';
 import { type ValueLog } from '../ingest/values';
 import { noToken, reportsUnauthorized } from '../conditions/network-conditions';
 import { implausibleValues, meanClipped } from '../conditions/report-conditions';
 
-const LOOPBACK = /^(localhost|(::ffff:)?127\.\d+\.\d+\.\d+|[0:]+1)$/i;
 /** The operations that accept rows, each with its source in the metrics. */
 export const INGEST_SOURCES: ReadonlyMap<string, IngestSource> = new Map([
   ['post-litellm', 'litellm'],
@@ -18,10 +17,10 @@ export const INGEST_SOURCES: ReadonlyMap<string, IngestSource> = new Map([
 ]);
 const REPORT_OPERATIONS = [...INGEST_SOURCES.keys(), 'post-decisions', 'put-signal', 'put-vector'];
 
-/** Returns a warning if other machines can use the node without a token. */
+/** Returns a warning if `unsafeNoToken` lets other machines use the node. */
 export function checkExposure(config: Pick<Config, 'host' | 'socketPath' | 'token' | 'tokenFile'>): Condition[] {
-  const { host, socketPath, token, tokenFile } = config;
-  if ((token ?? tokenFile) !== undefined || socketPath !== undefined || LOOPBACK.test(host)) return [];
+  if (!isExposed(config)) return [];
+  const { host } = config;
   const address = host === '::' || host === '0.0.0.0' ? 'all addresses' : host;
   return [noToken({ address })];
 }

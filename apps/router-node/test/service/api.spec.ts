@@ -324,7 +324,7 @@ describe('access control', () => {
   });
 
   it('accepts IP addresses but only listed names on all interfaces', async () => {
-    await start({ SECAGG_HOST: '0.0.0.0' });
+    await start({ SECAGG_HOST: '0.0.0.0', SECAGG_UNSAFE_NO_TOKEN: 'true' });
     for (const host of ['10.1.2.3:8500', '[fd00::1]:8500', 'localhost:8500'])
       expect((await at('/v1/observations', { host }, 'POST')).status).toBe(202);
     expect(await at('/v1/observations', { host: 'router-node:8500' }, 'POST')).toMatchObject({
@@ -332,7 +332,7 @@ describe('access control', () => {
       json: { code: 'foreign_request', detail: expect.stringContaining('SECAGG_ALLOWED_HOSTS') as unknown },
     });
     await node?.close();
-    await start({ SECAGG_HOST: '0.0.0.0', SECAGG_ALLOWED_HOSTS: 'router-node' });
+    await start({ SECAGG_HOST: '0.0.0.0', SECAGG_UNSAFE_NO_TOKEN: 'true', SECAGG_ALLOWED_HOSTS: 'router-node' });
     expect((await at('/v1/observations', { host: 'router-node:8500' }, 'POST')).status).toBe(202);
   });
 

@@ -87,7 +87,14 @@ const cases: [name: string, status: number, text: RegExp, change: () => Environm
   ],
   ['a mistyped limit', 78, /SECAGG_MAX_ROUND_RH0: .*SECAGG_MAX_ROUND_RHO/, () => ({ SECAGG_MAX_ROUND_RH0: '0.01' })],
   ['a host in brackets', 78, /^host \(SECAGG_HOST\): /, () => ({ SECAGG_HOST: '[::1]' })],
-  ["another machine's address", 69, /^host \(SECAGG_HOST\): cannot listen/, () => ({ SECAGG_HOST: '192.0.2.1' })],
+  ['all addresses without a token', 78, /^host \(SECAGG_HOST\): .*without a token/, () => ({ SECAGG_HOST: '::' })],
+  ['an empty token file', 78, /^tokenFile \(/, () => ({ SECAGG_HOST: '::', SECAGG_TOKEN_FILE: write('token', '') })],
+  [
+    "another machine's address",
+    69,
+    /^host \(SECAGG_HOST\): cannot listen/,
+    () => ({ SECAGG_HOST: '192.0.2.1', SECAGG_UNSAFE_NO_TOKEN: 'true' }),
+  ],
   [
     'a data directory that is a file',
     78,

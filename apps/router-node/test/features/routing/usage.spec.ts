@@ -34,7 +34,8 @@ describe('after scores show that a cheap model is better', () => {
       JSON.stringify(await get('/v1/priors')).includes('cheap-model'),
     );
     await post('/v1/rank', { ...request, taken: 'costly-model' });
-    for (let i = 0; i < 4; i++) await post('/v1/rank', request);
+    // If the default model were a candidate, the spending ceiling would choose it, to measure its bills.
+    for (let i = 0; i < 4; i++) await post('/v1/rank', { ...request, candidates: ['cheap-model'] });
   });
 
   /** Reports five bills of the default model, and then one of the cheap model. */
@@ -57,11 +58,17 @@ describe('after scores show that a cheap model is better', () => {
   it('counts neither shadow requests nor a saving from list prices', async () => {
     expect(await get('/v1/rank/usage')).toMatchObject({
       requests: 4,
-      default_models: ['costly-model'],
       cost: { requests: 0, unmeasured_requests: 4, chosen_usd: 0, default_usd: 0 },
-      quality: { measured: false, default: expect.closeTo(0.6, 1) },
       models: [{ model: 'cheap-model', requests: 4 }],
       scores: { received: 600 },
+    });
+  });
+
+  it("estimates the default model's quality from the priors", async () => {
+    await post('/v1/rank', request);
+    expect(await get('/v1/rank/usage')).toMatchObject({
+      default_models: ['costly-model'],
+      quality: { measured: false, default: expect.closeTo(0.6, 1) },
     });
   });
 
@@ -75,8 +82,12 @@ describe('after scores show that a cheap model is better', () => {
   });
 
   it('explains each decision with both estimates', async () => {
+    await reportBills();
+    await post('/v1/rank', request);
     expect(await get('/v1/rank/decisions?limit=1')).toMatchObject({
-      decisions: [{ compared: [{ model: 'cheap-model' }, { model: 'costly-model', expected_cost_usd: 0.01 }] }],
+      decisions: [
+        { compared: [{ model: 'cheap-model' }, { model: 'costly-model', expected_cost_usd: expect.closeTo(0.01, 9) }] },
+      ],
     });
   });
 });

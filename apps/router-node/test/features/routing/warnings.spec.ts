@@ -19,10 +19,10 @@ it('rejects prices per million tokens, and warns about it', async () => {
   expect(await listWarnings()).toMatchObject([{ code: 'ranking_rejected', detail, count: 2 }]);
 });
 
-describe('without a spending ceiling', () => {
+describe('with the default spending ceiling', () => {
   it.each([
-    ['warns after a ranking', 1e-6, [{ code: 'no_ceiling' }]],
-    ['does not warn if the default model is free', 0, []],
+    ['does not warn about a priced default model', 1e-6, []],
+    ['warns if the default model is free', 0, [{ code: 'ceiling_default_free' }]],
   ])('%s', async (_, usd, expected) => {
     await rank({ default_model: 'small', prices: { small: price(usd) } });
     expect(await listWarnings()).toMatchObject(expected);

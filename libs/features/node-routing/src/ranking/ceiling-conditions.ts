@@ -1,18 +1,6 @@
 /** Declares the conditions of the spending ceiling. */
 import { defineCondition } from '@secagg/conditions';
 
-export const noCeiling = defineCondition({
-  reason: 'no_ceiling',
-  summary:
-    'Routing has no [spending ceiling](../features/spending.md#limit-spending). If cost does not matter, set `maxCostRatio` ' +
-    'to 1000.',
-  severity: 'due',
-  detail: () => 'the node routes without a spending ceiling, so it can spend many times as much as the default model',
-  remedies: () => [
-    { actor: 'node_owner', text: 'set maxCostRatio (SECAGG_MAX_COST_RATIO), for example to 2, and restart the node' },
-  ],
-});
-
 export const ceilingWithoutDefault = defineCondition({
   reason: 'ceiling_without_default',
   summary: 'Requests name [no default model](../features/spending.md#default-models-without-a-price).',
@@ -37,9 +25,7 @@ export const ceilingDefaultFree = defineCondition<{ model: string }>({
   severity: 'due',
   detail: ({ model }) =>
     `the default model ${model} is free, so the spending ceiling allows only free models and a free judge`,
-  remedies: () => [
-    { actor: 'gateway_owner', text: 'give the model the price that it costs you to run, or remove maxCostRatio' },
-  ],
+  remedies: () => [{ actor: 'gateway_owner', text: 'give the model the price that it costs you to run' }],
 });
 
 export const ceilingLimitsScores = defineCondition<{ model: string | undefined }>({
@@ -51,14 +37,12 @@ export const ceilingLimitsScores = defineCondition<{ model: string | undefined }
   remedies: () => [{ actor: 'gateway_owner', text: 'use a cheaper judge, or raise maxCostRatio' }],
 });
 
-export const billsUnknown = defineCondition<{ models: readonly string[]; hasCeiling: boolean }>({
+export const billsUnknown = defineCondition<{ models: readonly string[] }>({
   reason: 'bills_unknown',
   summary: 'The node [cannot see what a model bills](../features/spending.md#models-without-bills).',
   severity: 'due',
-  detail({ models, hasCeiling }) {
-    const effect = hasCeiling ? 'the spending ceiling gives them no optional traffic' : 'their costs are guesses';
-    return `the node cannot see what these models bill, so ${effect}: ${models.join(', ')}`;
-  },
+  detail: ({ models }) =>
+    `the node cannot see what these models bill, so the spending ceiling gives them no optional traffic: ${models.join(', ')}`,
   remedies: () => [
     {
       actor: 'gateway_owner',

@@ -9,17 +9,12 @@ import {
   ceilingExceeded,
   ceilingLimitsScores,
   ceilingWithoutDefault,
-  noCeiling,
 } from './ceiling-conditions';
 
 /** The ceiling's promise covers a day with this many requests, and has this tolerance. */
 const MIN_REQUESTS = 1000;
 const TOLERANCE = 0.05;
 const AVERAGED_REQUESTS = 100;
-
-/** Warns about a node that has no ceiling, unless the default model is free, because no multiple of zero is useful. */
-export const checkMissingCeiling = (request: ParsedRequest): Condition | undefined =>
-  checkCeiling(request)?.reason === 'ceiling_default_free' ? undefined : noCeiling();
 
 /** Checks whether the ceiling can be applied to a request as usual. */
 export function checkCeiling(request: ParsedRequest): Condition | undefined {
@@ -46,9 +41,9 @@ export class ScoreLimitDetector {
 }
 
 /** @param models the models whose latest answers were reported without a bill */
-export function checkBills(models: readonly string[], maxCostRatio: number | undefined): Condition[] {
+export function checkBills(models: readonly string[]): Condition[] {
   if (models.length === 0) return [];
-  return [billsUnknown({ models, hasCeiling: maxCostRatio !== undefined })];
+  return [billsUnknown({ models })];
 }
 
 /** @param day the report of the last 24 hours */

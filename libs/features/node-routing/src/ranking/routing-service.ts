@@ -15,7 +15,7 @@ import { type PriorCache } from '../beliefs/prior-cache';
 import { type RoutingHost } from '../host';
 import { type RoutingFeedback } from '../reports/feedback';
 import { TASKS } from '../tasks';
-import { checkBills, checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitDetector } from './ceiling-warnings';
+import { checkBills, checkCeiling, checkExcess, ScoreLimitDetector } from './ceiling-warnings';
 import { RankingCoverage } from './ranking-coverage';
 import { saveRegularly } from './regular-saving';
 import { UsageService } from './usage-service';
@@ -74,9 +74,8 @@ export class RoutingService {
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
     this.usage = new UsageService(node.jobs, node.now, node.tasks, this.pipeline.ceiling);
-    node.warnings.addDetector(() => checkBills(this.bills.missing.listUnbilled(node.now()), node.config.maxCostRatio));
-    if (this.pipeline.ceiling && !node.config.preview)
-      node.warnings.addDetector(() => checkExcess(this.usage.report('day')));
+    node.warnings.addDetector(() => checkBills(this.bills.missing.listUnbilled(node.now())));
+    if (!node.config.preview) node.warnings.addDetector(() => checkExcess(this.usage.report('day')));
   }
 
   async route(request: Parameters<RoutingPipeline['route']>[0]): Promise<RouteAnswer & { ranking_id?: string }> {
@@ -137,10 +136,7 @@ export class RoutingService {
 
   private warnAboutCeiling(request: ParsedRequest): void {
     const { maxCostRatio, scoredShare } = this.node.config;
-    const warning =
-      maxCostRatio === undefined
-        ? checkMissingCeiling(request)
-        : (checkCeiling(request) ?? this.scoreLimit.check(request, maxCostRatio, scoredShare));
+    const warning = checkCeiling(request) ?? this.scoreLimit.check(request, maxCostRatio, scoredShare);
     if (warning) this.node.warnings.raise(warning);
   }
 

@@ -10,7 +10,7 @@
 import { clamp, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Bill } from './bills';
 
-/** The ceiling that `secagg join` writes into a new configuration. */
+/** The default of a node's setting `maxCostRatio`. */
 export const INITIAL_MAX_COST_RATIO = 2;
 
 /** Routing aims at this share of the ceiling. The rest absorbs the trial's draws and bills that exceed predictions. */
