@@ -17,6 +17,14 @@ spec:
             - -c
             - |
               chmod -fR go= /var/lib/secagg/node
+              # A new node links to this copy of the gateway's token. Like the gateway's variable, it changes only at a start.
+              if [ -s /etc/secagg/token/token ]; then
+                install -m 600 /etc/secagg/token/token /var/lib/secagg/token.key
+                if [ ! -e /var/lib/secagg/node/router-node.json ]; then
+                  mkdir -p -m 700 /var/lib/secagg/node
+                  ln -sf ../token.key /var/lib/secagg/node/token.key
+                fi
+              fi
               trap 'kill $!; wait $!; exit $?' TERM INT
               while :; do
                 node /app/dist/tools/cli/main.js "$@" &
@@ -48,11 +56,14 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           volumeMounts:
             - { name: secagg-invitations, mountPath: /etc/secagg/invitations, readOnly: true }
+            - { name: secagg-token, mountPath: /etc/secagg/token, readOnly: true }
             - { name: secagg-monitor, mountPath: /etc/secagg/monitor, readOnly: true }
             # Replace `data` with the name of one of your volumeClaimTemplates. With quotas, the node needs up to 2.3 GB
             # of it (docs/reference/deploy.md, "Disk and memory of a node").
             - { name: data, mountPath: /var/lib/secagg, subPath: secagg }
       volumes:
         - { name: secagg-invitations, secret: { secretName: secagg-invitations, optional: true } }
+        # The key `token` has the token that the gateway sends.
+        - { name: secagg-token, secret: { secretName: gateway-token, defaultMode: 0400, optional: true } }
         # The key `token` lets Prometheus read results and estimates.
         - { name: secagg-monitor, secret: { secretName: secagg-monitor, defaultMode: 0400, optional: true } }

@@ -1,5 +1,5 @@
 # The fleet operator runs the coordinator, and each gateway owner runs nodes in a separate Helm release. Create the
-# fleet with `secagg fleet init --owners` first (docs/reference/deploy.md, "On Kubernetes").
+# fleet with `secagg fleet init` first (docs/reference/deploy.md, "On Kubernetes").
 
 image:
   # The registry that contains the images. Never let Kubernetes use Docker Hub, where Secagg publishes none.
@@ -29,7 +29,7 @@ coordinator:
   # Name of the Secret that contains identity.key, any identity.key.next, and store.key if `sealed` is true.
   identity: secagg-coordinator
   sealed: false
-  # The Secret and key that contain the postgres:// URL of an existing database.
+  # The Secret and key that contain the postgres:// URL of an existing database. The URL must have an sslmode.
   database: { secret: secagg-database, key: url, port: 5432 }
   # Contents of the configuration file. See docs/reference/configuration.md, "Configuration".
   config: { clusters: [] }
@@ -96,7 +96,8 @@ maintainer:
 #   identity: router-0
 #   # The gateway's containers. They do not wait for the node, which is at http://127.0.0.1:8500. They also run as user
 #   # 10001 unless their securityContext overrides it.
-#   # The chart gives them ROUTER_NODE_JUDGE_SPEND_FILE on a persistent volume, unless their `env` sets it.
+#   # The chart gives them an invited node's token as ROUTER_NODE_TOKEN, and ROUTER_NODE_JUDGE_SPEND_FILE on a
+#   # persistent volume, unless their `env` sets these variables.
 #   app: []
 #   # Set this to share the node between several replicas of a gateway. Other pods then reach the node at
 #   # http://RELEASE-ID:8500, and `app` runs in its own pods, with ROUTER_NODE_URL and ROUTER_NODE_TOKEN.
@@ -124,9 +125,8 @@ node:
   invitationsSecret: ''
   # Defaults to the URL of the coordinator in this Helm release.
   coordinatorUrl: ''
-  # The same spending ceiling and fleet advice as `secagg start` writes. Set maxCostRatio to null for no ceiling. A
-  # node's `env` overrides these values, and they do not apply to a node whose `env` sets SECAGG_CONFIG. An invited
-  # node always has a ceiling.
+  # The spending ceiling and the fleet advice, with the node's own defaults. A node's `env` overrides these values, and
+  # they do not apply to a node whose `env` sets SECAGG_CONFIG.
   maxCostRatio: 2
   fleetAdvice: verify
   # This covers the largest quotas that a policy can sign (docs/reference/deploy.md, "Disk and memory of a node").
@@ -148,7 +148,7 @@ node:
 
 networkPolicy:
   enabled: true
-  # NetworkPolicy peers that are allowed to scrape metrics.
+  # NetworkPolicy peers that are allowed to scrape metrics. An empty list admits no one.
   monitoring: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } } }]
   # NetworkPolicy peers that are allowed to reach a shared node's API. The default is every pod in the namespace.
   gateways: [{ podSelector: {} }]

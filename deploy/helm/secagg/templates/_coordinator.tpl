@@ -2,6 +2,8 @@
 {{- define "secagg.coordinatorEnv" -}}
 SECAGG_ID: {{ include "secagg.string" .id | quote }}
 SECAGG_CONFIG: /etc/secagg/config/coordinator.json
+# The kubelet sends its probes to the pod's address.
+SECAGG_MONITOR_HOST: '::'
 SECAGG_MONITOR_PORT: '9400'
 SECAGG_MONITOR_TOKEN_FILE: /etc/secagg/monitor/token
 SECAGG_GROUP_ACCESS: 'true'

@@ -5,20 +5,24 @@
 {{- $mount := dict "name" "data" "mountPath" $directory }}
 {{- if .node.shared }}
 {{- $url := printf "http://%s:8500" (include "secagg.nodeName" .) }}
-{{- $token := dict "secretKeyRef" (dict "name" .node.shared.tokenSecret "key" "token") }}
 {{- $defaults = append $defaults (dict "name" "ROUTER_NODE_URL" "value" $url) }}
-{{- $defaults = append $defaults (dict "name" "ROUTER_NODE_TOKEN" "valueFrom" $token) }}
 {{- else }}
 {{- /* An upgrade cannot add a volume claim to a StatefulSet, so use a subdirectory of the node's volume. */}}
 {{- $_ := set $mount "subPath" "judge" }}
 {{- end }}
+{{- with include "secagg.nodeTokenSecret" . }}
+{{- $token := dict "secretKeyRef" (dict "name" . "key" "token") }}
+{{- $defaults = append $defaults (dict "name" "ROUTER_NODE_TOKEN" "valueFrom" $token) }}
+{{- end }}
 {{- $containers := deepCopy .node.app }}
 {{- range $container := $containers }}
-{{- $env := $container.env | default list }}
+{{- $own := $container.env | default list }}
 {{- $names := list }}
-{{- range $env }}{{ $names = append $names .name }}{{ end }}
+{{- range $own }}{{ $names = append $names .name }}{{ end }}
+{{- /* The chart's variables come first, so that the container's own can refer to $(ROUTER_NODE_TOKEN). */}}
+{{- $env := list }}
 {{- range $defaults }}{{ if not (has .name $names) }}{{ $env = append $env . }}{{ end }}{{ end }}
-{{- $_ := set $container "env" $env }}
+{{- $_ := set $container "env" (concat $env $own) }}
 {{- $_ := set $container "volumeMounts" (append ($container.volumeMounts | default list) $mount) }}
 {{- end }}
 {{- toYaml $containers }}

@@ -2,6 +2,17 @@
 {{ .Values.node.coordinatorUrl | default (printf "http://%s-coordinator:8400" .Release.Name) | quote }}
 {{- end }}
 
+{{/*
+The name of the Secret with the token that a node and its gateway share, if any. The chart generates one for an invited
+sidecar, unless the node's `env` has a token.
+*/}}
+{{- define "secagg.nodeTokenSecret" -}}
+{{- if .node.shared }}{{ .node.shared.tokenSecret }}
+{{- else if and .node.app (not (or .node.identity .node.env.SECAGG_TOKEN .node.env.SECAGG_TOKEN_FILE)) }}
+{{- include "secagg.nodeName" . }}-sidecar-token
+{{- end }}
+{{- end }}
+
 {{/* The node's environment variables. Its own `env` overrides them. */}}
 {{- define "secagg.nodeEnv" -}}
 {{- with include "secagg.string" .node.id }}
@@ -21,9 +32,11 @@ SECAGG_TOKEN_FILE: /etc/secagg/token/token
 # A Service has several names, and the token already protects against DNS rebinding.
 SECAGG_ALLOWED_HOSTS: '*'
 {{- else }}
-# Any client can post observations, so the API listens only inside the pod. The monitor port is reachable externally.
+# Only a gateway in the same pod needs the API.
 SECAGG_HOST: 127.0.0.1
 {{- end }}
+# The kubelet sends its probes to the pod's address.
+SECAGG_MONITOR_HOST: '::'
 SECAGG_MONITOR_PORT: '9500'
 SECAGG_MONITOR_TOKEN_FILE: /etc/secagg/monitor/token
 SECAGG_GROUP_ACCESS: 'true'
@@ -58,6 +71,14 @@ command:
   - -c
   - |
     chmod -fR go= /var/lib/secagg/node
+    # A new node links to this copy of the gateway's token. Like the gateway's variable, it changes only at a start.
+    if [ -s /etc/secagg/token/token ]; then
+      install -m 600 /etc/secagg/token/token /var/lib/secagg/token.key
+      if [ ! -e /var/lib/secagg/node/router-node.json ]; then
+        mkdir -p -m 700 /var/lib/secagg/node
+        ln -sf ../token.key /var/lib/secagg/node/token.key
+      fi
+    fi
     trap 'kill $!; wait $!; exit $?' TERM INT
     while :; do
       node /app/dist/tools/cli/main.js {{ $args }} &
@@ -111,7 +132,7 @@ volumeMounts:
   {{- if and .node.identity (not .node.standalone) }}
   - { name: documents, mountPath: /etc/secagg/documents, readOnly: true }
   {{- end }}
-  {{- if .node.shared }}
+  {{- if include "secagg.nodeTokenSecret" . }}
   - { name: secagg-token, mountPath: /etc/secagg/token, readOnly: true }
   {{- end }}
   - { name: secagg-monitor, mountPath: /etc/secagg/monitor, readOnly: true }

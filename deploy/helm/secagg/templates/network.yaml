@@ -15,15 +15,18 @@ spec:
   policyTypes: [Ingress, Egress]
   ingress:
     - ports: [{ port: http }]
-    - from: {{- toYaml .Values.networkPolicy.monitoring | nindent 8 }}
+    {{- /* A rule with an empty list of peers admits everyone, so it must be omitted. */}}
+    {{- with .Values.networkPolicy.monitoring }}
+    - from: {{- toYaml . | nindent 8 }}
       ports: [{ port: monitor }]
+    {{- end }}
   egress:
     - ports: [{ port: {{ .Values.coordinator.database.port }} }]
     - ports: [{ port: 53, protocol: UDP }, { port: 53, protocol: TCP }]
 {{- end }}
 {{- if .Values.nodes }}
 ---
-# A node without a token trusts every client, so its API is limited to its pod. Prometheus may scrape its metrics.
+# A node's API is limited to its pod, unless the node is shared. Prometheus may scrape its metrics.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -36,9 +39,11 @@ spec:
       app.kubernetes.io/component: secagg-router-node
   policyTypes: [Ingress]
   ingress:
-    - from: {{- toYaml .Values.networkPolicy.monitoring | nindent 8 }}
+    {{- with .Values.networkPolicy.monitoring }}
+    - from: {{- toYaml . | nindent 8 }}
       # A network plugin may not resolve the name of a sidecar's port.
       ports: [{ port: 9500 }]
+    {{- end }}
     # All other ports belong to the gateway.
     - ports: [{ port: 1, endPort: 8499 }, { port: 8501, endPort: 9499 }, { port: 9501, endPort: 65535 }]
 {{- end }}

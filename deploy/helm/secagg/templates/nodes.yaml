@@ -18,14 +18,13 @@
 {{- if $node.joinArgs }}{{ fail "nodes[].joinArgs does not apply to a node with an identity Secret: use nodes[].env" }}{{ end }}
 {{- else if or $node.standalone $node.cluster (not $.Values.node.invitationsSecret) }}
 {{- fail "nodes[].identity is required, unless node.invitationsSecret is set and the node has neither cluster nor standalone" }}
-{{- else if not $.Values.node.maxCostRatio }}
-{{- fail "node.maxCostRatio cannot be null for an invited node, because `secagg join` writes a ceiling: set a high ratio instead" }}
 {{- else if hasKey $node.env "SECAGG_CONFIG" }}
 {{- fail "an invited node cannot use SECAGG_CONFIG, because `secagg join` writes its configuration: set each variable in nodes[].env" }}
 {{- end }}
-{{- if ($node.shared | default dict).generateToken }}
+{{- $tokenSecret := include "secagg.nodeTokenSecret" (dict "root" $ "node" $node) }}
+{{- if and $tokenSecret (or (not $node.shared) $node.shared.generateToken) }}
 ---
-{{ include "secagg.tokenSecret" (dict "root" $ "name" $node.shared.tokenSecret) }}
+{{ include "secagg.tokenSecret" (dict "root" $ "name" $tokenSecret) }}
 {{- end }}
 ---
 apiVersion: apps/v1
@@ -75,8 +74,8 @@ spec:
         {{- if and $node.identity (not $node.standalone) }}
         - { name: documents, configMap: { name: {{ $.Values.documents }} } }
         {{- end }}
-        {{- with $node.shared }}
-        - { name: secagg-token, secret: { secretName: {{ .tokenSecret }}, defaultMode: 0400 } }
+        {{- with $tokenSecret }}
+        - { name: secagg-token, secret: { secretName: {{ . }}, defaultMode: 0400 } }
         {{- end }}
         - {{ include "secagg.monitorVolume" $ }}
         {{- with concat ($.Values.node.extraVolumes | default list) ($node.extraVolumes | default list) }}

@@ -108,8 +108,9 @@ const renderPod = (name: string, ...args: string[]) =>
     ['imagePullSecrets="",node.extraVolumes={}', 'imagePullSecrets=[]'],
     ['nodes[0].env=[],coordinator.ingress.annotations=[]', 'nodes[0].env={}'],
   ])('still understands %s', (loose, strict) => {
+    // Every rendering generates new tokens.
     const render = (choice: string) =>
-      renderChart(...values, '--set', 'monitoring.tokenSecret=token', '--set-json', choice);
+      renderChart(...values, '--set-json', choice).filter(({ kind }) => kind !== 'Secret');
     expect(render(loose)).toEqual(render(strict));
   });
 

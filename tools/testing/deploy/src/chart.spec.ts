@@ -121,7 +121,6 @@ function typeCheck(resources: readonly Resource[]): string {
     ['coordinator.ingress.enabled=true', 'ingress.host is required'],
     ['coordinator.ingress.enabled=true,coordinator.enabled=false', 'requires coordinator.enabled'],
     ['node.invitationsSecret=', 'identity is required'],
-    ['node.maxCostRatio=null', 'writes a ceiling'],
     ['nodes[0].env.SECAGG_CONFIG=/own.json', 'cannot use SECAGG_CONFIG'],
     ['nodes[0].identity=keys,nodes[0].joinArgs={--several-senders}', 'joinArgs does not apply'],
   ])('rejects the example with %s', (choice, message) =>

@@ -42,7 +42,10 @@ it('restricts the sidecar of the patch', () => {
   const resources = renderChart(...values, '--set', `monitoring.tokenSecret=${choice}`);
   const findAll = (wanted: string) => resources.filter(({ kind }) => kind === wanted);
   expect(new Set(listTokenSecrets(resources))).toEqual(new Set([name]));
-  expect(findAll('Secret').map(({ metadata }) => metadata.name)).toEqual(generated);
+  expect(findAll('Secret').map(({ metadata }) => metadata.name)).toEqual([
+    ...generated,
+    'fleet-router-0-sidecar-token',
+  ]);
   expect(findAll('ServiceMonitor')).toMatchObject([
     { spec: { endpoints: [{ authorization: { credentials: { name, key: 'token' } } }] } },
   ]);

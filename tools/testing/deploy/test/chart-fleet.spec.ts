@@ -91,7 +91,12 @@ function renderNodes(member: readonly Resource[]): Record<string, Pod> {
       // Only the member's Helm release has no id, so it needs the file's original name.
       const key = name === 'lagos' ? 'lagos.txt' : 'invitations.txt';
       const invitation = { [key]: readFileSync(join(directory, `fleet/invitations/${name}.txt`)) };
-      secrets[name] = { 'secagg-invitations': invitation, 'secagg-token': { token } };
+      secrets[name] = {
+        'secagg-invitations': invitation,
+        'secagg-token': { token },
+        'fleet-berlin-sidecar-token': { token },
+        'gateway-token': { token },
+      };
     }
   });
   afterAll(async () => {
@@ -140,6 +145,10 @@ function renderNodes(member: readonly Resource[]): Record<string, Pod> {
     });
   });
 
+  it('reject a client without the token on every node', async () => {
+    for (const node of nodes) expect((await fetch(`${await node.url}/v1/status`)).status).toBe(401);
+  });
+
   it.each([
     ['/', 302],
     ['/dashboard/', 200],
@@ -174,8 +183,29 @@ function renderNodes(member: readonly Resource[]): Record<string, Pod> {
       expect((await getStatus(start('lagos'))).privacy?.spent_rho).toBe(before.privacy?.spent_rho);
     });
 
+    describe('with a new token for the gateway', () => {
+      const token = 'the-new-token-of-the-gateway';
+      const call = async (sidecar: ServiceProcess, headers = {}): Promise<number> =>
+        (await fetch(`${await sidecar.url}/v1/status`, { headers })).status;
+
+      it('restart a sidecar with that token', async () => {
+        const sidecar = runner.start('berlin', pods.berlin, { 'fleet-berlin-sidecar-token': { token } });
+        expect([await call(sidecar, { authorization: `Bearer ${token}` }), await call(sidecar, headers)]).toEqual([
+          200, 401,
+        ]);
+      });
+
+      it('require no token if the sidecar has joined without one', async () => {
+        sh(`cd osaka/var/lib/secagg/node && rm token.key
+          node -e 'const file = "router-node.json"; fs.writeFileSync(file, JSON.stringify({ ...JSON.parse(fs.readFileSync(file)), tokenFile: undefined }))'`);
+        expect(await call(runner.start('osaka', pods.osaka, { 'gateway-token': { token } }))).toBe(200);
+      });
+    });
+
     it.each(['berlin', 'osaka'])('keep the sidecar of %s running if it cannot join', async (name) => {
-      const sidecar = runner.start(`emptied-${name}`, pods[name], {});
+      const sidecar = runner.start(`emptied-${name}`, pods[name], {
+        'fleet-berlin-sidecar-token': { token: 'x'.repeat(43) },
+      });
       await eventually('a failed attempt', () => sidecar.readLogTail().includes('retrying in 10 s'));
       expect(sidecar.isRunning).toBe(true);
       expect(await sidecar.stop()).toMatchObject({ signal: null });

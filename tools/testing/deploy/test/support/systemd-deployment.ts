@@ -200,7 +200,9 @@ class SystemdDeployment {
   }
 
   private async reportTraffic(): Promise<void> {
-    const command = `node /opt/secagg/lib/node_modules/secagg/examples/traffic.mjs --local --models ${MODELS} 8500`;
+    // A node that an earlier release has set up has no token.
+    const token = 'ROUTER_NODE_TOKEN=$(cat /var/lib/secagg-join/token.key 2>/dev/null || true)';
+    const command = `${token} node /opt/secagg/lib/node_modules/secagg/examples/traffic.mjs --local --models ${MODELS} 8500`;
     await Promise.all(MEMBERS.map((member) => this.machines.run(member, command)));
   }
 
