@@ -24,18 +24,23 @@ function selectSharedTerms({ clusters, committee, protocol_versions }: FleetPoli
 }
 
 it.each([
-  ['one', 3],
-  ['several', 6],
-  ['several', 20],
-] as const)('the classes sign the terms of --owners %s for %d nodes', async (owners, count) => {
-  const keys = createSecureAggregationKeys(count, { catalogue: ['a:code', 'b:chat'], owners });
-  const fleet = join(directory, `${owners}-${count}`);
-  await json(
-    ...['fleet', 'init', 'trial', '--dir', fleet, '--owners', owners, '--input', 'signals'],
-    ...['--models', 'a,b', '--tasks', 'code,chat', '--nodes', keys.routers.map(({ id }) => id).join()],
-  );
-  expect(selectSharedTerms(keys.fleet.view.policy)).toEqual(selectSharedTerms(readPolicy(fleet)));
-});
+  ['one', 3, 'a,b'],
+  ['one', 6, 'a,b,c,d,e'],
+  ['several', 6, 'a,b'],
+  ['several', 20, 'a,b'],
+] as const)(
+  'the classes sign the terms of --owners %s for %d nodes and the models %s',
+  async (owners, count, models) => {
+    const catalogue = models.split(',').map((model, i) => `${model}:${i === 0 ? 'code' : 'chat'}`);
+    const keys = createSecureAggregationKeys(count, { catalogue, owners });
+    const fleet = join(directory, `${owners}-${count}`);
+    await json(
+      ...['fleet', 'init', 'trial', '--dir', fleet, '--owners', owners, '--input', 'signals'],
+      ...['--models', models, '--tasks', 'code,chat', '--nodes', keys.routers.map(({ id }) => id).join()],
+    );
+    expect(selectSharedTerms(keys.fleet.view.policy)).toEqual(selectSharedTerms(readPolicy(fleet)));
+  },
+);
 
 describe('with 800 requests from each of six routers to a cheap model', () => {
   const PAIR = 'small:general';

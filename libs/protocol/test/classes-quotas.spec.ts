@@ -1,5 +1,12 @@
 /** Tests the option `quotas` of the aggregator classes. */
-import { createSecureAggregationKeys, parseRouterKeys, type SecureAggregationOptions } from '../src';
+import { openRoundMessage, roundConfigMessage } from '@secagg/schema';
+import {
+  createSecureAggregationKeys,
+  parseRouterKeys,
+  type SecureAggregationOptions,
+  SecureRewardAggregatorCoordinator,
+} from '../src';
+import { encodeLocalSignal } from '../src/local/signal-encoding';
 
 const listPairs = (count: number): string[] => Array.from({ length: count }, (_, i) => `m${i}:general`);
 const createKeys = (options: Partial<SecureAggregationOptions>) =>
@@ -9,8 +16,10 @@ it.each([
   [{ owners: 'several' }, 12_500, 6],
   [{ owners: 'several', catalogue: listPairs(512) }, 2500, 6],
   [{ owners: 'several', quotas: false }, undefined, 3],
-  [{ owners: 'one' }, undefined, 3],
-  [{ owners: 'one', quotas: true, catalogue: listPairs(12) }, 100_000, 6],
+  [{ owners: 'one', quotas: false }, undefined, 3],
+  [{ owners: 'one', catalogue: listPairs(12) }, 100_000, 6],
+  [{ owners: 'one', catalogue: listPairs(13) }, 98_461, 6],
+  [{ owners: 'one', catalogue: listPairs(512) }, 2500, 6],
 ] as const)('signs and stores the quota that the options select (%#)', (options, quota, version) => {
   const stored = JSON.stringify(createKeys(options).routers[0]);
   expect(JSON.parse(stored)).toMatchObject({ version });
@@ -20,7 +29,47 @@ it.each([
 it.each([
   [{ quotas: true, unit: 'router' }, 'quotas conflicts with this value of unit'],
   [{ owners: 'several', quotas: 'off' as never }, 'quotas must be true or false'],
-  [{ owners: 'one', quotas: true, catalogue: listPairs(13) }, /quotas allow 12 combinations .* got 13/],
 ] as const)('rejects quotas that the keys cannot have (%#)', (options, message) => {
   expect(() => createKeys(options)).toThrow(message);
+});
+
+it.each([
+  ['one', 513],
+  ['one', 2000],
+  ['several', 513],
+] as const)('states the largest catalogue (%s, %i pairs)', (owners, count) => {
+  expect(() => createKeys({ owners, catalogue: listPairs(count) })).toThrow(/^invalid catalogue: .*\b512\b/);
+});
+
+describe('when a router of one owner is at its limit', () => {
+  /** Returns how far one more request moves the vector, relative to the sensitivity for which the round adds noise. */
+  function measureEffect(options: Partial<SecureAggregationOptions>): number {
+    const coordinator = new SecureRewardAggregatorCoordinator(createKeys({ owners: 'one', ...options }));
+    const config = roundConfigMessage.decode(openRoundMessage.decode(coordinator.openRound()).announcement.body);
+    const limit = config.layout.max_requests_per_pair as number;
+    // The further request has the opposite extreme of every value.
+    const [before, after] = [limit, limit + 1].map((count) => {
+      const share = limit / count;
+      const means = {
+        success_rate: share,
+        avg_latency: 60 * share,
+        quality_score: share,
+        cost_efficiency: 1e-4 * share,
+      };
+      const signal = {
+        request_bounds: { latency_s: 60, cost_usd_per_token: 1e-4 },
+        reward_signals: {
+          'm0:general': { ...means, total_samples: count, quality_samples: count, cost_samples: count },
+        },
+      };
+      return encodeLocalSignal(signal as never, {}, config, undefined).vector;
+    });
+    return Math.hypot(...before.map((value, i) => value - after[i])) / config.privacy.clip_norm;
+  }
+
+  it.each([1, 40])('hides one more request by default (%i pairs)', (count) =>
+    expect(measureEffect({ catalogue: listPairs(count) })).toBeLessThanOrEqual(1),
+  );
+
+  it('exceeds the sensitivity without quotas', () => expect(measureEffect({ quotas: false })).toBeGreaterThan(1.1));
 });

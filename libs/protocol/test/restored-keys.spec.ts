@@ -123,6 +123,15 @@ it.each<[string, unknown]>([
   expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow(message);
 });
 
+it('lets a node with an asynchronous connection receive a result', () => {
+  const { router, coordinator } = start();
+  createNode(router, coordinator).encryptRewardSignal(signal);
+  const { published = '' } = coordinator.performSecureAggregation({ minParticipants: 3 });
+  const keys = restore(router);
+  new SecureRewardAggregatorNode(keys, { send: async () => '', save: async () => undefined }).receiveResult(published);
+  expect(getSpent(keys)).toBe(0);
+});
+
 /** Release 0.18.0 saved these fleets of two routers without `owners`, after the first of two affordable rounds. */
 describe('keys that 0.18.0 saved', () => {
   const saved: Record<string, { coordinator: object; routers: object[] }> = JSON.parse(

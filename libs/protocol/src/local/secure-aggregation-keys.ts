@@ -8,7 +8,6 @@ import { LocalFleet } from './local-fleet';
 import { checkMinimumOption } from './minimum-setup';
 import { createOlderSetup } from './older-setup';
 import { type CoordinatorKeys, createCoordinatorKeys, createRouterKeys, type RouterKeys } from './party-keys';
-import { checkQuotasOption } from './quota-setup';
 import { createRecommendedSetup } from './recommended-setup';
 import { checkKeyOptions, getOwners, type SecureAggregationOptions } from './secure-aggregation-options';
 import { systemClock, systemRandom } from './system';
@@ -57,7 +56,9 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   if (!Number.isInteger(minParticipants) || minParticipants < 1 || minParticipants > n)
     throw invalid('minParticipants', `minParticipants must be an integer from 1 to ${n}, got ${minParticipants}`);
   checkMinimumOption(options);
-  checkQuotasOption(options);
+  const { quotas = true } = options;
+  if (typeof quotas !== 'boolean')
+    throw invalid('quotas', `quotas must be true or false, got ${typeof quotas} ${String(quotas)}`);
   checkDecay(options);
   const owners = getOwners(options);
   const { catalogue, ...setup } =
