@@ -43,7 +43,7 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
     name: 'the coordinator of a fleet without periods',
     createFleet: () => new Fleet(['a', 'b']),
     start: async (fleet) => {
-      await fleet.initialise({ policy: `${TWO_NODES} --models m,n --tasks chat` });
+      await fleet.initialise({ policy: `${TWO_NODES} --models m,n --tasks chat`, isEarlier: true });
       fleet.configure({ fields: { quality: true } }, { autoEpochs: false, timings: { proposalTimeoutMs: 300_000 } });
       await fleet.startCoordinator();
       await fleet.enrol();

@@ -204,7 +204,7 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
     name: 'a busy member of a fleet without quotas',
     createFleet: () => new Fleet([NODE, ...OTHERS]),
     async start(fleet) {
-      await fleet.initialise({ options: '--models busy --quotas off' });
+      await fleet.initialise({ options: '--models busy --quotas off --max-scores-per-pair off' });
       await fleet.startCoordinator();
       await fleet.enrol();
       await restartNode(fleet, { SECAGG_MAX_OBSERVATIONS: '100' });

@@ -144,7 +144,7 @@ export const SERIES = {
       { command: `${POLICY} --requests-per-pair 500` },
       { command: `${POLICY} --requests-per-pair 500000`, rejects: /--requests-per-pair \d+ or less/ },
       { command: `${POLICY} --max-scores-per-pair 100`, warns: /each member's weight in quality/ },
-      { command: `${POLICY} --quotas off --dry-run`, warns: /discards the current period/ },
+      { command: `${POLICY} --quotas off --max-scores-per-pair off --dry-run`, warns: /discards the current period/ },
       { command: `${POLICY} --measures success,quality` },
       { command: `${POLICY} --min-routers-per-pair 1 --verified-inputs off` },
       { command: `${POLICY} --input signals` },

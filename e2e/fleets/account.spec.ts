@@ -51,7 +51,7 @@ describe('in a running fleet', () => {
   beforeAll(async () => {
     fleet = new Fleet();
     // The earlier release cannot read a policy with quotas.
-    await fleet.initialise({ options: '--models m,rare --quotas off' });
+    await fleet.initialise({ options: '--models m,rare --quotas off --max-scores-per-pair off' });
     await fleet.startCoordinator();
     await fleet.enrol();
     await fleet.startEarlierNode(member, extractRelease(EARLIER_RELEASE));

@@ -28,7 +28,7 @@ async function startNode(i: number): Promise<void> {
 }
 
 beforeAll(async () => {
-  await fleet.initialise({ policy: '--cluster eu --models gpt-4 --tasks chat,code' });
+  await fleet.initialise({ policy: '--cluster eu --models gpt-4 --tasks chat,code', isEarlier: true });
   const { url: origin } = await fleet.startCoordinator();
   proxy = await TestProxy.start(async (request) => {
     if (request.method !== 'POST' || !request.path.endsWith('/contributions')) return forwardRequest(request, origin);

@@ -91,7 +91,10 @@ jest.setTimeout(1_200_000);
 
   async function startFleet(): Promise<void> {
     // The sixth member's release rejects a policy with `--owners`.
-    const created = await fleet.initialise({ policy: '--cluster eu --watch usual,better --judge judge' });
+    const created = await fleet.initialise({
+      policy: '--cluster eu --watch usual,better --judge judge',
+      isEarlier: true,
+    });
     // The last release cannot read this field (docs/reference/upgrading.md).
     const file = String(created.coordinator);
     writeFileSync(file, readFileSync(file, 'utf8').replace('"latencySamples":true', '"latencySamples":false'));

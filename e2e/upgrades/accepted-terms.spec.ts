@@ -21,7 +21,10 @@ afterEach(() => fleet.close());
 
 /** Releases before 0.13.0 reject a policy with quotas. */
 async function startFleet(options = ''): Promise<void> {
-  await initFleet(fleet, `--nodes a,b,c,d,e,f --owners several --quotas off ${options}`.trim());
+  await initFleet(
+    fleet,
+    `--nodes a,b,c,d,e,f --owners several --quotas off --max-scores-per-pair off ${options}`.trim(),
+  );
   await deployCoordinator(fleet);
 }
 

@@ -12,7 +12,8 @@ const [REMAINING, REVOKED] = [ROUTERS.slice(0, 3), ROUTERS.slice(3)];
 const EARLIER_NODE = 'router-1';
 /** The earlier release cannot read a policy with quotas. */
 const SETTINGS = {
-  options: '--models m --tasks chat --quotas off --committee 3 --candidates router-0,router-1,router-2',
+  options:
+    '--models m --tasks chat --quotas off --max-scores-per-pair off --committee 3 --candidates router-0,router-1,router-2',
 };
 
 let fleet: Fleet;

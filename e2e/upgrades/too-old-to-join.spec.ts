@@ -32,7 +32,7 @@ async function joinWithRelease(options: string): Promise<unknown> {
 it.each([
   ['', '0.18.0'],
   ['--max-scores-per-pair off', '0.13.0'],
-  ['--quotas off', '0.8.0'],
+  ['--quotas off --max-scores-per-pair off', '0.8.0'],
 ])('names the release that a new fleet needs with the options "%s"', async (options, release) => {
   await expect(joinWithRelease(options)).rejects.toMatchObject({
     stderr: expect.stringContaining(`requires Secagg ${release} or later; upgrade`),
@@ -41,6 +41,8 @@ it.each([
 });
 
 it('joins a new fleet that has only the terms of its release', async () => {
-  await joinWithRelease('--quotas off --min-routers-per-pair 1 --measures success,latency,quality,cost');
+  await joinWithRelease(
+    '--quotas off --max-scores-per-pair off --min-routers-per-pair 1 --measures success,latency,quality,cost',
+  );
   expect(existsSync(fleet.at('a', 'router-node.json'))).toBe(true);
 });

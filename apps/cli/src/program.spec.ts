@@ -35,6 +35,7 @@ describe('fleet', () => {
       'eu',
       '--models',
       'm',
+      '--dev',
       '--committee',
       '1',
       '--threshold',
@@ -53,7 +54,7 @@ describe('fleet', () => {
     expect(existsSync(at('parties', 'router-1', 'identity.key'))).toBe(false);
 
     await json('fleet', 'policy', '--cluster', 'eu', '--min-participants', '6', ...dir());
-    await json('fleet', 'policy', '--cluster', 'us', '--unsafe-no-noise', ...dir());
+    await json('fleet', 'policy', '--cluster', 'us', '--unit', 'router', '--unsafe-no-noise', ...dir());
     await json('fleet', 'roster', '--revoke', 'router-1', ...dir());
     const after = fleetOf();
     expect(after.policy.version).toBe(3);
@@ -161,18 +162,18 @@ describe('fleet', () => {
   it.each([
     ['an invalid committee', ['--committee', '3', '--threshold', '3'], 'policy'],
     ['a name with invalid characters', [], 'invalid'],
-    ['no cluster', [], 'cluster'],
+    ['no models', [], 'needs --models'],
   ])('rejects %s', async (name, options, complaint) => {
-    const cluster = name === 'no cluster' ? [] : ['--cluster', 'eu'];
+    const models = name === 'no models' ? [] : ['--models', 'm'];
     const { status, err } = await secagg(
       'fleet',
       'init',
       name.startsWith('a name') ? 'Acme 1' : 'acme',
-      ...cluster,
+      ...models,
       ...options,
       ...dir(),
     );
-    expect(status).toBe(name === 'no cluster' ? 2 : 1);
+    expect(status).toBe(name === 'no models' ? 2 : 1);
     expect(err).toContain(complaint);
     expect(existsSync(at())).toBe(false);
   });
@@ -183,7 +184,17 @@ describe('fleet', () => {
     expect((await json('fleet', 'policy', '--cluster', 'eu', '--assumed-colluders', '0', ...dir())).warnings).toEqual([
       expect.stringContaining('collude'),
     ]);
-    const refused = await secagg('fleet', 'policy', '--cluster', 'us', '--min-participants', '1', ...dir());
+    const refused = await secagg(
+      'fleet',
+      'policy',
+      '--cluster',
+      'us',
+      '--unit',
+      'router',
+      '--min-participants',
+      '1',
+      ...dir(),
+    );
     expect(refused).toMatchObject({ status: 1, err: expect.stringContaining('--assumed-colluders') as string });
   });
 

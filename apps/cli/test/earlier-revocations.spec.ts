@@ -15,7 +15,7 @@ const runEarlier = ({ directory }: AuthorityCopy, line: string): Buffer =>
   execFileSync(process.execPath, [program, ...line.split(' '), '--dir', directory.path]);
 
 beforeAll(async () => {
-  revoked = await AuthorityCopy.create(root);
+  revoked = await AuthorityCopy.create(root, '--max-scores-per-pair', 'off');
   revoked.admit('lima');
   const invited = revoked.invite('oslo');
   unaware = revoked.copy();

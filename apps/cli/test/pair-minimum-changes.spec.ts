@@ -47,18 +47,10 @@ it('reports a plan whose noise has outgrown the cap, with a remedy', async () =>
   expect(await fleet.run('routers invite y')).not.toContain('open');
 });
 
-describe('the default minimum', () => {
-  it('is omitted if --members lists too few routers', async () => {
-    const fleet = await create(20, '--members n10,n11,n12 --min-participants 3 --assumed-colluders 0');
-    expect([fleet.readMinimum(), fleet.warnings]).toEqual([undefined, expect.stringContaining('only 3 routers')]);
-  });
-
-  it('can be added later with the command that the warning names', async () => {
-    const fleet = await create(6, '--verified-inputs off');
-    const [, option] = /secagg fleet upgrade (--min-routers-per-pair \d+)/.exec(fleet.warnings) ?? [];
-    await fleet.run(`fleet policy --cluster eu --verified-inputs on ${option}`);
-    expect(fleet.readMinimum()?.routers).toBe(3);
-  });
+it('can be added to a fleet that has given it up', async () => {
+  const fleet = await create(6, '--verified-inputs off --min-routers-per-pair 1');
+  await fleet.run('fleet policy --cluster eu --verified-inputs on --min-routers-per-pair 3');
+  expect(fleet.readMinimum()?.routers).toBe(3);
 });
 
 it('names a remedy that works if the noise closes the pairs', async () => {

@@ -1,9 +1,9 @@
 /** Tests the option `--min-routers-per-pair` without a running coordinator. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
-import { json, onTerminal, secagg } from './support/secagg';
+import { json, secagg } from './support/secagg';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-minimum-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -15,12 +15,11 @@ const readCluster = (name: string) => new FleetDirectory(join(root, name)).polic
 const listNames = (count: number): string => Array.from({ length: count }, (_, i) => `n${i}`).join();
 let fleets = 0;
 
-/** Returns the signed minimum of a new fleet, and the warning if it has none. */
-async function create(options: string): Promise<[number | undefined, string | undefined]> {
+/** Returns the signed minimum of a new fleet. */
+async function create(options: string): Promise<number | undefined> {
   const name = `default-${fleets++}`;
-  const { warnings = [] } = await json(...toArguments(name, `fleet init acme --models m ${options} --json`));
-  const warning = (warnings as string[]).find((text) => text.includes('no minimum of routers per pair'));
-  return [readCluster(name).layout?.pairs?.minimum?.routers, warning];
+  await json(...toArguments(name, `fleet init acme --models m ${options} --json`));
+  return readCluster(name).layout?.pairs?.minimum?.routers;
 }
 
 describe('a new fleet', () => {
@@ -33,25 +32,25 @@ describe('a new fleet', () => {
     [6, '--owners several --min-routers-per-pair 1', undefined],
     [6, '--owners several --min-routers-per-pair 1 --verified-inputs off', undefined],
     [6, '--owners one', undefined],
-    [6, '--periods', undefined],
+    [6, '--periods', 3],
   ])('of %i nodes with %s has the minimum %s', async (nodes, options, minimum) => {
-    expect(await create(`--nodes ${listNames(nodes)} ${options}`)).toEqual([minimum, undefined]);
+    expect(await create(`--nodes ${listNames(nodes)} ${options}`)).toBe(minimum);
   });
 
   it.each([
-    ['--nodes a,b,c,d,e,f --verified-inputs off', 'it requires proofs'],
-    ['--nodes a,b,c,d,e,f --requests-per-pair 100', 'the limit per pair is 100'],
-    ['--nodes a,b,c,d,e,f --epsilon 0.03', 'the limit per pair is 2500'],
-    ['--nodes a,b --candidates a,b,c', 'too few routers'],
-  ])('omits the default minimum with %s, and warns', async (options, cause) => {
-    expect(await create(`--owners several ${options}`)).toEqual([undefined, expect.stringContaining(cause)]);
+    ['--verified-inputs off', 'requires proofs'],
+    ['--requests-per-pair 100', 'the limit per pair is 100'],
+    ['--epsilon 0.03', 'the limit per pair is 2500'],
+    ['--members a,b --min-participants 2 --assumed-colluders 0', 'only 2 routers'],
+  ])('fails with %s, until the operator gives up the minimum', async (options, cause) => {
+    const { status, err } = await secagg(...toArguments('failed', `${INIT} ${options}`));
+    expect([status, err]).toEqual([2, expect.stringMatching(`${cause}.*--min-routers-per-pair`)]);
+    expect(existsSync(join(root, 'failed'))).toBe(false);
+    expect(await create(`--nodes a,b,c,d,e,f ${options} --min-routers-per-pair 1`)).toBeUndefined();
   });
 
   it('still has proofs for 512 pairs', async () => {
-    expect(await create(`--owners several --nodes a,b,c --models ${listNames(255)} --tasks chat`)).toEqual([
-      3,
-      undefined,
-    ]);
+    expect(await create(`--nodes a,b,c --models ${listNames(255)} --tasks chat`)).toBe(3);
   });
 });
 
@@ -93,7 +92,9 @@ describe('a default fleet of several owners', () => {
   });
 
   it('warns if a lower limit would close the pairs of three routers', async () => {
-    const { warnings } = await run('fleet policy --cluster eu --requests-per-pair 100 --dry-run');
+    const { warnings } = await run(
+      'fleet policy --cluster eu --requests-per-pair 100 --max-scores-per-pair off --dry-run',
+    );
     expect(warnings).toContainEqual(expect.stringContaining('3 routers could not open a pair'));
   });
 
@@ -106,7 +107,7 @@ describe('a default fleet of several owners', () => {
 });
 
 it.each([
-  ['--min-routers-per-pair 3', 'requires --owners'],
+  ['--max-groups 2 --min-routers-per-pair 3', 'requires --owners'],
   ['--owners several --min-routers-per-pair 7', 'the cluster has only 6 routers'],
   ['--owners several --min-routers-per-pair 3 --requests-per-pair 100', 'the limit per pair is 100'],
   ['--owners several --min-routers-per-pair 3 --verified-inputs off', 'requires proofs'],
@@ -115,22 +116,14 @@ it.each([
   expect([status, err]).toEqual([2, expect.stringContaining(message)]);
 });
 
-it('is suggested by a privacy plan that lacks it', async () => {
-  const { out } = await onTerminal(...'privacy plan --epsilon 0.5 --input requests'.split(' '));
-  expect(out).toContain('add --owners');
-});
-
 it.each([
-  ['one --routers 6', '--input requests --routers 6 --measures success,latency,quality,cost,speed'],
-  ['several --routers 6 --min-routers-per-pair 1 --quotas off', '--owners one --routers 6'],
-  ['several --routers 6 --input signals', '--input signals --routers 6 --min-routers-per-pair 3 --quotas on'],
-  [
-    'several --routers 40 --input signals',
-    '--input signals --routers 40 --threshold 3 --min-participants 30 --min-routers-per-pair 4 --quotas on',
-  ],
-])('plans the terms of --owners %s', async (owners, explicit) => {
-  const plan = (options: string) => json(...`privacy plan --epsilon 0.5 ${options}`.split(' '));
-  expect(await plan(`--owners ${owners}`)).toEqual(await plan(explicit));
+  ['', '--owners several --routers 6 --input requests --min-routers-per-pair 3 --quotas on'],
+  ['--owners one', '--min-routers-per-pair 1 --measures success,latency,cost,speed,quality --owners one --quotas on'],
+  ['--min-routers-per-pair 1 --quotas off', '--owners one --quotas off'],
+  ['--routers 40', '--routers 40 --threshold 3 --min-participants 30 --min-routers-per-pair 4'],
+])('plans "%s" like its explicit terms', async (options, explicit) => {
+  const plan = (text: string) => json(...`privacy plan --epsilon 0.5 ${text}`.trim().split(' '));
+  expect(await plan(options)).toEqual(await plan(explicit));
 });
 
 it('warns if one dishonest router can open a lone pair', async () => {

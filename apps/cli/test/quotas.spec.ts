@@ -5,16 +5,17 @@ import { useOfflineFleets } from './support/offline-fleet';
 
 const { prepare, create } = useOfflineFleets();
 const POLICY = 'fleet policy --cluster eu';
+const WITHOUT_QUOTAS = '--quotas off --max-scores-per-pair off';
 const listModels = (count: number): string => Array.from({ length: count }, (_, i) => `m${i}`).join();
 
 describe('a new fleet', () => {
   it.each([
     ['--owners several', 12_500],
     ['--owners several --input signals', 12_500],
-    ['--owners several --requests-per-pair 100', 800],
-    ['--owners several --quotas off', undefined],
-    ['--owners one', undefined],
-    ['--owners one --quotas on', 500_000],
+    ['--owners several --requests-per-pair 100 --min-routers-per-pair 1', 800],
+    [WITHOUT_QUOTAS, undefined],
+    ['--owners one', 500_000],
+    ['--owners one --quotas off', undefined],
   ])('with %s has the quota %s', async (options, quota) => {
     const { readQuota, warnings } = await create(`--models m ${options}`);
     expect([readQuota(), warnings]).toEqual([quota, expect.not.stringContaining('quotas')]);
@@ -30,19 +31,44 @@ describe('a new fleet', () => {
     expect(disk).toContain('a busy node needs up to 570 MB');
   });
 
-  it('omits default quotas that do not fit, with a warning', async () => {
-    const fleet = await create(`--owners several --verified-inputs off --models ${listModels(257)} --tasks chat`);
-    expect(fleet.readQuota()).toBeUndefined();
-    expect(fleet.warnings).toMatch(/has no quotas.* 514 pairs .* --requests-per-pair 2490 or less/);
+  it.each([
+    [`--models ${listModels(257)} --tasks chat`, '--requests-per-pair 2490 or less'],
+    [`--owners one --models ${listModels(13)} --requests-per-pair 100000`, '--requests-per-pair 98461 or less'],
+    [`--owners one --models ${listModels(801)} --tasks chat`, 'at most 1600 pairs'],
+  ])('fails if its quotas do not fit, until the operator gives them up (%#)', async (names, message) => {
+    const { init, readError, run, readQuota } = await prepare();
+    const command = `${init} ${names} --verified-inputs off --min-routers-per-pair 1`;
+    expect(await readError(command)).toMatch(new RegExp(`${message}.*--quotas off`));
+    await run(`${command} ${WITHOUT_QUOTAS}`);
+    expect(readQuota()).toBeUndefined();
   });
 
-  it.each([
-    [`--owners one --models ${listModels(13)}`, '--requests-per-pair 98461 or less'],
-    [`--owners several --verified-inputs off --models ${listModels(801)} --tasks chat`, 'at most 1600 pairs'],
-    ['--models m', '--quotas on requires --owners'],
-  ])('rejects explicit quotas that it cannot have (%#)', async (options, message) => {
+  it('rejects quotas in a mode without signed pairs', async () => {
     const { init, readError } = await prepare();
-    expect(await readError(`${init} --quotas on ${options}`)).toContain(message);
+    expect(await readError(`${init} --models m --sampled --quotas on`)).toContain('--quotas on requires --owners');
+  });
+});
+
+describe('the default limit per pair of one owner', () => {
+  it.each([
+    [12, '', 100_000],
+    [13, '', 98_461],
+    [41, ' --tasks chat', 15_609],
+    [41, ' --quotas off', 100_000],
+  ])('is, for %d models%s, %d', async (models, options, limit) => {
+    const fleet = await create(`--owners one --models ${listModels(models)}${options}`);
+    expect(fleet.readPairs()?.max_requests).toBe(limit);
+  });
+
+  it('falls if a later policy adds pairs', async () => {
+    const fleet = await create(`--owners one --models ${listModels(20)}`);
+    const { changes } = await fleet.readOutput(`${POLICY} --tasks chat`);
+    expect(changes).toContain('limit on requests: 32000 per pair (was: 64000 per pair)');
+  });
+
+  it('does not replace a limit that the operator chose', async () => {
+    const fleet = await create(`--owners one --models ${listModels(20)} --requests-per-pair 50000`);
+    expect(await fleet.readError(`${POLICY} --tasks chat`)).toContain('--requests-per-pair 32000 or less');
   });
 });
 
@@ -72,7 +98,7 @@ describe('a fleet with quotas', () => {
 
   it('states the consequences of removing them', async () => {
     const fleet = await createFleet();
-    expect(await fleet.run(`${POLICY} --quotas off`)).toMatch(/discards the current period[^]*higher epsilon/);
+    expect(await fleet.run(`${POLICY} ${WITHOUT_QUOTAS}`)).toMatch(/discards the current period[^]*higher epsilon/);
     expect(fleet.readQuota()).toBeUndefined();
   });
 
@@ -85,20 +111,20 @@ describe('a fleet without quotas', () => {
   const OPTIONS = '--owners several --models m --epsilon 0.2';
 
   it('does not gain them through another change', async () => {
-    const fleet = await create(`${OPTIONS} --quotas off`);
+    const fleet = await create(`${OPTIONS} ${WITHOUT_QUOTAS}`);
     await fleet.run(`${POLICY} --requests-per-pair 2000`);
     expect(fleet.readQuota()).toBeUndefined();
   });
 
   it('names the parties that a switch could not check', async () => {
-    const warnings = await (await create(`${OPTIONS} --quotas off`)).run(`${POLICY} --quotas on`);
+    const warnings = await (await create(`${OPTIONS} ${WITHOUT_QUOTAS}`)).run(`${POLICY} --quotas on`);
     expect(warnings).toContain('discards the current period');
     expect(warnings).toContain('auditors and parents before 0.13.0 reject');
     expect(warnings).toContain('could not check the releases of the coordinator and the nodes');
   });
 
   it('gets the cap on presence of a new fleet with quotas', async () => {
-    const fleet = await create(`${OPTIONS} --quotas off`);
+    const fleet = await create(`${OPTIONS} ${WITHOUT_QUOTAS}`);
     const before = fleet.readPairs();
     await fleet.run(`${POLICY} --quotas on --max-scores-per-pair 250`);
     expect(fleet.readPairs()).toEqual((await create(OPTIONS)).readPairs());
@@ -119,7 +145,7 @@ describe('the limits of a new local node', () => {
   });
 
   it('do not grow without quotas', async () => {
-    const pairs = (await create(`--owners one --models ${listModels(84)}`)).readPairs();
+    const pairs = (await create(`--owners one --quotas off --models ${listModels(84)}`)).readPairs();
     expect(chooseLocalLimits(pairs)).toEqual({ maxRequestsPerRound: 10_000, maxObservations: 40_000 });
   });
 });

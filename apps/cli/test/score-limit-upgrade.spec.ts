@@ -14,7 +14,7 @@ const { create } = useOfflineFleets();
 const RECOMMENDED = expect.stringContaining('--max-scores-per-pair 250');
 
 it.each([
-  ['--input signals', '--input requests', RECOMMENDED],
+  ['--input signals', '--input requests', undefined],
   ['--max-scores-per-pair off', '--input requests', RECOMMENDED],
   ['--max-scores-per-pair off', '--input signals', undefined],
   ['--max-scores-per-pair off', '--measures success,cost', undefined],
@@ -24,12 +24,7 @@ it.each([
   expect((await fleet.readOutput(`fleet upgrade ${upgrade} --dry-run`)).recommendation).toEqual(expected);
 });
 
-it.each([
-  ['2499', true],
-  ['2500', false],
-  ['2500 --requests-per-pair 2501', true],
-])('requires 0.18.0 for --max-scores-per-pair %s only if the policy includes it', async (options, isRequired) => {
-  const fleet = await create('--owners several --models m --max-scores-per-pair off');
-  const error = await fleet.readError(`fleet policy --cluster eu --max-scores-per-pair ${options}`);
-  expect(error.includes('older than 0.18.0')).toBe(isRequired);
+it('requires 0.18.0 for a limit on scores', async () => {
+  const fleet = await create('--models m --max-scores-per-pair off');
+  expect(await fleet.readError('fleet policy --cluster eu --max-scores-per-pair 250')).toContain('older than 0.18.0');
 });

@@ -8,26 +8,18 @@ const POLICY = 'fleet policy --cluster eu';
 describe('a new fleet', () => {
   it.each([
     ['--owners several', 250],
-    ['--owners several --verified-inputs off', 250],
+    ['--owners several --verified-inputs off --min-routers-per-pair 1', 250],
     ['--owners several --max-scores-per-pair 1,000', 1000],
     ['--owners several --max-scores-per-pair OFF', undefined],
     ['--owners several --input signals', undefined],
     ['--owners several --measures success,cost', undefined],
-    ['--owners several --quotas off', undefined],
+    ['--quotas off --max-scores-per-pair off', undefined],
     ['--owners several --requests-per-pair 250 --min-routers-per-pair 1', undefined],
     ['--owners one', undefined],
-    ['--owners one --quotas on', undefined],
-    ['--owners one --quotas on --max-scores-per-pair 300', 300],
+    ['--owners one --max-scores-per-pair 300', 300],
   ])('with %s has the limit %s', async (options, limit) => {
     const { readPairs, warnings } = await create(`--models m ${options}`);
     expect([readPairs()?.max_scores, warnings]).toEqual([limit, expect.not.stringContaining('scores per pair')]);
-  });
-
-  it('warns that it loses the limit together with oversized quotas', async () => {
-    const { readPairs, warnings } = await create(
-      '--owners several --models a,b,c,d,e,f --tasks x,y,z --requests-per-pair 100000',
-    );
-    expect([readPairs()?.max_scores, warnings]).toEqual([undefined, expect.stringContaining('no limit on scores')]);
   });
 
   it.each([
@@ -40,17 +32,11 @@ describe('a new fleet', () => {
     for (const text of [fleet.warnings, String(warnings)]) expect(text.includes('routers can count only')).toBe(isLow);
   });
 
-  it('omits a requested limit that cannot bind, with a warning', async () => {
-    const { readPairs, warnings } = await create('--models m --owners several --max-scores-per-pair 2500');
-    expect([readPairs()?.max_scores, warnings]).toEqual([
-      undefined,
-      expect.stringContaining('--requests-per-pair above 2500'),
-    ]);
-  });
-
   it.each([
-    ['--max-scores-per-pair 250', 'requires --owners'],
-    ['--owners one --max-scores-per-pair 250', 'requires --quotas on'],
+    ['--sampled --max-scores-per-pair 250', 'requires --owners'],
+    ['--quotas off', 'requires --quotas on; to give up that limit, use --max-scores-per-pair off'],
+    ['--max-scores-per-pair 2500', '--requests-per-pair above 2500'],
+    ['--owners one --quotas off --max-scores-per-pair 250', 'requires --quotas on'],
     ['--owners several --input signals --max-scores-per-pair 250', 'requires --input requests and the measure quality'],
     ['--owners several --max-scores-per-pair 0', 'a whole number from 1 to 999999, or off'],
     ['--owners several --max-scores-per-pair none', 'a whole number from 1 to 999999, or off'],
@@ -75,11 +61,13 @@ describe('a fleet with the limit', () => {
     ['--input signals', '--input requests and the measure quality'],
     ['--measures success', '--input requests and the measure quality'],
     ['--requests-per-pair 250 --min-routers-per-pair 1', 'a --requests-per-pair above 250'],
-  ])('loses it after %s, with a warning', async (options, missing) => {
+  ])('rejects %s, until the operator gives up the limit', async (options, missing) => {
     const fleet = await createFleet();
-    expect(await fleet.run(`${POLICY} ${options}`)).toContain(
-      `250 scores per pair, because that limit requires ${missing}`,
+    expect(await fleet.readError(`${POLICY} ${options}`)).toMatch(
+      new RegExp(`250 scores per pair requires ${missing};.*--max-scores-per-pair off`),
     );
+    expect(fleet.readPairs()?.max_scores).toBe(250);
+    await fleet.run(`${POLICY} ${options} --max-scores-per-pair off`);
     expect(fleet.readPairs()?.max_scores).toBeUndefined();
   });
 
@@ -102,9 +90,21 @@ describe('a fleet with the limit', () => {
 
 describe('a fleet without the limit', () => {
   it('does not gain it with quotas', async () => {
-    const fleet = await create('--owners several --models m --quotas off');
+    const fleet = await create('--models m --quotas off --max-scores-per-pair off');
     await fleet.run(`${POLICY} --quotas on`);
     expect(fleet.readPairs()?.max_scores).toBeUndefined();
+  });
+
+  it.each([
+    ['--input signals', '--input requests', 250],
+    ['--measures success', '--measures success,quality', 250],
+    ['--requests-per-pair 250 --min-routers-per-pair 1', '--requests-per-pair 251', 250],
+    ['--input signals', '--input requests --max-scores-per-pair off', undefined],
+    ['--owners one --input signals', '--input requests', undefined],
+  ])('that starts with %s has after %s the limit %s', async (options, change, limit) => {
+    const fleet = await create(`--models m ${options}`);
+    await fleet.run(`${POLICY} ${change}`);
+    expect(fleet.readPairs()?.max_scores).toBe(limit);
   });
 
   it('names the required release if it cannot check the nodes', async () => {

@@ -20,10 +20,11 @@ const toArguments = (name: string, command: string): string[] => [
 it.each([
   ['--owners one', true],
   ['--owners several', true],
-  ['--owners several --verified-inputs off', true],
+  ['--owners several --verified-inputs off --min-routers-per-pair 1', true],
   ['--owners several --input signals', false],
   ['--owners one --measures success,cost', false],
-  ['--input requests', false],
+  ['--input requests', true],
+  ['--sampled', false],
 ])('a new fleet with %s has speed: %s', async (options, expected) => {
   const name = options.replaceAll(' ', '');
   await json(...toArguments(name, `${INIT} ${options}`));
@@ -65,7 +66,7 @@ describe('an existing fleet without speed', () => {
   });
 });
 
-it.each(['', ' --owners one --input signals'])('rejects speed with the options "%s"', async (options) => {
+it.each([' --sampled', ' --owners one --input signals'])('rejects speed with the options "%s"', async (options) => {
   const { status, err } = await secagg(
     ...toArguments('rejected', `${INIT} --measures success,speed --dry-run${options}`),
   );

@@ -64,7 +64,7 @@ describe('when a path is of the wrong kind', () => {
     ['login add bob --file ./dir', 74, '/dir is a directory'],
     ['audit ./dir --authority ./dir', 74, '/dir is a directory'],
     ['audit ./file', 74, '/file is not a directory'],
-    ['fleet init acme --cluster eu --dir ./file', 74, '/file is not a directory'],
+    ['fleet init acme --models m --dir ./file', 74, '/file is not a directory'],
     ['restore ./file ./file/data', 74, '/file/data is a file instead of a directory'],
   ])('explains the failure of %s', async (line, status, text) => {
     const result = await run(line);

@@ -35,7 +35,7 @@ describe('on the command line', () => {
   const dir = () => ['--dir', join(folder, 'fleet')];
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'secagg-typed-'));
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', ...dir());
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dev', ...dir());
   });
   afterEach(() => rmSync(folder, { recursive: true }));
   const clusters = () => Object.keys(new FleetDirectory(join(folder, 'fleet')).record().clusters);
@@ -48,7 +48,7 @@ describe('on the command line', () => {
   );
 
   it('rejects a look-alike cluster name unless --new is given', async () => {
-    const policy = (...args: string[]) => secagg('fleet', 'policy', '--epsilon', '0.5', ...args, ...dir());
+    const policy = (...args: string[]) => secagg('fleet', 'policy', '--models', 'm', ...args, ...dir());
     expect((await policy('--cluster', 'eu ')).status).toBe(2);
     expect(await policy('--cluster', 'EU')).toMatchObject({
       status: 1,

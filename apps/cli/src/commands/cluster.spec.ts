@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { DEFAULT_TASKS } from '@secagg/schema';
+import { initEarlierFleet } from '../../test/support/earlier-fleet';
 import { json, secagg } from '../../test/support/secagg';
 
 let folder: string;
@@ -19,7 +20,7 @@ beforeAll(async () => {
   server = createServer((request, response) => request.resume().on('end', () => answer(response)));
   await listen(server);
   const url = `http://127.0.0.1:${getPort(server)}`;
-  await json('fleet', 'init', 'demo', '--cluster', 'eu', '--coordinator', url, '--models', 'a', '--dir', fleet());
+  await initEarlierFleet('demo', '--cluster', 'eu', '--coordinator', url, '--models', 'a', '--dir', fleet());
 });
 afterAll(async () => {
   await new Promise((closed) => server.close(closed));
@@ -117,7 +118,7 @@ describe('tasks', () => {
   });
 
   it('retains the tasks of fleet init when the catalogue changes', async () => {
-    await init('custom', '--models a --tasks chat,code,chat');
+    await init('custom', '--max-groups 2 --models a --tasks chat,code,chat');
     for (const line of ['add-model b', 'add-task search', 'remove-task code']) await run('custom', `cluster ${line}`);
     expect(read('custom')).toMatchObject({ clusters: [{ models: ['a', 'b'], tasks: ['chat', 'search'] }] });
   });

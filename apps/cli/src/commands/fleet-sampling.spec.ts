@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { unamplifiedRho } from '@secagg/dp-noise/internal';
+import { initEarlierFleet } from '../../test/support/earlier-fleet';
 import { json } from '../../test/support/secagg';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-sampling-'));
@@ -15,9 +16,7 @@ describe.each([0.3, 1, 2])('`fleet sampling` with a limit of epsilon %p', (epsil
   const drawn = rhoToEpsilon(unamplifiedRho(epsilonToRho(epsilon, 1e-6), { rate: 0.025, delta: 1e-6 }), 1e-6);
   const limit = Math.ceil(100 * drawn) / 100;
 
-  beforeAll(() =>
-    json('fleet', 'init', 'acme', '--cluster', 'eu', ...coordinator, '--epsilon', String(epsilon), ...dir),
-  );
+  beforeAll(() => initEarlierFleet('acme', '--cluster', 'eu', ...coordinator, '--epsilon', String(epsilon), ...dir));
 
   it('never understates the epsilon of a drawn request', async () => {
     expect((await switchSampling('on')).sampling).toContain(`or ${limit.toFixed(2)} for a request`);

@@ -94,6 +94,7 @@ describe('secagg fleet show', () => {
     expect(lines.slice(1)).toEqual([
       of('policy +version 1', 'valid'),
       'cluster      eu: every router of the roster',
+      expect.stringMatching(/^pairs {8}eu: models m; tasks general;/),
       of('roster +version 1', 'valid'),
       of('certificate +3 gone \\(router\\)', 'revoked'),
       of('certificate +4 late \\(operator\\)', 'not on the roster; run secagg fleet roster'),

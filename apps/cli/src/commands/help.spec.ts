@@ -30,7 +30,7 @@ describe('fleet init --help', () => {
   });
 
   it('starts with the options of the recommended fleet', () =>
-    expect(listOptions(groups[0])).toEqual(['--owners', '--coordinator', '--nodes', '--models']));
+    expect(listOptions(groups[0])).toEqual(['--coordinator', '--nodes', '--models']));
 
   it('leaves only the common options without a group', () =>
     expect(listOptions(groups.at(-1))).toEqual(['--json', '--help']));

@@ -27,7 +27,7 @@ it('plans the rho of a round, and the rounds that fit', async () => {
 // The factors are derived in docs/design/privacy-analysis.md, "A changed request".
 describe.each([
   ['--owners several', '--owners several --quotas off', 2],
-  ['--owners one', '--owners one', 14.75 / 6.9375],
+  ['--owners one', '--owners one --quotas off', 14.75 / 6.9375],
   ['--input signals', '--owners several --input signals --quotas off', 4],
 ])('for a busy router without quotas, with %s', (_label, options, factor) => {
   const [round, schedule, budget] = [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO].map((rho) => toEpsilon(factor * rho));
@@ -45,7 +45,7 @@ describe.each([
   });
 });
 
-describe.each(['--owners several', '--owners several --input signals', '--owners one --keys 12 --quotas on'])(
+describe.each(['--owners several', '--owners several --input signals', '--owners one'])(
   'with the quotas of %s',
   (options) => {
     it("plans the ledger's epsilons for a busy router", async () => {
@@ -63,19 +63,16 @@ describe.each(['--owners several', '--owners several --input signals', '--owners
 describe('the option --quotas', () => {
   const toArguments = (options: string): string[] => `privacy plan --epsilon 0.5 --routers 6 ${options}`.split(' ');
 
-  it('is off by default if the pairs exceed the store', async () => {
-    const plans = [await plan('--owners several --keys 512'), await plan('--owners several --keys 513')];
-    expect(plans.map(({ quotas }) => quotas)).toEqual([true, false]);
-  });
-
   it('warns if the default limit per pair is too high', async () => {
-    const { warnings } = await plan('--owners one --quotas on');
-    expect(warnings).toEqual([expect.stringContaining('--requests-per-pair of at most 12800')]);
+    expect(await plan('--keys 513')).toMatchObject({
+      quotas: true,
+      warnings: [expect.stringContaining('--requests-per-pair of at most 2495')],
+    });
   });
 
   it.each([
-    ['--quotas on', 'requires --owners or --input'],
-    ['--input requests --keys 1601 --quotas on', 'at most 1600 pairs'],
+    ['--fleet-fields --quotas on', 'requires signed pairs'],
+    ['--keys 1601', 'pass --quotas off'],
   ])('rejects %s', async (options, message) => {
     expect(await secagg(...toArguments(options))).toMatchObject({ status: 2, err: expect.stringContaining(message) });
   });

@@ -43,14 +43,25 @@ describe('the documented bounds for a changed request', () => {
   });
 
   it('match the command for a signed layout', async () => {
-    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--input', 'requests');
+    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--owners', 'one', '--quotas', 'off');
     const bound = roundUp(Number(figures.changed_request_epsilon));
     expect(readPage('docs/reference/privacy.md')).toContain(`the request took place. | ${bound},`);
     expect(readPage('docs/reference/privacy.md')).toContain(`is ${bound} for a request`);
   });
 
   it('match the command for signals', async () => {
-    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--input', 'signals');
+    const figures = await json(
+      'privacy',
+      'plan',
+      '--epsilon',
+      '0.5',
+      '--input',
+      'signals',
+      '--quotas',
+      'off',
+      '--owners',
+      'one',
+    );
     const bound = roundUp(Number(figures.changed_request_epsilon));
     expect(readPage('docs/reference/privacy.md')).toContain(`took place. | 0.75, or ${bound} with signals`);
   });
@@ -111,10 +122,12 @@ describe('privacy plan', () => {
   });
 
   it('reports a lower cost with more participants than the minimum', async () => {
-    const figures = await json('privacy', 'plan', '--epsilon', '1', '--min-participants', '5', '--routers', '10');
+    const figures = await json('privacy', 'plan', '--epsilon', '1', '--routers', '40');
     expect(figures.epsilon).toBeLessThanOrEqual(1);
     expect(figures.epsilon).toBeGreaterThan(0.999);
-    expect(Number(figures.epsilon_with_all_participants)).toBeLessThan(0.75);
+    expect(Number(figures.epsilon_with_all_participants)).toBeLessThan(0.9);
+    // Of 40 routers, 30 must contribute and 3 may collude, so the noise of 27 is enough, and 37 add it.
+    expect(Number(figures.rho_with_all_participants) / Number(figures.rho)).toBeCloseTo(27 / 37, 3);
   });
 
   it('divides a budget among rounds and reports the standard errors', async () => {
@@ -193,9 +206,10 @@ describe('privacy plan', () => {
     const quorum = (...args: string[]) => json('privacy', 'plan', '--epsilon', '1', ...args);
     expect(await quorum()).toMatchObject({ min_participants: 5, assumed_colluders: 2, honest_quorum: 3 });
     expect(await quorum('--threshold', '4')).toMatchObject({
-      min_participants: 7,
+      routers: 10,
+      min_participants: 8,
       assumed_colluders: 4,
-      honest_quorum: 3,
+      honest_quorum: 4,
     });
     const own = await quorum('--threshold', '4', '--separate-committee', '--min-participants', '7');
     expect(own).toMatchObject({ assumed_colluders: 1, honest_quorum: 6 });
@@ -206,13 +220,14 @@ describe('privacy plan', () => {
     ['both --rounds and --rounds-per-day', ['--epsilon', '1', '--rounds', '9', '--rounds-per-day', '1']],
     ['a missing cost', []],
     ['a budget without a number of rounds', ['--budget-epsilon', '8']],
-    ['a group without honest routers', ['--epsilon', '1', '--min-participants', '2', '--assumed-colluders', '1']],
+    ['a group without honest routers', ['--epsilon', '1', '--groups', '7', '--min-participants', '2']],
     ['more scores than requests', ['--epsilon', '1', '--requests', '10', '--scores', '11']],
     ['too few routers', ['--epsilon', '1', '--routers', '3']],
   ])('rejects %s', async (_name, args) => expect((await secagg('privacy', 'plan', ...args)).status).toBe(2));
 
-  // An hourly schedule for which the budget covers only 158 of 744 rounds.
-  const hourly = ['--epsilon', '0.5', '--budget-epsilon', '8', '--rounds-per-day', '24', '--budget-days', '30'];
+  // An hourly schedule for which the budget covers only 158 of 744 rounds, if only the minimum of routers contributes.
+  const atMinimum = '--epsilon 0.5 --budget-epsilon 8 --min-participants 6'.split(' ');
+  const hourly = [...atMinimum, '--rounds-per-day', '24', '--budget-days', '30'];
 
   it('warns if the schedule exceeds the budget and suggests an alternative', async () => {
     const { warnings, budget, protects, protected: what } = await plan(...hourly);
@@ -227,13 +242,16 @@ describe('privacy plan', () => {
   it.each([
     ['fewer rounds', ['--epsilon', '0.5', '--budget-epsilon', '8', '--rounds-per-day', '5']],
     ['a lower epsilon per round', ['--epsilon', '0.2', '--budget-epsilon', '8', '--rounds-per-day', '24']],
-    ['more routers than the minimum', [...hourly, '--min-participants', '21', '--routers', '121']],
+    [
+      'more routers than the minimum',
+      [...atMinimum, '--rounds-per-day', '6', '--min-participants', '30', '--routers', '40'],
+    ],
     ['a budget divided among the rounds', ['--budget-epsilon', '8', '--rounds-per-day', '24']],
-    ['a lifetime budget that covers all rounds', ['--epsilon', '0.5', '--budget-epsilon', '8', '--rounds', '158']],
+    ['a lifetime budget that covers all rounds', [...atMinimum, '--rounds', '158']],
   ])('does not warn with %s', async (_name, args) => expect((await plan(...args)).warnings).toEqual([]));
 
   it('warns if the rounds exceed a lifetime budget', async () =>
-    expect((await plan('--epsilon', '0.5', '--budget-epsilon', '8', '--rounds', '159')).warnings).toEqual([
+    expect((await plan(...atMinimum, '--rounds', '159')).warnings).toEqual([
       'the budget covers 158 of 159 rounds; all of them fit at epsilon 0.499 each',
     ]));
 

@@ -129,11 +129,11 @@ it("merges another copy's documents correctly after a crash at any write", async
   }
 });
 
-needsProgram(it, 'git')('keeps private keys out of git', () => {
+needsProgram(it, 'git')('keeps secrets out of git', () => {
   const git = (...args: string[]) => execFileSync('git', args, { cwd: folder, encoding: 'utf8' });
   git('init', '--quiet');
   git('add', '.');
   const tracked = git('ls-files').trim().split('\n');
   expect(tracked).toContain('fleet/roster.cbor');
-  expect(tracked.filter((name) => name.endsWith('.key'))).toEqual([]);
+  expect(tracked.filter((name) => /\.key$|fleet\.json$/.test(name))).toEqual([]);
 });

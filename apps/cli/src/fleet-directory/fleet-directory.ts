@@ -294,16 +294,17 @@ export class FleetDirectory {
    * @throws CommandError if either has not been signed yet
    */
   documents(): FleetDocuments {
-    const [policy, roster] = (['policy', 'roster'] as const).map((name) => {
-      const signed = this.document(name);
-      if (!signed) throw new CommandError(`${this.path} has no ${name}.cbor; sign one with secagg fleet ${name}`);
-      return signed;
-    });
-    return { policy, roster };
+    return { policy: this.requireDocument('policy'), roster: this.requireDocument('roster') };
   }
 
   policy(): FleetPolicy {
-    return policyMessage.decode(this.documents().policy.body);
+    return policyMessage.decode(this.requireDocument('policy').body);
+  }
+
+  private requireDocument(name: 'policy' | 'roster'): Signed {
+    const signed = this.document(name);
+    if (!signed) throw new CommandError(`${this.path} has no ${name}.cbor; sign one with secagg fleet ${name}`);
+    return signed;
   }
 
   /** Returns the latest freshness statement, or undefined if there is none. */

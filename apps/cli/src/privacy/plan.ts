@@ -17,6 +17,7 @@ import {
   HONEST_BY_DEFAULT,
   type Owners,
   planPairMinimum,
+  recommendCommittee,
   recommendTerms,
 } from '@secagg/protocol/internal';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
@@ -81,7 +82,9 @@ function applyOwners(options: PlanOptions): PlanOptions {
   const excludesPairs = fleetFields || !cost || quality || groups > 1;
   const { owners = excludesPairs ? undefined : DEFAULT_OWNERS } = options;
   if (!owners) return options;
-  const { routers: nodes = Math.max(ASSUMED_ROUTERS, minParticipants ?? 0) } = options;
+  const { size: seats } = recommendCommittee({ nodes: Infinity, threshold });
+  const { routers: nodes = Math.max(ASSUMED_ROUTERS, minParticipants ?? 0, options.separateCommittee ? 0 : seats) } =
+    options;
   const terms = recommendTerms({
     ...{ owners, nodes, input, threshold, minParticipants },
     otherColluders: options.assumedColluders,
@@ -105,15 +108,12 @@ function applyOwners(options: PlanOptions): PlanOptions {
 /** The names and limits of the pairs do not affect the noise. */
 function createLayout({
   input,
-  measures: given,
+  measures,
   latencyBound,
   minRoutersPerPair: routers = 1,
   quotas,
   maxScores,
 }: PlanOptions): SignedLayout {
-  // Only a fleet with --owners has a minimum, so the plan then has the measures of such a fleet.
-  const measures =
-    given ?? (routers > 1 ? recommendTerms({ owners: 'several', nodes: routers, input }).measures : undefined);
   const minimum = routers > 1 ? { routers, requests: 1 } : undefined;
   const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum, quotas: quotas === 'on', maxScores };
   return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, pairs });
@@ -122,7 +122,7 @@ function createLayout({
 /** Warns if `fleet init` would reject quotas with the default limit per pair. */
 function checkQuotas({ quotas, keys, input, owners = DEFAULT_OWNERS }: PlanOptions): string[] {
   if (quotas !== 'on') return [];
-  if (!input) throw new UsageError('--quotas on requires --owners or --input');
+  if (!input) throw new UsageError('--quotas on requires signed pairs, which the other options exclude');
   if (!fitsQuotas(keys, 1))
     throw new UsageError(
       `quotas allow at most ${MAX_STORED_REQUESTS / MIN_QUOTA} pairs, but --keys is ${keys}; to plan without them, pass --quotas off`,

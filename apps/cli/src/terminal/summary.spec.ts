@@ -128,7 +128,9 @@ it.each([
   ['http://secagg.example:8400', ['MONITOR_HOST', 'MONITOR_PORT', 'CONFIG']],
   ['http://127.0.0.1:8400', ['CONFIG']],
 ])('suggests the settings of a coordinator at %s', async (url, variables) => {
-  const init = `fleet init acme --owners one --models m --nodes a,b,c --coordinator ${url} --dir`.split(' ');
+  const init = `fleet init acme --owners one --models m --nodes a,b,c --coordinator ${url} --allow-http --dir`.split(
+    ' ',
+  );
   const { out } = await onTerminal(...init, join(directory, `server${variables.length}`));
   expect(out.match(/(?<=SECAGG_)\w+/g)).toEqual(variables);
 });
@@ -164,15 +166,13 @@ it('suggests no revocation for a compromised authority key', () => {
 });
 
 describe('privacy plan', () => {
-  const plan = async (...args: string[]) => (await onTerminal('privacy', 'plan', '--epsilon', '1', ...args)).out;
-
-  it('states if its estimate is not for the recommended fleet', async () => {
-    expect(await plan()).toContain('add --owners');
-    expect(await plan('--owners', 'one', '--routers', '6')).not.toContain('add --owners');
-  });
+  const options = ['privacy', 'plan', '--epsilon', '1', '--input', 'signals'];
 
   it('states the units of its standard errors', async () => {
-    const errors = (await json('privacy', 'plan', '--epsilon', '1')).standard_errors as Record<string, number>;
-    expect(Number(/USD.1M tokens +(.*)/.exec(await plan())?.[1])).toBeCloseTo(1e6 * errors.cost_efficiency, 2);
+    const errors = (await json(...options)).standard_errors as Record<string, number>;
+    expect(Number(/USD.1M tokens +(.*)/.exec((await onTerminal(...options)).out)?.[1])).toBeCloseTo(
+      1e6 * errors.cost_efficiency,
+      2,
+    );
   });
 });

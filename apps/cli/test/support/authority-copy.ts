@@ -39,9 +39,10 @@ export class AuthorityCopy {
     this.directory = new FleetDirectory(path, () => tick() + this.clockOffsetMs);
   }
 
-  static async create(root: string): Promise<AuthorityCopy> {
+  /** @param options further options of `fleet init` */
+  static async create(root: string, ...options: string[]): Promise<AuthorityCopy> {
     const path = join(root, 'fleet');
-    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', path);
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--dir', path, ...options);
     await json('fleet', 'issue', 'operator', '--roles', 'operator', '--dir', path);
     await json('fleet', 'roster', '--dir', path);
     return new AuthorityCopy(path);

@@ -51,7 +51,7 @@ jest.setTimeout(120_000);
   describe("on the maintainer's machine", () => {
     beforeEach(async () => {
       host.prepare('maintainer');
-      const options = '--owners several --coordinator http://fleet.invalid --models m --nodes a,b,c,d';
+      const options = '--allow-http --coordinator http://fleet.invalid --models m --nodes a,b,c,d';
       await json('fleet', 'init', 'acme', ...options.split(' '), '--dir', host.at(FLEET));
       execFileSync('chown', ['-R', `${MAINTAINER}:${MAINTAINER}`, host.at('/var/lib/secagg-maintainer')]);
     });

@@ -9,7 +9,7 @@ const COMPARISON = '--gateway https://gateway.invalid --default m --candidates n
 /** The arguments of the commands that need any. */
 const ARGUMENTS: Readonly<Record<string, string | readonly string[]>> = {
   'fleet up': 'acme --models m --nodes a,b,c,d',
-  'fleet init': 'acme --cluster eu',
+  'fleet init': 'acme --models m',
   'fleet maintain': '--once',
   'fleet issue': 'e --roles router',
   'fleet sign': '/srv/requests.json --all',

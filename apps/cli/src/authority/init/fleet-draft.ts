@@ -1,7 +1,6 @@
 /** Derives a new fleet from its definition, in memory. */
 import { systemRandom } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol';
-import { ASSUMED_ROUTERS } from '@secagg/protocol/internal';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import { findConflict, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
@@ -20,7 +19,7 @@ import {
   type VectorSettings,
 } from '../policy/vector-options';
 import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
-import { chooseNodeDefaults, numberRouters } from './node-defaults';
+import { chooseNodeDefaults, listExpectedRouters } from './node-defaults';
 import { chooseOwnerDefaults } from './owner-defaults';
 import { type ClusterConfiguration } from '../../base/configuration-types';
 
@@ -95,10 +94,10 @@ function addDefaults(given: FleetDefinition, isMaintained: boolean): FleetDefini
   return options.nodes || options.owners ? { ...options, ...chooseNodeDefaults(options) } : options;
 }
 
-const describeNewFleet = ({ nodes, decay }: FleetDefinition): KnownFleet => ({
+const describeNewFleet = ({ nodes, committee, decay }: FleetDefinition): KnownFleet => ({
   clusters: {},
   routers: nodes ?? [],
-  expectedRouters: nodes ?? numberRouters(ASSUMED_ROUTERS),
+  expectedRouters: listExpectedRouters({ nodes, committee }),
   // The policy depends only on whether the cost of a round varies, so the allocation can be empty.
   privacy: decay ? { allocation: {} } : undefined,
 });

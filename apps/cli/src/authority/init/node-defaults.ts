@@ -35,6 +35,10 @@ type NodeOptions = PolicyOptions & { readonly owners?: Owners; readonly nodes?: 
 export const numberRouters = (count: number): PartyId[] =>
   Array.from({ length: count }, (_, index) => partyId.parse(`router-${index}`));
 
+/** Returns the routers for which the terms are chosen. Without `--nodes`, there are at least as many as seats. */
+export const listExpectedRouters = ({ nodes, committee = 0 }: NodeOptions): readonly PartyId[] =>
+  nodes ?? numberRouters(Math.max(ASSUMED_ROUTERS, committee));
+
 /** Returns the choices that determine the committee. Without `--nodes`, every seat gets a numbered candidate. */
 export const describeSize = ({ owners, nodes, candidates, committee, threshold }: NodeOptions): FleetChoices => ({
   owners,
@@ -58,6 +62,7 @@ export function chooseNodeDefaults(options: NodeOptions): Partial<PolicyOptions>
   const { members = !nodes || candidates.every((id) => nodes.includes(id)) ? [] : [...nodes] } = options;
   const { otherColluders, baseMinimum } = recommendQuorum({
     ...choices,
+    nodes: listExpectedRouters({ nodes, committee: size }).length,
     corruptCandidates: corruptCandidates({ candidates, threshold }, { members: members as PartyId[] }),
     otherColluders: options.assumedColluders,
     minParticipants: options.minParticipants,

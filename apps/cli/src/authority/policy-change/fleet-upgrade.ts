@@ -115,7 +115,8 @@ function chooseRecommendation(options: PolicyChangeOptions, { clusterId, hash }:
   const recorded = owners ?? directory.record().owners;
   if (!recorded) return OWNERS_HINT;
   const layout = cluster?.layout;
-  if (recorded !== 'several' || !layout?.pairs) return undefined;
+  // If the cluster starts to count scores only now, the new policy has the limit by default.
+  if (recorded !== 'several' || !layout?.pairs || !recommendScoreLimit(clusterId, layout)) return undefined;
   const { input = layout.input, requestsPerPair = layout.pairs.max_requests } = options;
   const measures = SIGNED_MEASURES.filter((measure) => (options.measures ?? layout.measures).includes(measure));
   const pairs = { ...layout.pairs, max_requests: requestsPerPair };

@@ -8,11 +8,12 @@ let folder: string;
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'))));
 afterEach(() => rmSync(folder, { recursive: true }));
 
+const INIT = 'fleet init trial --cluster eu --models m --coordinator https://coordinator.example'.split(' ');
 const policy = () => policyMessage.decode(signedMessage.decode(readFileSync(join(folder, 'policy.cbor'))).body);
 const terms = (): ClusterPolicy => policy().clusters[0];
 
 describe('--budget-protects', () => {
-  const init = (...options: string[]) => ['fleet', 'init', 'trial', '--cluster', 'eu', '--dir', folder, ...options];
+  const init = (...options: string[]) => [...INIT, '--dir', folder, ...options];
   const change = (...options: string[]) => ['fleet', 'policy', '--cluster', 'eu', '--dir', folder, ...options];
 
   it('switches to event with a warning, and back to window', async () => {
@@ -44,7 +45,7 @@ describe('--budget-protects', () => {
 });
 
 describe('--suites', () => {
-  const init = (...options: string[]) => json('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', folder, ...options);
+  const init = (...options: string[]) => json(...INIT, '--dir', folder, ...options);
   const change = (...options: string[]) => json('fleet', 'policy', '--dir', folder, ...options);
 
   it('allows a lattice suite by default, until it is disabled', async () => {
@@ -66,7 +67,7 @@ describe('--suites', () => {
 });
 
 describe('reverting policy options', () => {
-  const init = (...options: string[]) => json('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', folder, ...options);
+  const init = (...options: string[]) => json(...INIT, '--dir', folder, ...options);
   const change = (...options: string[]) => secagg('fleet', 'policy', '--cluster', 'eu', '--dir', folder, ...options);
 
   it('resets a member list to all routers', async () => {
