@@ -85,6 +85,7 @@ export const SERIES = {
   'a fleet without periods or a signed layout': {
     nodes: 5,
     policy: '--cluster default --min-participants 4 --assumed-colluders 0 --unsafe-no-noise',
+    isEarlier: true,
     isExact: true,
     options: '--models m --tasks chat',
     changes: [
@@ -104,7 +105,7 @@ export const SERIES = {
       { command: `${POLICY} --verified-inputs off --input signals --max-latency-s 30 --max-usd-per-million-tokens 50` },
       {
         command:
-          'fleet policy --cluster other --new --salt 0123456789abcdef --members router-0,router-1,router-2,router-3,router-4',
+          'fleet policy --cluster other --new --salt 0123456789abcdef --models m --readers members --members router-0,router-1,router-2,router-3,router-4',
         warns: /no plan for; add the cluster/,
       },
       { command: `${POLICY} --periods --every-s 60`, rejects: /must list its routers; run secagg fleet policy/ },
@@ -147,7 +148,8 @@ export const SERIES = {
       { command: `${POLICY} --quotas off --max-scores-per-pair off --dry-run`, warns: /discards the current period/ },
       { command: `${POLICY} --measures success,quality` },
       { command: `${POLICY} --min-routers-per-pair 1 --verified-inputs off` },
-      { command: `${POLICY} --input signals` },
+      { command: `${POLICY} --input signals`, rejects: /--max-scores-per-pair off/ },
+      { command: `${POLICY} --input signals --max-scores-per-pair off` },
       { command: `${POLICY} --measures success,latency --dry-run`, warns: /each owner must update the router/ },
       { command: `${POLICY} --max-latency-s 10`, warns: /each owner must update .* signalMaxLatencyS/ },
       { command: `${POLICY} --input requests --every-s 120`, warns: /nodes now reject precomputed signals/ },

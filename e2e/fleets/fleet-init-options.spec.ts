@@ -39,7 +39,7 @@ it('covers every option of fleet init', async () => {
     '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds',
     '--sampled --decay --watch --judge --routers --owners --requests-per-pair --min-routers-per-pair',
     '--input --measures --max-latency-s --max-usd-per-million-tokens --periods --nodes --dev --quotas',
-    '--max-scores-per-pair',
+    '--max-scores-per-pair --allow-http',
     // members-only.spec.ts tests this option.
     '--readers',
   ].flatMap((line) => line.split(' '));

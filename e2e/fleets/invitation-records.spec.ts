@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { Fleet } from '../support/fleet';
-import { deployCoordinator, initFleet } from '../support/membership';
+import { deployCoordinator, initFleet, initFleetWithoutOwners } from '../support/membership';
 
 let fleet: Fleet;
 beforeEach(() => {
@@ -14,9 +14,9 @@ afterEach(() => {
   return fleet.close();
 });
 
-// `--owners` requires named nodes, and the released CLI below predates that option.
-describe('in a fleet without named nodes', () => {
-  beforeEach(() => initFleet(fleet, '--cluster eu'));
+// The released CLI below predates `--owners`.
+describe('in a fleet without named nodes or owners', () => {
+  beforeEach(() => initFleetWithoutOwners(fleet, '--cluster eu'));
 
   it('shares the directory with a released CLI', async () => {
     await deployCoordinator(fleet);

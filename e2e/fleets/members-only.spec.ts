@@ -6,7 +6,7 @@ import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
-import { admit, fetchPublished, initFleet, joinFleet, maintain } from '../support/membership';
+import { admit, fetchPublished, initFleet, initFleetWithoutOwners, joinFleet, maintain } from '../support/membership';
 
 jest.setTimeout(180_000);
 
@@ -21,8 +21,8 @@ const writeToken = (name: string, token: unknown): void =>
 const startCoordinator = (): Promise<string> =>
   fleet.services.start('coordinator', fleet.at('server/coordinator.json'), { SECAGG_LOGINS_FILE: fleet.at('logins') });
 
-async function start(options = '--owners several'): Promise<Record<string, unknown>> {
-  const created = await initFleet(fleet, `--nodes a,b,c,d,e,f ${options}`);
+async function start(options = '--owners several', init = initFleet): Promise<Record<string, unknown>> {
+  const created = await init(fleet, `--nodes a,b,c,d,e,f ${options}`);
   writeToken('login.key', (await json('login', 'add', 'reader', '--file', fleet.at('logins'))).token);
   cpSync(fleet.directory.at('parties/coordinator'), fleet.at('server'), { recursive: true });
   await startCoordinator();
@@ -103,7 +103,7 @@ it('maintains a coordinator that was restored from before a hand-over', async ()
 });
 
 it('changes the readers only with --readers, after checking the nodes', async () => {
-  expect((await start('--periods')).readers).toContain('anyone');
+  expect((await start('--periods', initFleetWithoutOwners)).readers).toContain('anyone');
   await fleet.json('fleet upgrade --owners several');
   await admit(fleet, 'a');
   expect((await fleet.run('fleet upgrade --readers members')).err).toContain('started: a;');

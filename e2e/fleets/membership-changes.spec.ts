@@ -8,7 +8,15 @@ import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitat
 import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/invitation-format/short-invitation';
 import { withRouterNode } from '../../apps/cli/src/requests/clients';
 import { Fleet } from '../support/fleet';
-import { admit, deployCoordinator, findInvitationFile, initFleet, joinFleet, maintain } from '../support/membership';
+import {
+  admit,
+  deployCoordinator,
+  findInvitationFile,
+  initFleet,
+  initFleetWithoutOwners,
+  joinFleet,
+  maintain,
+} from '../support/membership';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
@@ -79,7 +87,9 @@ describe('a replaced node', () => {
   });
 
   it('has no bound for the time before an upgrade', async () => {
-    await start('', 'f');
+    await initFleetWithoutOwners(fleet, '--nodes a,b,c,d,e,f');
+    await deployCoordinator(fleet);
+    await admit(fleet, 'f');
     await fleet.json('routers revoke f');
     await fleet.json('fleet upgrade --owners several');
     expect(await invite()).toBeUndefined();

@@ -49,7 +49,7 @@ it('retains the combinations of fleet init', async () => {
 
 it.each([
   ['--input signals --sampled', '--input signals should not be combined with sampled rounds'],
-  ['--sealing xwing --suites rlwe-4096', 'no post-quantum claim'],
+  ['--sealing xwing --suites rlwe-4096 --owners one --verified-inputs off', 'no post-quantum claim'],
 ])('warns about %s', async (options, warning) => {
   const { out } = await secagg(...`fleet init acme --nodes a,b,c,d,e,f --models m --dry-run ${options}`.split(' '));
   expect(out).toContain(warning);

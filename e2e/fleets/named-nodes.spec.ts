@@ -12,6 +12,7 @@ import {
   fetchPublished,
   findInvitationFile,
   initFleet,
+  initFleetWithoutOwners,
   joinFleet,
   locateSharedInvitations,
   maintain,
@@ -230,7 +231,7 @@ describe('with a shared invitation file', () => {
 // With `--owners`, `approve --all` skips foreign invitations, and a replaced node pays only for its bounded spending.
 describe('with a coordinator of a fleet without --owners', () => {
   beforeEach(async () => {
-    await initFleet(fleet, '--nodes a,b,c,d,e,f');
+    await initFleetWithoutOwners(fleet, '--nodes a,b,c,d,e,f');
     await deployCoordinator(fleet);
   });
 

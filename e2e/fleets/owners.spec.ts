@@ -12,6 +12,7 @@ import {
   deployCoordinator,
   fetchPublished,
   initFleet,
+  initFleetWithoutOwners,
   locateSharedInvitations,
   maintain,
 } from '../support/membership';
@@ -56,6 +57,11 @@ async function start(options = ''): Promise<void> {
   await deployCoordinator(fleet);
 }
 
+async function startWithoutOwners(options = ''): Promise<void> {
+  await initFleetWithoutOwners(fleet, `${NODES} ${options}`.trim());
+  await deployCoordinator(fleet);
+}
+
 /** Reloads the coordinator's real configuration, which fails if its plan cannot run under the policy. */
 async function applyPlan(changes: object = {}, config = fleet.at('server/coordinator.json')): ReturnType<Fleet['run']> {
   writeFileSync(
@@ -86,9 +92,9 @@ describe('fleet init --owners', () => {
   it.each([
     '--input signals --sealing xwing',
     '--dev --measures success,latency --verified-inputs on',
-    '--watch m,n --judge j --requests-per-pair 1000000',
+    '--watch m,n --judge j --requests-per-pair 1000000 --quotas off',
     '--suites rlwe-2048 --verified-inputs off',
-    '--suites rlwe-4096 --verified-inputs off --requests-per-pair 1000000',
+    '--suites rlwe-4096 --verified-inputs off --requests-per-pair 1000000 --quotas off',
   ])('writes a plan that the coordinator accepts with %s', async (options) => {
     await start(`--owners one ${options}`);
     expect(await applyPlan()).toMatchObject({ status: 0, err: '' });
@@ -102,8 +108,8 @@ describe('fleet init --owners', () => {
     ['on or off', '--owners one --verified-inputs 100,10'],
     ['--verified-inputs off', '--owners one --suites rlwe-4096'],
     ['512', `--owners one --models ${listNames(512)}`],
-    ['--requests-per-pair requires --owners', '--requests-per-pair 5'],
-    ['--verified-inputs on requires --owners', '--verified-inputs on'],
+    ['--requests-per-pair requires --owners', '--sampled --requests-per-pair 5'],
+    ['--verified-inputs on requires --owners', '--sampled --verified-inputs on'],
   ])('fails with "%s" before it writes anything', async (message, options) => {
     expect(await fleet.run(`fleet init acme --models m ${NODES} ${options}`)).toMatchObject({
       status: 2,
@@ -117,7 +123,8 @@ describe('fleet init --owners', () => {
     [20, '--owners one', '3-of-7'],
     [20, '--owners one --committee 4', '2-of-4'],
     [20, '--owners one --threshold 2', '2-of-4'],
-    [20, '--periods', '2-of-4'],
+    [20, '--periods', '3-of-7'],
+    [20, '--sampled', '2-of-4'],
   ])('gives %i nodes with %s a %s committee', async (count, options, expected) => {
     expect((await initFleet(fleet, `--nodes ${listNames(count)} ${options} --dry-run`)).committee).toContain(expected);
   });
@@ -130,9 +137,9 @@ describe('fleet init --owners', () => {
   });
 });
 
-describe('fleet init without --owners', () => {
-  it('mentions the option, and explains that --epsilon is a limit', async () => {
-    const { recommendation, warnings } = await initFleet(fleet, `${NODES} --epsilon 2`);
+describe('fleet init', () => {
+  it('recommends owners in an older mode, where --epsilon is a limit', async () => {
+    const { recommendation, warnings } = await initFleet(fleet, `${NODES} --max-groups 2 --epsilon 2`);
     expect(recommendation).toContain('--owners');
     expect(String(warnings)).toContain('planned at epsilon 0.5');
     expect(fleet.directory.record()).not.toHaveProperty('owners');
@@ -140,8 +147,8 @@ describe('fleet init without --owners', () => {
 
   it('combines repeated lists', async () => {
     await initFleet(fleet, '--nodes a,b --nodes c,d --models n --tasks code');
-    expect(readConfiguration().clusters[0]).toMatchObject({ models: ['m', 'n'], tasks: ['chat', 'code'] });
-    expect(readInvitationFile(locateSharedInvitations(fleet)).size).toBe(4);
+    expect(readConfiguration().clusters[0]).toMatchObject({ models: ['m', 'n'], tasks: ['chat', 'code', 'general'] });
+    expect(readdirSync(fleet.directory.at('invitations'))).toHaveLength(4);
   });
 
   it('lets a later --measures or --candidates override an earlier one', async () => {
@@ -259,7 +266,7 @@ describe('with several owners', () => {
 });
 
 describe('with an unused copy of the configuration', () => {
-  beforeEach(() => start());
+  beforeEach(() => startWithoutOwners());
 
   it('fails to add a model', async () => {
     expect(await fleet.run('cluster add-model n')).toMatchObject({
@@ -279,7 +286,7 @@ describe('fleet upgrade --owners', () => {
   it.each(['--periods', '--dev', '--verified-inputs 1000,100'])(
     'signs the running plan of a fleet with %s',
     async (options) => {
-      await start(options);
+      await startWithoutOwners(options);
       await fleet.json(`cluster add-model n --config ${fleet.at('server/coordinator.json')}`);
       const before = fleet.directory.policy();
       const { out, err } = await fleet.run('fleet upgrade --owners several --json');
@@ -302,7 +309,7 @@ describe('fleet upgrade --owners', () => {
   );
 
   it('names a node of an unknown release, and signs nothing', async () => {
-    await start();
+    await startWithoutOwners();
     await admit(fleet, 'a');
     expect((await fleet.run('fleet upgrade --owners one')).err).toContain('started: a;');
     const { changes, warnings } = await fleet.json('fleet upgrade --owners one --dry-run');
@@ -316,7 +323,7 @@ describe('fleet upgrade --owners', () => {
     ['--sampled', 'fleet sampling off'],
     ['--suites rlwe-2048', 'a lower --requests-per-pair'],
   ])('rejects a fleet with %s', async (options, remedy) => {
-    await start(options);
+    await startWithoutOwners(options);
     configureLimit(1000);
     expect((await fleet.run('fleet upgrade --owners one --verified-inputs off')).err).toContain(remedy);
   });
@@ -354,6 +361,14 @@ describe('a later command', () => {
     expect((await fleet.run('fleet policy --cluster eu --input requests')).err).toContain('a transcript can store');
   });
 
+  it("lowers one owner's default limit so that a further model fits", async () => {
+    await start(`--owners one --models ${listNames(5)}`);
+    const { warnings } = await fleet.json('cluster add-model n');
+    expect(warnings).toEqual([expect.stringContaining('91428 requests per pair instead of 100000')]);
+    expect(readCluster().layout?.pairs).toMatchObject({ max_requests: 91_428, quota: 91_428 });
+    expect(await applyPlan()).toMatchObject({ status: 0, err: '' });
+  });
+
   it('publishes a removal whose first attempt failed', async () => {
     await start('--owners one --models n');
     jest.spyOn(CoordinatorClient.prototype, 'putFleet').mockRejectedValueOnce(new SecaggError('unavailable', 'down'));
@@ -364,7 +379,7 @@ describe('a later command', () => {
   });
 
   it('lowers the limit although the directory already records several owners', async () => {
-    await start('--owners one');
+    await start(`--owners one --models ${listNames(20)}`);
     // The upgrade of another cluster, or an interrupted one, leaves this record.
     fleet.directory.writeRecord({ ...fleet.directory.record(), owners: 'several' });
     await fleet.json('fleet upgrade --owners several');
@@ -395,7 +410,7 @@ describe('a later command', () => {
   });
 
   it('does not let the coordinator change the signed tasks', async () => {
-    await start(`--tasks ${DEFAULT_TASKS.join()}`);
+    await startWithoutOwners(`--tasks ${DEFAULT_TASKS.join()}`);
     await fleet.json('fleet policy --cluster default --tasks chat');
     const { err } = await fleet.run('fleet upgrade --owners one');
     expect(readCluster().periods?.tasks).toEqual(['chat']);
@@ -406,7 +421,6 @@ describe('a later command', () => {
   it.each([
     ['the limit of 100 scores', '--verified-inputs 1000,100', 'upgrade --owners several'],
     ['share invitations.txt', '--owners several', 'upgrade --owners one'],
-    ['does not inherit --owners', '--owners several --dev', 'policy --cluster second'],
   ])('warns with "%s"', async (warning, options, command) => {
     await start(options);
     expect(String((await fleet.json(`fleet ${command} --dry-run`)).warnings)).toContain(warning);

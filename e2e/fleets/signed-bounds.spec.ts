@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { Fleet } from '../support/fleet';
-import { deployCoordinator, initFleet, joinFleet, maintain } from '../support/membership';
+import { deployCoordinator, initFleet, initFleetWithoutOwners, joinFleet, maintain } from '../support/membership';
 
 let fleet: Fleet;
 beforeEach(() => {
@@ -12,7 +12,7 @@ afterEach(() => fleet.close());
 const readLayout = () => fleet.directory.policy().clusters[0].layout;
 
 it('retains the configured latency bound in the first signed layout', async () => {
-  await initFleet(fleet, '--cluster eu');
+  await initFleetWithoutOwners(fleet, '--cluster eu');
   const path = fleet.directory.at('parties', 'coordinator', 'coordinator.json');
   const config = JSON.parse(readFileSync(path, 'utf8'));
   config.clusters[0].fields.latencyBoundSeconds = 300;

@@ -1,7 +1,15 @@
 /** The commands that choose a cluster's input, measures and periods. */
 import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { Fleet } from '../support/fleet';
-import { admit, deployCoordinator, fetchPublished, initFleet, joinFleet, maintain } from '../support/membership';
+import {
+  admit,
+  deployCoordinator,
+  fetchPublished,
+  initFleet,
+  initFleetWithoutOwners,
+  joinFleet,
+  maintain,
+} from '../support/membership';
 
 let fleet: Fleet;
 beforeEach(() => {
@@ -12,8 +20,8 @@ afterEach(() => fleet.close());
 const ALL = ['success', 'latency', 'quality', 'cost'];
 const readCluster = () => fleet.directory.policy().clusters[0];
 const readMinimum = async () => (await fetchPublished(fleet)).policy.clusters[0].min_participants_per_group;
-async function start(options: string): Promise<void> {
-  await initFleet(fleet, options);
+async function start(options: string, init = initFleet): Promise<void> {
+  await init(fleet, options);
   await deployCoordinator(fleet);
 }
 
@@ -23,13 +31,14 @@ describe('fleet init', () => {
     ['--nodes a,b,c --dev', 'requests', undefined],
     ['--nodes a,b,c --watch m,n', 'requests', 86_400_000],
     ['--nodes a,b,c --unit router', undefined, undefined],
-    ['--cluster eu', undefined, undefined],
-    ['--cluster eu --input requests', 'requests', undefined],
-    ['--cluster eu --periods --every-s 40', 'signals', 40_000],
+    ['--cluster eu', 'requests', 21_600_000],
+    ['--cluster eu --dev', 'requests', undefined],
+    ['--cluster eu --input signals --every-s 40', 'signals', 40_000],
   ])('starts a coordinator with %s', async (options, input, periodMs) => {
     await start(options);
     const { layout, periods } = readCluster();
-    expect([layout, periods?.min_ms]).toEqual([input && { input, measures: ALL }, periodMs]);
+    expect([layout?.input, periods?.min_ms]).toEqual([input, periodMs]);
+    expect(layout?.measures.slice(0, 4)).toEqual(input && ALL);
   });
 
   it.each([
@@ -70,7 +79,7 @@ it.each([
   ['watch m,n', { min_ms: 86_400_000 }],
   ['add-task writing', { tasks: ['chat', 'writing'] }],
 ])('runs cluster %s only after the policy has changed', async (command, periods) => {
-  await start('--nodes a,b,c');
+  await start('--nodes a,b,c', initFleetWithoutOwners);
   const line = `cluster ${command} --config ${fleet.at('server', 'coordinator.json')}`;
   const [, remedy] = /run secagg (.*), and then/.exec((await fleet.run(line)).err) ?? [];
   await fleet.json(remedy);

@@ -111,7 +111,7 @@ describe('on a real pseudo-terminal', () => {
   }
 
   it('suggests a command that can be pasted', async () => {
-    const out = await paste("secagg fleet init trial --cluster eu --dir 'my fleet'");
+    const out = await paste("secagg fleet init trial --models m --dir 'my fleet'");
     expect(await paste(readNextCommand(out))).toMatch(/^Issued the certificate[^]*my fleet/);
   });
 

@@ -112,7 +112,9 @@ describe('a cluster that a later policy adds', () => {
   });
 
   it('is not mistaken for a cluster whose name this copy lacks', async () => {
-    const fleet = await create('--models m --salt 0123456789abcdef --quotas off --max-scores-per-pair off');
+    const fleet = await create(
+      `--models m ${SIX_NODES} --salt 0123456789abcdef --quotas off --max-scores-per-pair off`,
+    );
     const before = fleet.readTerms();
     fleet.directory.writeRecord({ ...fleet.directory.record(), clusters: {} });
     expect(await fleet.run('fleet policy --cluster default --salt 0123456789abcdef')).toMatchObject(SUCCESS);

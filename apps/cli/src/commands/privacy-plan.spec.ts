@@ -222,7 +222,7 @@ describe('privacy plan', () => {
     ['a budget without a number of rounds', ['--budget-epsilon', '8']],
     ['a group without honest routers', ['--epsilon', '1', '--groups', '7', '--min-participants', '2']],
     ['more scores than requests', ['--epsilon', '1', '--requests', '10', '--scores', '11']],
-    ['too few routers', ['--epsilon', '1', '--routers', '3']],
+    ['too few routers', ['--epsilon', '1', '--routers', '2']],
   ])('rejects %s', async (_name, args) => expect((await secagg('privacy', 'plan', ...args)).status).toBe(2));
 
   // An hourly schedule for which the budget covers only 158 of 744 rounds, if only the minimum of routers contributes.

@@ -100,7 +100,8 @@ it('warns if one round costs more than the whole budget', () =>
 
 it('gives no warning for the example in the set-up guide', () => {
   const text = readFileSync(join(__dirname, '../../../../docs/reference/fleet.md'), 'utf8');
-  expect(text).toMatch(/fleet init demo [^]*?--epsilon 1 --budget-epsilon 8 --budget-days 30 /);
+  // The example's policy has the default budget.
+  expect(text).toMatch(/fleet init demo --cluster eu --models \S+ \\\n +--candidates \S+\n/);
   const sample = /^ {4}\{\n {6}"dataDir"[^]*?^ {4}\}$/m.exec(text)?.[0] ?? '';
   const cluster = 'ab'.repeat(32);
   const [{ plan, trigger }] = configSchema.parse(JSON.parse(sample.replace('<hash>', cluster))).clusters;
