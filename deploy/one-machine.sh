@@ -15,7 +15,6 @@ mkdir -p -m 700 $data
 if [ -d data/coordinator ]; then data=data/coordinator; fi
 SECAGG_CONFIG=fleet/parties/coordinator/coordinator.json SECAGG_LOGINS_FILE=fleet/parties/coordinator/logins \
   SECAGG_DATA_DIR=$data SECAGG_PORT=8400 SECAGG_MONITOR_PORT=9400 secagg coordinator > coordinator.log &
-secagg fleet maintain > maintainer.log 2>&1 &
 
 # The nodes share one machine, so they need more time to prepare their contributions.
 prepare_ms=6000
@@ -24,14 +23,19 @@ nodes=()
 start_node() {
   SECAGG_ID=$1 SECAGG_PORT=$2 SECAGG_MONITOR_PORT=$3 SECAGG_PREPARE_MS=$prepare_ms \
     "$deploy/compose/node.sh" http://127.0.0.1:8400 fleet "data/$1" --port "$2" > "$1.log" 2>&1 &
-  nodes+=("http://127.0.0.1:$2")
+  nodes+=("http://127.0.0.1:$2=data/$1/node/token.key")
 }
 start_node router-0 8500 9500
 start_node router-1 8501 9501
 start_node router-2 8502 9502
 start_node router-3 8503 9503
 
-node "$deploy/compose/traffic.mjs" "${nodes[@]}" 2> traffic.log &
+READY_FILE=data/traffic-ready node "$deploy/compose/traffic.mjs" "${nodes[@]}" 2> traffic.log &
+# The first round starts as soon as the maintainer has admitted the nodes, so they must already have their requests.
+{
+  until [ -e data/traffic-ready ]; do sleep 1; done
+  exec secagg fleet maintain
+} > maintainer.log 2>&1 &
 prometheus --config.file="$deploy/prometheus/prometheus.yml" --storage.tsdb.path=data/prometheus \
   --web.listen-address=127.0.0.1:9090 2> prometheus.log &
 wait

@@ -22,6 +22,7 @@ x-router: &router
 x-router-environment: &router-environment
   SECAGG: node /app/dist/tools/cli/main.js
   SECAGG_DATA_DIR: /var/lib/secagg/node/data
+  SECAGG_TOKEN_FILE: /etc/secagg/token.key
   SECAGG_MONITOR_TOKEN_FILE: /etc/secagg/monitor.key
   # The nodes share one machine, so they need more time to prepare their contributions.
   SECAGG_PREPARE_MS: '6000'
@@ -50,6 +51,9 @@ services:
     <<: *service
     image: secagg/secagg
     pull_policy: never
+    # The first round starts as soon as the nodes are admitted, so they must already have their requests.
+    depends_on:
+      traffic: { condition: service_healthy }
     volumes: ['fleet:/var/lib/secagg']
     # Lets `docker compose exec maintainer secagg status` find the fleet.
     environment: { SECAGG_FLEET_DIR: /var/lib/secagg }
@@ -109,10 +113,15 @@ services:
     cap_drop: [ALL]
     logging: *logging
     depends_on: [router-0, router-1, router-2, router-3]
-    volumes: ['./traffic.mjs:/traffic.mjs:ro']
+    volumes: ['invitations:/etc/secagg:ro', './traffic.mjs:/traffic.mjs:ro']
     entrypoint: [node, /traffic.mjs]
-    command: ['http://router-0:8500', 'http://router-1:8500', 'http://router-2:8500', 'http://router-3:8500']
-    healthcheck: { disable: true }
+    command:
+      - http://router-0:8500=/etc/secagg/token.key
+      - http://router-1:8500=/etc/secagg/token.key
+      - http://router-2:8500=/etc/secagg/token.key
+      - http://router-3:8500=/etc/secagg/token.key
+    environment: { READY_FILE: /var/lib/secagg/ready }
+    healthcheck: { test: [CMD, test, -e, /var/lib/secagg/ready], interval: 5s, start_period: 10m }
 
   prometheus:
     image: prom/prometheus:v3.5.0

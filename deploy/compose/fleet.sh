@@ -2,6 +2,7 @@
 # Creates a local fleet with invitations for four nodes. For production, see docs/reference/deploy.md.
 #   deploy/compose/fleet.sh DIRECTORY [COORDINATOR_URL [EXPORT_DIRECTORY]]
 # EXPORT_DIRECTORY receives the files for the other services, which must not see the authority's key.
+# The URL uses plain HTTP, so it must lead to this machine or to a private network between its containers.
 # Set SECAGG to the command if `secagg` is not on PATH.
 set -eu
 : "${SECAGG:=secagg}"
@@ -15,7 +16,7 @@ has_issued_keys() { [ -e "$directory/parties/router-0/store.key" ]; }
 
 # Adds that configuration, with the plan that this script has always used. No keys or data are moved.
 upgrade_trial() {
-  $SECAGG fleet coordinator "$url" --dir "$directory"
+  $SECAGG fleet coordinator "$url" --allow-http --dir "$directory"
   for file in policy.cbor roster.cbor freshness.cbor logins; do ln -sf "../../$file" "$coordinator/$file"; done
   cat > "$coordinator/coordinator.json.new" << 'END'
 {
@@ -47,10 +48,11 @@ END
 # Reuse the existing fleet after a restart.
 if has_issued_keys; then
   [ -e "$coordinator/coordinator.json" ] || upgrade_trial
-elif [ ! -e "$directory/invitations.txt" ]; then
-  # A round every two minutes fits the default budget at this epsilon. The low limit per pair shortens the rounds.
-  $SECAGG fleet init trial --owners one --dev --dir "$directory" --cluster trial --salt trial \
-    --coordinator "$url" --nodes router-0,router-1,router-2,router-3 \
+elif [ ! -d "$directory/invitations" ] && [ ! -e "$directory/invitations.txt" ]; then
+  # A round every two minutes fits the default budget at this epsilon. At that noise, the minimum of routers per pair
+  # needs about 4,600 requests from each of three routers, which exceeds the default limit per pair.
+  $SECAGG fleet init trial --dev --dir "$directory" --cluster trial --salt trial \
+    --coordinator "$url" --allow-http --nodes router-0,router-1,router-2,router-3 \
     --models small,large --tasks writing,general --every-s 120 --epsilon 0.034 --requests-per-pair 5000
 fi
 
@@ -59,20 +61,25 @@ if [ ! -e "$coordinator/logins" ]; then
   $SECAGG login add trial --role operator --file "$coordinator/logins" > "$directory/login.json"
 fi
 
-# Create the token with which Prometheus reads results from the monitor ports.
+create_token() { [ -s "$1" ] || od -An -N32 -tx1 /dev/urandom | tr -d ' \n' > "$1"; }
+
+# Prometheus reads results from the monitor ports with this token.
 token=$directory/monitor.key
-[ -s "$token" ] || od -An -N32 -tx1 /dev/urandom | tr -d ' \n' > "$token"
+create_token "$token"
 
 if [ $# -ge 3 ]; then
   mkdir -p "$3/coordinator" "$3/invitations" "$3/prometheus"
   for service in coordinator invitations prometheus; do cp "$token" "$3/$service"; done
   # Prometheus runs as another user. No other running service mounts its volume.
   chmod 644 "$3/prometheus/monitor.key"
+  # The nodes share a token, because the traffic generator cannot read their volumes.
+  create_token "$directory/token.key"
+  cp "$directory/token.key" "$3/invitations"
   cp "$coordinator"/* "$3/coordinator"
   if has_issued_keys; then
     mkdir -p "$3/invitations/parties"
     cp -R "$directory"/parties/router-* "$3/invitations/parties"
   else
-    cp "$directory/invitations.txt" "$3/invitations"
+    cp -R "$directory"/invitations* "$3/invitations"
   fi
 fi

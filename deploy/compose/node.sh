@@ -14,9 +14,12 @@ if [ -e "$keys/store.key" ]; then
   unset SECAGG_PREPARE_MS
   export SECAGG_COORDINATOR_URL="$url" SECAGG_DATA_DIR="$directory" SECAGG_AUTHORITY_KEY_FILE="$keys/authority.pub" \
     SECAGG_IDENTITY_KEY_FILE="$keys/identity.key" SECAGG_STORE_KEY_FILE="$keys/store.key" \
-    SECAGG_CLUSTER=128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c \
-    SECAGG_MAX_COST_RATIO="${SECAGG_MAX_COST_RATIO:-2}" SECAGG_FLEET_ADVICE="${SECAGG_FLEET_ADVICE:-verify}"
+    SECAGG_CLUSTER=128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c
   exec $secagg router-node
 fi
 
-exec $secagg join "$url" "@$files/invitations.txt" --dir "$directory/node" --start "$@"
+# A fleet with one owner has a single file for all invitations.
+invitation=$files/invitations.txt
+[ -e "$invitation" ] || invitation=$files/invitations/$SECAGG_ID.txt
+
+exec $secagg join "$url" "@$invitation" --dir "$directory/node" --start "$@"

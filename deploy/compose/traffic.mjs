@@ -1,12 +1,19 @@
 /**
- * Generates synthetic requests for the local fleet until it is stopped. Usage: node traffic.mjs URL...
+ * Generates synthetic requests for the local fleet until it is stopped. Usage: node traffic.mjs URL[=TOKEN_FILE]...
  *
- * Reports 4,000 requests to each node immediately, so that the first round has enough data. It then reports 750 every
- * ten seconds, which stays within what a round accepts every two minutes. `large` is better at writing but slower.
+ * Reports 18,000 requests to each node immediately, so that the first round reaches the minimum of routers per pair,
+ * and then creates the file in READY_FILE. It reports as many again in every two minutes, which stays within what a
+ * round accepts. `large` is better at writing but slower.
  */
-const urls = process.argv.slice(2);
-if (urls.length === 0) {
-  console.error('usage: node traffic.mjs URL...');
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const BATCH_REQUESTS = 1500;
+const BATCHES_PER_ROUND = 12;
+
+const nodes = process.argv.slice(2).map((argument) => argument.split(/=(.*)/s));
+if (nodes.length === 0) {
+  console.error('usage: node traffic.mjs URL[=TOKEN_FILE]...');
   process.exit(2);
 }
 // A container's first process receives only the signals that it handles.
@@ -24,13 +31,17 @@ function request() {
   return { model, task, success: Math.random() < rate, latency_s: latency * (0.5 + Math.random()) };
 }
 
+/** The file is missing until the node has joined, and if an earlier release has set up the node without a token. */
+const authorize = (tokenFile) =>
+  tokenFile && existsSync(tokenFile) ? { authorization: `Bearer ${readFileSync(tokenFile, 'utf8').trim()}` } : {};
+
 /** Returns whether the node accepted the requests. This fails while the node is still starting. */
-async function report(url, count) {
+async function report(url, tokenFile) {
   try {
     const reply = await fetch(`${url}/v1/observations`, {
       method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(Array.from({ length: count }, request)),
+      headers: { 'content-type': 'application/json', ...authorize(tokenFile) },
+      body: JSON.stringify(Array.from({ length: BATCH_REQUESTS }, request)),
     });
     if (!reply.ok) console.error(`${url}: ${reply.status} ${await reply.text()}`);
     return reply.ok;
@@ -40,12 +51,21 @@ async function report(url, count) {
   }
 }
 
-async function keepReporting(url) {
-  for (let count = 4000; ;) {
-    const accepted = await report(url, count);
-    if (accepted) count = 750;
-    await new Promise((resolve) => setTimeout(resolve, accepted ? 10_000 : 500));
-  }
+/** Retries until the node has accepted one batch. */
+async function reportBatch([url, tokenFile]) {
+  while (!(await report(url, tokenFile))) await sleep(500);
 }
 
-await Promise.all(urls.map(keepReporting));
+await Promise.all(
+  nodes.map(async (node) => {
+    for (let batch = 0; batch < BATCHES_PER_ROUND; batch++) await reportBatch(node);
+  }),
+);
+if (process.env.READY_FILE) writeFileSync(process.env.READY_FILE, '');
+console.error('every node has enough requests for the first round');
+
+await Promise.all(
+  nodes.map(async (node) => {
+    for (;;) await Promise.all([sleep(10_000), reportBatch(node)]);
+  }),
+);

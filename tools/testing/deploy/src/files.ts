@@ -39,8 +39,6 @@ interface SystemdNodeConfig {
   readonly identityKeyFile: string;
   readonly storeKeyFile: string;
   readonly authorityKeyFile: string;
-  readonly maxCostRatio: number;
-  readonly fleetAdvice: string;
 }
 
 export const readSystemdNodeConfig = (): SystemdNodeConfig =>

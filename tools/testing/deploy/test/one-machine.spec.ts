@@ -50,7 +50,7 @@ const [[start], checks] = page
     const script = [
       start,
       // Poll with curl first, because starting the CLI repeatedly would take CPU time from the nodes.
-      `until curl -sf ${remapPorts('http://127.0.0.1:8500')}/v1/signal | grep -q reward_signals; do sleep 1; done`,
+      `until curl -sf -H "Authorization: Bearer $(cat data/router-0/node/token.key)" ${remapPorts('http://127.0.0.1:8500')}/v1/signal | grep -q reward_signals; do sleep 1; done`,
       `until ${result} > result.json 2> result.log; do sleep 1; done`,
       `until ${query} > query.json && grep -q published query.json; do sleep 1; done`,
       `${status} > status.txt`,
@@ -76,16 +76,18 @@ const [[start], checks] = page
     try {
       const nodes = ['8500', '8501', '8502', '8503'].map((port) => `http://127.0.0.1:${ports.get(port)}`);
       for (const url of nodes) await eventually(url, () => fetch(`${url}/healthz`).then(Boolean, () => false), 180_000);
-      await sendContributions(clock, nodes, 1);
+      const members = nodes.map((url, index) => ({ url, directory: join(directory, `data/router-${index}/node`) }));
+      await sendContributions(clock, members, 1);
       await ended;
     } finally {
       clearTimeout(limit);
       if (shell.exitCode === null && shell.signalCode === null) kill();
     }
     const { signal } = JSON.parse(readFileSync(join(directory, 'result.json'), 'utf8')) as {
-      signal: { participant_count: number };
+      signal: { participant_count: number; reward_signals: object };
     };
     expect(signal.participant_count).toBe(4);
+    expect(Object.keys(signal.reward_signals)).toHaveLength(4);
     const readOutput = (name: string): string => readFileSync(join(directory, name), 'utf8');
     expect(readOutput('query.json')).toContain('"status":"success"');
     // The status must show no problems that would stop a fleet that is left running.

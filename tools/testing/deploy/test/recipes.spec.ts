@@ -1,4 +1,4 @@
-/** Checks that recipes without `join` use the settings of `secagg start`, and runs the nodes that replicas share. */
+/** Checks the recipes' settings for routing, and runs the nodes that replicas share. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,19 +8,15 @@ import { dirname, join } from 'node:path';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findContainers, getEnvironment, helm, releasedValues, renderChart, sharedValues, values } from '../src/chart';
 import { sharedCompose } from '../src/compose';
-import { CLI, readCodeBlock, readSystemdNodeConfig, workspace } from '../src/files';
+import { CLI, workspace } from '../src/files';
 import { getImageEnvironment } from '../src/image-environment';
 
 type Environment = Readonly<Record<string, string>>;
 
 const TOKEN = 'the-token-of-all-replicas';
-/** The settings that each recipe chooses for itself. */
-const OWN_SETTINGS = /^(id|standalone|port|dataDir|\w+File)$/;
 const root = mkdtempSync(join(tmpdir(), 'secagg-recipes-'));
 const services: ServiceProcess[] = [];
 let composeNode: ServiceProcess;
-let settings: object;
-let variables: Environment;
 
 /** Starts a node with the paths of its container moved into a new directory. */
 function startNode(name: string, environment: Environment, wrap: (run: readonly string[]) => string[]) {
@@ -58,29 +54,10 @@ beforeAll(async () => {
   const wrap = (run: readonly string[]) => [...run, ...command];
   composeNode = startNode('compose', { ...environment, SECAGG_TOKEN: TOKEN }, wrap);
   await composeNode.port;
-  // This recipe runs `secagg start`, so its configuration is the reference for the others.
-  const text = readFileSync(join(root, 'compose/var/lib/secagg/secagg-node/router-node.json'), 'utf8');
-  const entries = Object.entries(JSON.parse(text) as object).filter(([name]) => !OWN_SETTINGS.test(name));
-  settings = Object.fromEntries(entries);
-  variables = Object.fromEntries(
-    entries.map(([name, value]) => [`SECAGG_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`, String(value)]),
-  );
 }, 120_000);
 afterAll(async () => {
   await Promise.all(services.map((service) => service.stop()));
   rmSync(root, { recursive: true, force: true });
-});
-
-describe('the settings of secagg start', () => {
-  it('include a ceiling and a veto', () => expect(settings).toMatchObject({ maxCostRatio: 2, fleetAdvice: 'verify' }));
-
-  it('apply under systemd', () => expect(readSystemdNodeConfig()).toMatchObject(settings));
-
-  it('apply in fleet.md', () => {
-    const script = readCodeBlock('reference/fleet.md', 'The nodes', 'sh');
-    const words = /^.*secagg router-node/m.exec(script.replaceAll('\\\n', ' '))?.[0].split(' ') ?? [];
-    expect(Object.fromEntries(words.map((word) => word.split('=')))).toMatchObject(variables);
-  });
 });
 
 it.each([
@@ -110,7 +87,8 @@ describe('the shared node in Compose', () => {
 (helm === undefined ? describe.skip : describe)('the Helm chart', () => {
   const findNodes = (...args: string[]) => findContainers(renderChart(...args), 'router-node');
 
-  it('gives every node the settings of secagg start', () => {
+  it('gives every node a ceiling and a veto', () => {
+    const variables = { SECAGG_MAX_COST_RATIO: '2', SECAGG_FLEET_ADVICE: 'verify' };
     const nodes = [...findNodes(...values), ...findNodes(...sharedValues)];
     expect(nodes.map(getEnvironment)).toMatchObject(Array.from({ length: 5 }, () => variables));
   });

@@ -1,6 +1,6 @@
 /** Runs the local fleet's recipes as processes, with one node, on the keys and data that release d4c6b0b7 created. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/fixtures/processes';
@@ -111,14 +111,17 @@ function startService(name: string, imageEnvironment: Environment = {}): Service
   return start(entrypoint.map(relocate), Object.fromEntries(variables.map(([key, value]) => [key, relocate(value)])));
 }
 
-async function startCompose(): Promise<void> {
+/** Returns the headers that the node requires. */
+async function startCompose(): Promise<Environment> {
   // The second run is a restart.
   for (let run = 0; run < 2; run++) expect(await startService('fleet').ended).toMatchObject({ code: 0 });
   await startService('coordinator', { SECAGG_DATA_DIR: '/var/lib/secagg', SECAGG_PORT: coordinator.port }).port;
-  await startService('router-0', { SECAGG_DATA_DIR: '/var/lib/secagg', SECAGG_PORT: node.port }).port;
+  await startService('router-0', { SECAGG_HOST: '::', SECAGG_DATA_DIR: '/var/lib/secagg', SECAGG_PORT: node.port })
+    .port;
+  return { authorization: `Bearer ${readFileSync(join(cwd, 'fleet/token.key'), 'utf8')}` };
 }
 
-async function startOneMachine(): Promise<void> {
+async function startOneMachine(): Promise<Environment> {
   cpSync(deployPath('compose'), join(cwd, 'compose'), { recursive: true });
   writeFileSync(join(cwd, 'secagg'), `#!/bin/sh\nexec "${process.execPath}" "${CLI}" "$@"\n`, { mode: 0o755 });
   const script = readDeployText('one-machine.sh')
@@ -140,15 +143,18 @@ async function startOneMachine(): Promise<void> {
       120_000,
     );
   expect(shell.exit).toBeUndefined();
+  return {};
 }
 
 it.each([
   ['Compose', startCompose],
   ['one-machine.sh', startOneMachine],
 ])('%s continues with the released databases, keys and login', async (_, startTrial) => {
-  await startTrial();
+  const headers = await startTrial();
   expect(listDatabases()).toEqual(databases);
-  expect(await (await fetch(`${node.origin}/v1/status`)).json()).toMatchObject({ observations: { waiting: 1 } });
+  expect(await (await fetch(`${node.origin}/v1/status`, { headers })).json()).toMatchObject({
+    observations: { waiting: 1 },
+  });
   expect((await post(`${coordinator.origin}/v1/session`, { token })).ok).toBe(true);
   execFileSync(process.execPath, [CLI, 'fleet', 'maintain', '--once'], { cwd, stdio: 'pipe' });
 });

@@ -37,9 +37,9 @@ it('admits an invited node, and stops every unit cleanly', async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
   const fleet = join(root, 'var/lib/secagg-maintainer/fleet');
   const options = ['--dir', fleet, '--coordinator', url, '--models', 'small,large', '--nodes', 'eu-0,eu-1,us-0,us-1'];
-  execFileSync(process.execPath, [CLI, 'fleet', 'init', 'acme', '--owners', 'one', ...options]);
+  execFileSync(process.execPath, [CLI, 'fleet', 'init', 'acme', ...options]);
   cpSync(join(fleet, 'parties/coordinator'), join(root, 'etc/secagg'), { recursive: true });
-  cpSync(join(fleet, 'invitations.txt'), join(root, 'etc/secagg/invitations.txt'));
+  cpSync(join(fleet, 'invitations/eu-0.txt'), join(root, 'etc/secagg/invitations.txt'));
   await startUnit('coordinator').port;
   await startUnit('join', { COORDINATOR_URL: url, SECAGG_ID: 'eu-0', SECAGG_PORT: '0' }).port;
   const maintainer = startUnit('maintainer');
