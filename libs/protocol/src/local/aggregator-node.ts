@@ -31,7 +31,7 @@ import { checkRound } from '../core/router/check-round';
 import { sameBytes } from '../core/wire/documents';
 import { getClusterName } from './cluster-name';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
-import { readBytes, toBase64 } from './json';
+import { readBytes, type SaveKeys, toBase64 } from './json';
 import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
 import { type AggregatorNodeOptions, checkNodeOptions } from './node-options';
 import { checkExpiry, type RouterKeys } from './party-keys';
@@ -50,7 +50,7 @@ export interface RoundSource {
    * node calls it after each charge, receipt and result. It is required if the keys or `previousKeys` come from
    * `parseRouterKeys`, because a restart would otherwise reset the budget.
    */
-  readonly save?: (json: string) => void;
+  readonly save?: SaveKeys;
 }
 
 /** A router's own signal. Only `reward_signals` is required. */
@@ -228,7 +228,7 @@ export class SecureRewardAggregatorNode {
   /** Stores the keys of a node that has a {@link RoundSource}. */
   private saveNow(): void {
     if (this.coordinator instanceof CoordinatorLink) return;
-    const result: unknown = this.coordinator.save?.(JSON.stringify(this.keys));
+    const result = this.coordinator.save?.(JSON.stringify(this.keys));
     if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return;
     const problem = '`save` returned a promise; write synchronously, or use `{ send, save }` and call participate';
     throw new SecaggError('invalid', problem, { path: 'save' });
