@@ -1,7 +1,7 @@
 // Five organisations with invented CSV files learn their joint histogram of latencies, on a local fleet.
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { startRouterNode } from 'secagg';
@@ -18,10 +18,13 @@ const nodes = await Promise.all(
 function contribute(locale, i) {
   const latencies = Array.from({ length: 5000 }, (_, row) => -1200 * Math.log((row + 0.5) / 5000));
   const { format } = new Intl.NumberFormat(locale);
-  const file = join(dirname(fleet.configFiles[i]), 'requests.csv');
+  const directory = dirname(fleet.configFiles[i]);
+  const file = join(directory, 'requests.csv');
   writeFileSync(file, ['Request,Latency (ms)', ...latencies.map((ms, row) => `${row},"${format(ms)}"`)].join('\r\n'));
   const args = [join(import.meta.dirname, 'contribute.mjs'), file, 'Latency (ms)', locale];
-  return promisify(execFile)(process.execPath, args, { env: { ROUTER_NODE_URL: nodes[i].url } });
+  const token = readFileSync(join(directory, 'token.key'), 'utf8').trim();
+  const env = { ROUTER_NODE_URL: nodes[i].url, ROUTER_NODE_TOKEN: token };
+  return promisify(execFile)(process.execPath, args, { env });
 }
 
 try {

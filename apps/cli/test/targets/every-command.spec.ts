@@ -31,7 +31,11 @@ const option =
   ({ command, words }) =>
     command.options.some(({ long }) => long === flag) && !words.includes(flag) ? [flag, value] : undefined;
 const url: Addition = ({ command: { registeredArguments }, words }) =>
-  registeredArguments[0]?.name().startsWith('url') && !registeredArguments[0].required && !words.includes('--every')
+  registeredArguments[0]?.name().startsWith('url') &&
+  // This command's lines already have a file or a URL.
+  !words.includes('export') &&
+  !registeredArguments[0].required &&
+  !words.includes('--every')
     ? [URL]
     : undefined;
 

@@ -1,8 +1,11 @@
 /** Logs a browser in with a link that `secagg start` or `secagg status` has printed. */
 import { LOGIN_CODE_BYTES } from '@secagg/host';
-import { defineOperation, type Logins, noContent, type Operation } from '@secagg/http';
+import { cbor, defineOperation, type Logins, noContent, type Operation } from '@secagg/http';
 import { SecaggError } from '@secagg/schema';
+import * as z from 'zod';
 import { LoginLinks } from '../secrets/login-links';
+
+const codeSchema = z.string().meta({ format: 'binary', description: "The link's code, decoded from base64url." });
 
 /** @param logins undefined if the node has no token */
 export function postLoginLink(logins: Logins | undefined, now: () => number): Operation {
@@ -12,7 +15,7 @@ export function postLoginLink(logins: Logins | undefined, now: () => number): Op
     method: 'post',
     path: '/v1/session/signed',
     summary: 'Exchange the single-use code of a login link for a session cookie that lasts twelve hours',
-    request: [{ type: 'application/cbor' }],
+    request: [cbor({ type: 'login-code', schema: codeSchema })],
     withoutLogin: true,
     replies: {
       204: 'Logged in',

@@ -63,6 +63,7 @@ function start(machine: string, command: string, settings: Record<string, string
     .replace('secagg.example', `127.0.0.1:${ports.proxy}`)
     .replace(/--every-s \d+/, `--every-s ${PERIOD_S}`)
     .replace('@berlin', `@${machine}`)
+    .replace('berlin/token.key', `${machine}/token.key`)
     .replace('/opt/secagg/bin/', '')
     .replace('/opt/secagg/lib', project.directory);
   const env = {
