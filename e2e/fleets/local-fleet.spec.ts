@@ -65,7 +65,7 @@ const failure = (status: number, text: string): object => ({ status, err: expect
 jest.setTimeout(2 * WAIT_MS);
 beforeAll(async () => {
   port = await findFreePorts(4);
-  up = `fleet up trial --local --owners several --nodes a,b,c --models m --input signals --coordinator http://127.0.0.1:${port} --json`;
+  up = `fleet up trial --local --nodes a,b,c --models m --input signals --coordinator http://127.0.0.1:${port} --json`;
 });
 afterAll(async () => {
   for (const { child } of runs) child.kill();
@@ -95,8 +95,8 @@ it('leaves no process if killed during the first start', async () => {
   await eventually('the services have exited', () => !isAnyRunning(services), WAIT_MS);
 });
 
-it('resumes, and rejects a second copy', async () => {
-  fleet = run(up);
+it('resumes with its default owners stated, and rejects a second copy', async () => {
+  fleet = run(`${up} --owners several`);
   await fleet.waitFor(`{"id":"c","url":"http://127.0.0.1:${port + 3}"}`);
   expect(await run(up).result).toMatchObject(failure(75, 'already running'));
 });

@@ -90,7 +90,7 @@ const SITUATIONS: Readonly<Record<string, [string, Situation, Addition?][]>> = {
     variable('SECAGG_CLUSTER', 'ab'.repeat(8)),
     variable('SECAGG_COORDINATOR_URL', URL),
     variable('SECAGG_STANDALONE', 'true'),
-    variable('DATABASE_URL', 'postgres://given.invalid/secagg'),
+    variable('DATABASE_URL', 'postgres://given.invalid/secagg?sslmode=require'),
     ...['trial', 'trial/fleet', 'copy', 'damaged', 'dangling', 'linked', 'member', 'member/a', 'alone'].map((name) =>
       directory(`/srv/${name}`),
     ),

@@ -64,7 +64,7 @@ export class TracedMachine {
     this.addService('/etc/secagg', 'coordinator.json', {
       coordinatorUrl: undefined,
       dataDir: host.at('/var/lib/secagg-coordinator'),
-      databaseUrl: 'postgres://installed.invalid/secagg',
+      databaseUrl: 'postgres://installed.invalid/secagg?sslmode=require',
       clusters: [{ cluster: 'ab'.repeat(32) }],
     });
     host.write('/srv/damaged/fleet/fleet.json', '{');

@@ -1,0 +1,77 @@
+/** Resumes a trial that release 0.18.0 created, in which `--local` implied `--owners one`. The tests run in order. */
+import { type ChildProcess, execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+import { findFreePorts } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { extractRelease } from '@secagg/testbed/last-release';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
+
+const WAIT_MS = 180_000;
+const CLI = findShippedProgram('cli');
+const cwd = mkdtempSync(join(tmpdir(), 'secagg-trial-'));
+const clock = new ShiftedClock();
+const children: ChildProcess[] = [];
+let port: number;
+let up: string;
+
+/** Arranges the archived programs as the package does, so that `fleet up` finds the services. */
+function installRelease(): string {
+  const find = extractRelease('0b262025');
+  const dist = join(dirname(find('cli')), '../dist');
+  for (const app of ['coordinator', 'router-node'] as const)
+    cpSync(dirname(find(app)), join(dist, 'apps', app), { recursive: true });
+  cpSync(dirname(find('cli')), join(dist, 'tools/cli'), { recursive: true });
+  return join(dist, 'tools/cli/main.js');
+}
+
+function run(command: string, program = CLI) {
+  const env = { ...process.env, ...clock.environment };
+  const child = execFile(process.execPath, [program, ...command.split(' ')], { cwd, env });
+  children.push(child);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text: string) => (output += text));
+  return { child, closed: once(child, 'close'), readOutput: () => output };
+}
+
+async function start(command: string, program = CLI): Promise<() => Promise<unknown>> {
+  const { child, closed, readOutput } = run(command, program);
+  await eventually('the fleet is up', () => readOutput().includes('is up') || child.exitCode !== null, WAIT_MS);
+  expect(readOutput()).toContain('is up');
+  return () => (child.kill(), closed);
+}
+
+jest.setTimeout(2 * WAIT_MS);
+beforeAll(async () => {
+  port = await findFreePorts(4);
+  up = `fleet up trial --local --nodes a,b,c --models m --coordinator http://127.0.0.1:${port}`;
+  const stop = await start(up, installRelease());
+  await stop();
+});
+afterAll(async () => {
+  const running = children.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
+  await Promise.all(running.map((child) => (child.kill(), once(child, 'close'))));
+  rmSync(cwd, { recursive: true });
+});
+
+it('rejects other owners', async () => {
+  const { closed, readOutput } = run(`${up} --owners several`);
+  expect(await closed).toEqual([1, null]);
+  expect(readOutput()).toContain('different options (--owners)');
+});
+
+it('publishes a round after its original command, under its original terms', async () => {
+  await start(up);
+  const urls = [1, 2, 3].map((offset) => `http://127.0.0.1:${port + offset}`);
+  const round = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
+  await sendContributions(clock, urls, 1);
+  await round.closed;
+  expect(JSON.parse(round.readOutput())).toMatchObject({ signal: { participant_count: 3 } });
+  const { pairs } = new FleetDirectory(join(cwd, 'fleet')).policy().clusters[0].layout ?? {};
+  expect(pairs).toEqual({ models: ['m'], tasks: ['general'], max_requests: 100_000, proofs: true });
+});
