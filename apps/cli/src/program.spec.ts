@@ -27,21 +27,7 @@ describe('fleet', () => {
   };
 
   it('produces verifiable documents through offline creation, changes and revocation', async () => {
-    await json(
-      'fleet',
-      'init',
-      'acme',
-      '--cluster',
-      'eu',
-      '--models',
-      'm',
-      '--dev',
-      '--committee',
-      '1',
-      '--threshold',
-      '1',
-      ...dir(),
-    );
+    await json(...'fleet init acme --cluster eu --models m --dev --committee 1 --threshold 1'.split(' '), ...dir());
     await json('fleet', 'issue', 'router-0', '--roles', 'router,committee', ...dir());
     const own = await json('identity', 'create', join(folder, 'own.key'));
     await json('fleet', 'issue', 'router-1', '--roles', 'router', '--public-key', String(own.public_key), ...dir());
@@ -74,20 +60,7 @@ describe('fleet', () => {
   });
 
   it('reissues a certificate only after revocation, with a new serial number', async () => {
-    await json(
-      'fleet',
-      'init',
-      'acme',
-      '--cluster',
-      'eu',
-      '--models',
-      'm',
-      '--committee',
-      '1',
-      '--threshold',
-      '1',
-      ...dir(),
-    );
+    await json(...'fleet init acme --cluster eu --models m --committee 1 --threshold 1'.split(' '), ...dir());
     await json('fleet', 'issue', 'op', '--roles', 'operator', '--public-key', 'ab'.repeat(32), ...dir());
     expect((await secagg('fleet', 'issue', 'op', '--roles', 'operator', ...dir())).status).toBe(1);
     await json('fleet', 'roster', '--revoke', 'op', ...dir());
@@ -220,20 +193,7 @@ describe('fleet', () => {
   });
 
   it('does not publish a policy whose rounds every party would reject', async () => {
-    await json(
-      'fleet',
-      'init',
-      'acme',
-      '--cluster',
-      'eu',
-      '--models',
-      'm',
-      '--committee',
-      '7',
-      '--threshold',
-      '3',
-      ...dir(),
-    );
+    await json(...'fleet init acme --cluster eu --models m --committee 7 --threshold 3'.split(' '), ...dir());
     await json('fleet', 'roster', ...dir());
     const authority = new FleetDirectory(at()).authority();
     const terms = policyMessage.decode(new FleetDirectory(at()).document('policy')?.body as Uint8Array);

@@ -21,21 +21,7 @@ const read = (...names: string[]): Signed => signedMessage.decode(new Uint8Array
 const iso = (ms: number) => new Date(ms).toISOString();
 
 async function fleet(): Promise<void> {
-  await json(
-    'fleet',
-    'init',
-    'acme',
-    '--cluster',
-    'eu',
-    '--models',
-    'm',
-    '--committee',
-    '1',
-    '--threshold',
-    '1',
-    '--dir',
-    folder,
-  );
+  await json(...'fleet init acme --cluster eu --models m --committee 1 --threshold 1 --dir'.split(' '), folder);
   await json('fleet', 'issue', 'router-0', '--roles', 'router,committee', '--dir', folder);
   await json('fleet', 'issue', 'old', '--roles', 'router', '--days', '3', '--dir', folder);
   await json('fleet', 'issue', 'gone', '--roles', 'router', '--dir', folder);

@@ -17,20 +17,7 @@ import { runCli } from '../program';
 let folder: string;
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
-  await json(
-    'fleet',
-    'init',
-    'acme',
-    '--cluster',
-    'eu',
-    '--models',
-    'm',
-    '--committee',
-    '1',
-    '--threshold',
-    '1',
-    ...dir(),
-  );
+  await json(...'fleet init acme --cluster eu --models m --committee 1 --threshold 1'.split(' '), ...dir());
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
