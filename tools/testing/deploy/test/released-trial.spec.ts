@@ -1,4 +1,4 @@
-/** Runs the local fleet's recipes as processes, with one node, on the keys and data that release d4c6b0b7 created. */
+/** Runs the local fleet's recipes as processes, with one node, on the keys and data that earlier releases created. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -157,4 +157,42 @@ it.each([
   });
   expect((await post(`${coordinator.origin}/v1/session`, { token })).ok).toBe(true);
   execFileSync(process.execPath, [CLI, 'fleet', 'maintain', '--once'], { cwd, stdio: 'pipe' });
+});
+
+describe('Compose with invitations', () => {
+  const readStatus = async (headers: Environment = {}): Promise<number> =>
+    (await fetch(`${node.origin}/v1/status`, { headers })).status;
+  beforeEach(() => {
+    for (const name of ['fleet', 'data']) rmSync(join(cwd, name), { recursive: true });
+    mkdirSync(join(cwd, 'data/coordinator'), { recursive: true });
+  });
+
+  it('creates a fleet whose nodes require the shared token', async () => {
+    const headers = await startCompose();
+    expect([await readStatus(headers), await readStatus()]).toEqual([200, 401]);
+  });
+
+  it('retains a fleet of 0.18.0, and gives its nodes the token', async () => {
+    const secagg = (line: string): Buffer =>
+      execFileSync(process.execPath, [extractRelease('0b262025')('cli'), ...line.split(' ')], {
+        cwd,
+        env: { ...process.env, SECAGG_ID: 'router-0' },
+        stdio: 'pipe',
+      });
+    secagg(
+      `fleet init trial --owners one --dev --cluster trial --salt trial --coordinator ${coordinator.origin} ` +
+        '--nodes router-0,router-1,router-2,router-3 --models small,large --tasks writing,general --every-s 120 ' +
+        '--epsilon 0.034 --requests-per-pair 5000',
+    );
+    const policy = readFileSync(join(cwd, 'fleet/policy.cbor'));
+    await start([process.execPath, extractRelease('0b262025')('coordinator')], {
+      SECAGG_CONFIG: 'fleet/parties/coordinator/coordinator.json',
+      SECAGG_DATA_DIR: 'data/coordinator',
+    }).port;
+    secagg(`join ${coordinator.origin} @fleet/invitations.txt --dir data/router-0/node`);
+    await stopAll();
+    const headers = await startCompose();
+    expect([await readStatus(headers), await readStatus()]).toEqual([200, 401]);
+    expect(readFileSync(join(cwd, 'fleet/policy.cbor'))).toEqual(policy);
+  });
 });
