@@ -1,15 +1,16 @@
 /** Checks the coordinator's URL before a fleet directory records it, and passes it on to every member. */
+import { isLoopbackHost } from '@secagg/host';
 import { UsageError } from '../base/output';
-
-/** Matches the loopback hosts in the form to which `URL` normalises them. */
-const LOOPBACK_HOST = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 
 export const allowHttpOption = [
   '--allow-http',
   'accept an http:// URL of another machine, although its network can then read login tokens and results',
 ] as const;
 
-export const isLoopbackUrl = (url: string): boolean => LOOPBACK_HOST.test(new URL(url).hostname);
+/** Returns the URL's host, without the brackets of an IPv6 address. */
+export const getHost = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, '');
+
+export const isLoopbackUrl = (url: string): boolean => isLoopbackHost(getHost(url));
 
 /** @throws UsageError if the URL would send unencrypted requests to another machine, unless the operator allows that */
 export function checkEncrypted(url: string, { allowHttp }: { readonly allowHttp?: true }): void {

@@ -98,7 +98,7 @@ async function joinIfNeeded(
   if (!token)
     throw new CommandError(`${file} has no invitation for ${id}; run secagg routers invite ${id} --preapprove`);
   const limits = chooseLocalLimits(directory.policy().clusters[0].layout?.pairs);
-  // A trial's nodes listen on loopback and receive invented traffic, so its examples need no token.
+  // A trial is only for evaluation, and its nodes listen on loopback, so its examples need no token.
   const trial = { port, settings: { ...limits, tokenFile: undefined } };
   await joinOnce(url, { token }, { dir, ...declarations, ...(!settings && trial) });
 }

@@ -1,10 +1,11 @@
 /** Creates the operator and the configured coordinator that a new fleet needs before it can invite routers. */
 import { copyFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { DAY_MS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../signing/documents';
 import { jsonText, writeSecret } from '../../base/files';
-import { isLoopbackUrl } from '../../fleet-directory/coordinator-url';
+import { getHost, isLoopbackUrl } from '../../fleet-directory/coordinator-url';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { chooseRetentionDays } from '../policy/owners/capacity';
 import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
@@ -57,8 +58,8 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
 
 /** Listens on loopback behind a TLS proxy, and on all addresses if other machines connect directly. */
 function chooseListenAddress(url: string): Pick<CoordinatorConfiguration, 'host' | 'port'> {
-  const { protocol, hostname, port } = new URL(url);
+  const { protocol, port } = new URL(url);
   if (protocol !== 'http:') return { host: '127.0.0.1', port: 8400 };
-  const loopback = hostname === 'localhost' ? '127.0.0.1' : hostname.replace(/^\[|\]$/g, '');
+  const loopback = isIP(getHost(url)) ? getHost(url) : '127.0.0.1';
   return { host: isLoopbackUrl(url) ? loopback : '::', port: Number(port || 80) };
 }
