@@ -251,7 +251,7 @@ describe('when the node joins a fleet', () => {
     writeFileSync(configFile, JSON.stringify({ ...readSettings(), ...edits }));
     const standalone = readFileSync(configFile);
     const invitation = await invite('team-a');
-    expect(await run('join', coordinatorUrl, invitation)).toMatch(/"spending_ceiling": "none;.*still running/s);
+    expect(await run('join', coordinatorUrl, invitation)).toMatch(/"spending_ceiling": "2 times.*still running/s);
     // Simulate a crash after the key was sealed for the new id.
     writeFileSync(configFile, standalone);
     await run('join', coordinatorUrl, invitation);

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { DEFAULT_TASKS } from '@secagg/schema';
 import { initEarlierFleet } from '../../test/support/earlier-fleet';
-import { json, secagg } from '../../test/support/secagg';
+import { secagg } from '../../test/support/secagg';
 
 let folder: string;
 let server: Server;

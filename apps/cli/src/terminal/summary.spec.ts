@@ -124,8 +124,8 @@ it.each([
 });
 
 it.each([
-  ['https://secagg.example', ['LIMITS_TRUSTED_PROXIES', 'MONITOR_HOST', 'MONITOR_PORT', 'CONFIG']],
-  ['http://secagg.example:8400', ['MONITOR_HOST', 'MONITOR_PORT', 'CONFIG']],
+  ['https://secagg.example', ['LIMITS_TRUSTED_PROXIES', 'MONITOR_PORT', 'CONFIG']],
+  ['http://secagg.example:8400', ['MONITOR_PORT', 'CONFIG']],
   ['http://127.0.0.1:8400', ['CONFIG']],
 ])('suggests the settings of a coordinator at %s', async (url, variables) => {
   const init = `fleet init acme --owners one --models m --nodes a,b,c --coordinator ${url} --allow-http --dir`.split(

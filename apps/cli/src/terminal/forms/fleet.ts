@@ -89,7 +89,7 @@ function suggestServerCommand(config: string, invocation: Invocation, { isCopied
   const isLocal = !hasProxy && isLoopbackUrl(url);
   const variables = {
     ...(hasProxy && { SECAGG_LIMITS_TRUSTED_PROXIES: '1' }),
-    ...(!isLocal && { SECAGG_MONITOR_HOST: '127.0.0.1', SECAGG_MONITOR_PORT: '9400' }),
+    ...(!isLocal && { SECAGG_MONITOR_PORT: '9400' }),
   };
   return Object.entries(variables).reduceRight(
     (command, [name, value]) => formatWithVariable(name, value, command),
