@@ -46,7 +46,7 @@ async function getHoursToNextRound(): Promise<number> {
 }
 
 beforeAll(async () => {
-  const made = await fleet.initialise({ policy: INIT, isScheduled: true });
+  const made = await fleet.initialise({ policy: INIT, isScheduled: true, isEarlier: true });
   ({ cluster, url } = fleet);
   const config = String(made.coordinator);
   const text = readFileSync(config, 'utf8').replace('"latencySamples":true', '"latencySamples":false');

@@ -53,7 +53,8 @@ async function put(id: string, query: string, type: string, body: string | Uint8
 }
 
 beforeAll(async () => {
-  await fleet.initialise({ policy: INIT });
+  // The archived node predates private results.
+  await fleet.initialise({ policy: `${INIT} --readers anyone` });
   await fleet.startCoordinator();
   await fleet.enrol();
   // An earlier release does not know these settings, which today's `join` writes.

@@ -23,7 +23,7 @@ import { createToken, TOKEN_FILE } from './node-token';
 export const STANDALONE_DIRECTORY = 'secagg-node';
 export const STANDALONE_PARTY = partyId.parse(STANDALONE_ID);
 
-/** The settings of a new node. The safer values are written out, because an absent setting keeps its released meaning. */
+/** The settings of a new node. The routing defaults are written out, so that the owner sees them. */
 export const NEW_NODE_SETTINGS = {
   port: 8500,
   fleetAdvice: 'verify',
@@ -89,11 +89,9 @@ export const isStandaloneStopped = (setUp: SetUp): boolean =>
 
 /** Describes the ceiling that a node has if it starts with this file in the current environment. */
 export function describeCeiling(path: string): string {
-  const { maxCostRatio } = readServiceSetUp(process.env, path);
+  const { maxCostRatio = INITIAL_MAX_COST_RATIO } = readServiceSetUp(process.env, path);
   const source = process.env.SECAGG_MAX_COST_RATIO ? 'SECAGG_MAX_COST_RATIO' : 'maxCostRatio in the configuration';
-  return maxCostRatio === undefined
-    ? `none; set ${source} to limit what routing may spend`
-    : `${maxCostRatio} times the cost of your default model; change it with ${source}`;
+  return `${maxCostRatio} times the cost of your default model; change it with ${source}`;
 }
 
 /** A configuration file may also spell a boolean as text. */

@@ -49,13 +49,13 @@ describe("without SQLite's binary", () => {
     'router-node --help',
     'parent --help',
     'demo --help',
-    'fleet init other --cluster eu --dir other --dry-run',
+    'fleet init other --models m --dir other --dry-run',
   ])('runs secagg %s', (line) => {
     expect(runCommand(line)).toMatchObject({ status: 0, stdout: expect.stringMatching(/\w/) });
   });
 
   it.each([
-    { line: 'fleet init other --cluster eu --dir other' },
+    { line: 'fleet init other --models m --dir other' },
     { line: 'doctor', configFile: 'node.json' },
     { line: 'coordinator', configFile: COORDINATOR },
     { line: 'router-node', configFile: 'node.json' },
