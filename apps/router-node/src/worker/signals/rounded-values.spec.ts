@@ -41,7 +41,8 @@ it('requires unrounded means when it advises a declaration', () => {
 describe.each([
   ['several', { minimum: MINIMUM, quotas: true }, [472, 3669, 8911]],
   ['several without quotas', { minimum: MINIMUM }, [423, 0.47 * 7000, 8000]],
-  ['one', {}, [359, 0.4 * 7000, 6800]],
+  ['one', { quotas: true }, [472, 3669, 8911]],
+  ['one without quotas', {}, [359, 0.4 * 7000, 6800]],
 ])('with --owners %s, --measures success and four decimal places', (_, pairs, documented) => {
   const terms = { measures: ['success'], pairs: { models: ['m'], maxRequests: 100_000, ...pairs } };
   const cases = [900, 7000, 1e9].map((sent, i) => [sent, documented[i]]);
