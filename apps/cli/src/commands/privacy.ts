@@ -104,10 +104,10 @@ const planOptions = () =>
     )
     .option(
       '--assumed-colluders <n>',
-      'routers per group assumed to collude or to add no noise, in addition to up to t-1 committee members (default: 1)',
+      'routers per group assumed to collude or to add no noise, in addition to up to t-1 committee members (default: 1, or 0 with at most four routers)',
       count,
     )
-    .option('--threshold <t>', 'committee threshold (default: 2)', positiveCount)
+    .option('--threshold <t>', 'committee threshold (default: 2, or 3 with at least 20 routers)', positiveCount)
     .option('--separate-committee', 'assume that no committee candidate is a router in the cluster')
     .option('--groups <n>', 'number of groups whose sums are added in a round', positiveCount, 1)
     .option('--keys <n>', 'number of model–task pairs in the catalogue', positiveCount, 100)

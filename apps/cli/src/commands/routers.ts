@@ -88,7 +88,7 @@ const inviteCommand = () =>
     .option('--hours <n>', 'hours until the invitations expire', positive, DEFAULT_INVITATION_HOURS)
     .option(
       '--preapprove',
-      `let \`fleet maintain\` admit the routers, and add or replace their lines in ${INVITATION_FILE}, or their own files with --owners several`,
+      `let \`fleet maintain\` admit the routers, and write each router's invitation file, or its line in ${INVITATION_FILE} with --owners one`,
     )
     .option(
       '--operator <name>',

@@ -103,7 +103,7 @@ describe('help', () => {
 
   it('shows defaults for init but not for options that policy preserves', async () => {
     const [first, next] = [await help('init'), await help('policy')];
-    expect(first).toContain('committee members (default: 4)');
+    expect(first).toContain('committee members (default: 4, or 7 with at least 20 nodes)');
     expect(first).toContain('maximum number of groups per round (default: 1)');
     expect(next).toContain('stay unchanged');
     expect(next).toContain('maximum number of groups per round (new cluster: 1)');

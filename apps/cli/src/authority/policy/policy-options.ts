@@ -50,7 +50,7 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
     )
     .option(
       '--min-participants <n>',
-      `minimum number of routers in a group for its sum to be decrypted, or all with periods${clusterDefault('assumed colluders plus 3')}`,
+      `minimum number of routers in a group for its sum to be decrypted, or all with periods${clusterDefault('three quarters of the routers, and 5 of 6')}`,
       parseMinParticipants,
     )
     .option(
@@ -102,10 +102,14 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
       `parties eligible for the committee${fleetDefault('router-0 to router-<m-1>')}`,
       wordList,
     )
-    .option('--committee <m>', `number of committee members${fleetDefault('4')}`, positiveCount)
+    .option(
+      '--committee <m>',
+      `number of committee members${fleetDefault('4, or 7 with at least 20 nodes')}`,
+      positiveCount,
+    )
     .option(
       '--threshold <t>',
-      `number of members needed to decrypt a vector; recommended: m = 3t-2${fleetDefault('2')}`,
+      `number of members needed to decrypt a vector; recommended: m = 3t-2${fleetDefault('2, or 3 with at least 20 nodes')}`,
       positiveCount,
     )
     .option(
