@@ -177,6 +177,18 @@ describe('when a command is repeated', () => {
     expect(readNodeSettings(fleet.at('router-3'))).not.toHaveProperty('tokenFile');
   });
 
+  it('join warns once if a member without a token has lost its configuration', async () => {
+    // The previous test has removed this member's token.
+    const id = 'router-3';
+    await fleet.startNode(id);
+    await fleet.stopNode(id);
+    for (const isWarned of [true, false]) {
+      rmSync(fleet.at(id, 'router-node.json'));
+      const { warnings } = await fleet.secagg(...(await fleet.invite(id)), '--json');
+      expect(String(warnings).includes('now requires the token')).toBe(isWarned);
+    }
+  });
+
   it('neither start nor join adds a token to a standalone node', async () => {
     const directory = fleet.at('router-4');
     mkdirSync(directory);

@@ -25,6 +25,7 @@ import {
   type NodeSettings,
   readNodeSettings,
   STANDALONE_DIRECTORY,
+  warnAboutNewToken,
   writeNodeSettings,
 } from '../node/node-directory';
 import { addWarnings, type WithWarnings } from '../base/output';
@@ -88,12 +89,13 @@ function join(url: string, token: InvitationToken, options: JoinOptions, whenAdm
   const directory = chooseDirectory(getInvitedId(token), options);
   return withCoordinator(url, { node: directory, invitation: token }, async (client) => {
     const { plan, watched, optIn } = await prepareJoin(client, { url, token, directory, options });
+    const tokenWarnings = warnAboutNewToken(directory);
     const node = await enrol(client, plan);
     const settings = chooseSettings(plan, node, optIn?.save());
     if (!plan.isMember) recordFirstTexts(plan, settings);
     saveSettings(directory, settings);
     // The warnings compare the policy with the previous guarantee, which the next step replaces.
-    const warnings = listWarnings(plan, node, settings, optIn?.warnings);
+    const warnings = [...tokenWarnings, ...listWarnings(plan, node, settings, optIn?.warnings)];
     const guarantee = recordGuarantee(plan, settings);
     const gatewayLines = recordGatewayLines(directory, plan.policy?.layout, settings);
     return describeJoin(plan, { node, watched, guarantee, gatewayLines, warnings }, whenAdmitted);

@@ -55,6 +55,16 @@ export function readNodeSettings(directory: string): NodeSettings | undefined {
   return settings;
 }
 
+/** Warns if a node that has run without a token gets one, because it has lost its configuration. Call it before saving one. */
+export function warnAboutNewToken(directory: string): string[] {
+  const tokenFile = join(directory, TOKEN_FILE);
+  const hasRun = existsSync(join(directory, NEW_NODE_SETTINGS.dataDir, 'router.db'));
+  if (!hasRun || existsSync(getConfigPath(directory)) || existsSync(tokenFile)) return [];
+  return [
+    `the node's configuration was missing, so the node now requires the token in ${tokenFile}; give it to your gateway`,
+  ];
+}
+
 /** Only the owner may read the file, because the coordinator's URL may contain a password. */
 export function writeNodeSettings(directory: string, settings: NodeSettings): void {
   const path = getConfigPath(directory);

@@ -5,7 +5,13 @@ import { command } from '../command';
 import { describeComparisons, parseTraffic } from '../../features/compare/node-set-up';
 import { dollars, parseGatewayUrl, shareUpTo } from '../../features/compare/options';
 import { warnAboutDataOverride } from '../../node/data-override';
-import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../../node/node-directory';
+import {
+  describeCeiling,
+  getConfigPath,
+  readLocalSetUp,
+  STANDALONE_DIRECTORY,
+  warnAboutNewToken,
+} from '../../node/node-directory';
 import { makeDirectory, withFileLock } from '../../base/files';
 import { nameList, listenPort, oneOf } from '../../base/parse';
 import { runNode } from '../../base/executables';
@@ -36,9 +42,10 @@ export const startCommand = () =>
     .action(async ({ dir: directory, port, json: _json, ...comparisons }, output) => {
       const config = getConfigPath(directory);
       makeDirectory(directory);
+      const tokenWarnings = warnAboutNewToken(directory);
       const { isNew } = await withFileLock(directory, () => setUpStandalone(directory, port, comparisons));
       if (isNew) output.err(`Wrote ${config}. The node learns only from your gateway until you run \`secagg join\`.`);
-      for (const warning of warnAboutDataOverride(directory)) output.err(`warning: ${warning}`);
+      for (const warning of [...tokenWarnings, ...warnAboutDataOverride(directory)]) output.err(`warning: ${warning}`);
       output.err(`Spending ceiling: ${describeCeiling(config)}.`);
       const local = readLocalSetUp(directory);
       const showsToken = canShowSecrets(output) && Object.keys(comparisons).length > 0;
