@@ -121,6 +121,20 @@ describe('a cluster that a later policy adds', () => {
     expect(fleet.readTerms()).toEqual(before);
   });
 
+  it('has periods, and leaves the rest of an earlier fleet unchanged', async () => {
+    const fleet = prepare();
+    await initEarlierFleet('acme', '--cluster', 'eu', '--dir', fleet.directory.path);
+    expect(await fleet.run(`fleet policy --cluster us --models m ${MEMBERS} --readers members`)).toMatchObject(SUCCESS);
+    expect(fleet.readTerms(1)).toMatchObject({ periods: {}, layout: { pairs: { max_scores: 250 } } });
+    expect(fleet.directory.record().owners).toBeUndefined();
+  });
+
+  it('has periods even if a cluster with pairs has none', async () => {
+    const fleet = await create('--models m --dev');
+    expect(await fleet.run(`fleet policy --cluster us --models m ${MEMBERS}`)).toMatchObject(SUCCESS);
+    expect(fleet.readTerms(1).periods).toBeDefined();
+  });
+
   it('is not public by default in a public fleet', async () => {
     const fleet = prepare();
     await initEarlierFleet('acme', '--cluster', 'eu', '--dir', fleet.directory.path);

@@ -36,6 +36,22 @@ it('adapts the cap to a higher threshold without --cluster', async () => {
   expect(after).not.toEqual(before);
 });
 
+describe('when the threshold rises to 3', () => {
+  const RAISE = `fleet policy --committee 7 --threshold 3 --candidates ${listNames(7)}`;
+
+  it.each([
+    ['', '', 4, 'a pair now needs 4 routers instead of 3'],
+    ['', '--cluster eu', 4, ''],
+    ['', '--cluster eu --min-routers-per-pair 3', 3, '2 dishonest routers'],
+    ['--min-routers-per-pair 2', '', 2, '1 dishonest router'],
+    ['--min-routers-per-pair 5', '', 5, ''],
+  ])('a fleet with "%s" has after "%s" the minimum %d', async (options, change, routers, warning) => {
+    const fleet = await create(10, options);
+    expect(await fleet.run(`${RAISE} ${change}`)).toContain(warning);
+    expect(fleet.readMinimum()?.routers).toBe(routers);
+  });
+});
+
 it('reports a plan whose noise has outgrown the cap, with a remedy', async () => {
   const fleet = await create(6);
   const config = JSON.parse(readFileSync(fleet.planPath, 'utf8')) as { clusters: { privacy: object }[] };

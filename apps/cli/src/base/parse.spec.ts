@@ -48,7 +48,8 @@ describe('on the command line', () => {
   );
 
   it('rejects a look-alike cluster name unless --new is given', async () => {
-    const policy = (...args: string[]) => secagg('fleet', 'policy', '--models', 'm', ...args, ...dir());
+    const policy = (...args: string[]) =>
+      secagg('fleet', 'policy', '--models', 'm', '--members', 'a', ...args, ...dir());
     expect((await policy('--cluster', 'eu ')).status).toBe(2);
     expect(await policy('--cluster', 'EU')).toMatchObject({
       status: 1,

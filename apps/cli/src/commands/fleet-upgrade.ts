@@ -1,6 +1,6 @@
 /** The `fleet upgrade` command, which gives a running cluster a signed layout, signed pairs, periods or other readers. */
 import { command } from './command';
-import { ownersOption } from '../authority/policy/owners/options';
+import { maxScoresPerPairOption, ownersOption, quotasOption } from '../authority/policy/owners/options';
 import { oneOf } from '../base/parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { readersOption } from '../authority/policy/signed-terms/readers';
@@ -17,6 +17,8 @@ export const fleetUpgradeCommand = () =>
     ).option('--cluster <id>', "cluster to upgrade (default: the fleet's only cluster)"),
   )
     .option(...ownersOption)
+    .option(...quotasOption)
+    .option(...maxScoresPerPairOption)
     .option(...readersOption)
     .option(
       '--verified-inputs <state>',

@@ -29,6 +29,7 @@ import {
 } from '../policy/next-policy';
 import { readExpectedRounds, warnAboutLiars } from '../signing/pair-minimum';
 import { hasPairs } from '../policy/owners/pair-cluster';
+import { DEFAULT_OWNERS } from '../policy/owners/recommended-options';
 import { checkFleetTerms, type PairReview, reviewPairTerms } from '../policy/owners/review';
 import {
   checkPlanFits,
@@ -86,7 +87,7 @@ export function applyPolicyOptions(given: PolicyChangeOptions): PolicyChange {
     ...(hasRoster && affectsMembership(options) ? warnAboutMembership(directory, next.terms, candidates) : []),
     ...(changed ? warnAboutNewTerms(current.cluster, changed) : []),
     ...warnAboutReaders(current.policy, options),
-    ...(options.threshold === undefined ? [] : warnAboutOtherClusters(directory, next)),
+    ...(options.threshold === undefined ? [] : warnAboutMinimums(directory, current.policy, next)),
     ...warnAboutSlowSchedule(completed.everyS, plan),
   ];
   if (options.dryRun) return addWarnings({ ...describePolicy(next), ...review }, warnings);
@@ -94,7 +95,8 @@ export function applyPolicyOptions(given: PolicyChangeOptions): PolicyChange {
   // Certify first, so that an interruption never leaves a policy whose candidates cannot serve.
   const promoted = candidates ? addCommitteeRoles(directory, candidates) : [];
   if (candidates && hasRoster) completeRoster(directory);
-  const saved = savePolicy(directory, next);
+  // A new cluster's default owners must not change the rest of the fleet, such as the place of its invitations.
+  const saved = savePolicy(directory, { ...next, owners: given.owners });
   return addWarnings({ ...saved, ...review, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
 }
 
@@ -112,7 +114,8 @@ function addOwnerDefaults(given: NextPolicyOptions, { record, policy, cluster }:
   const { cluster: id } = given;
   const isNew = id !== undefined && policy !== undefined && !cluster;
   const options = isNew ? addClusterDefaults({ ...given, cluster: id }, record, policy) : given;
-  const hasDefaultLimit = (options.owners ?? record.owners) === 'several' && (isNew || hasPairs(cluster));
+  const hasDefaultLimit =
+    (options.owners ?? record.owners ?? DEFAULT_OWNERS) === 'several' && (isNew || hasPairs(cluster));
   return hasDefaultLimit ? { ...options, defaultMaxScores: SCORES_PER_PAIR } : options;
 }
 
@@ -178,14 +181,15 @@ function warnAboutReaders(before: FleetPolicy | undefined, { readers }: NextPoli
 }
 
 /** The committee's threshold applies to every cluster, but `describePolicy` reviews only the selected one. */
-function warnAboutOtherClusters(directory: FleetDirectory, { terms, cluster: selected }: NextPolicy): string[] {
-  const warnings: string[] = [];
-  for (const other of terms.clusters) {
-    if (other.cluster === selected?.hash) continue;
-    for (const warning of warnAboutLiars(terms.committee, other))
-      warnings.push(`in cluster ${clusterName(other.cluster, directory)}, ${warning}`);
-  }
-  return warnings;
+function warnAboutMinimums(directory: FleetDirectory, before: FleetPolicy | undefined, next: NextPolicy): string[] {
+  const others = next.terms.clusters.filter(({ cluster }) => cluster !== next.cluster?.hash);
+  return others.flatMap((other) => {
+    const earlier = before?.clusters.find(({ cluster }) => cluster === other.cluster);
+    const [oldMinimum, minimum] = [earlier, other].map((cluster) => cluster?.layout?.pairs?.minimum?.routers);
+    const change = minimum === oldMinimum ? [] : [`a pair now needs ${minimum} routers instead of ${oldMinimum}`];
+    const name = clusterName(other.cluster, directory);
+    return [...change, ...warnAboutLiars(next.terms.committee, other)].map((text) => `in cluster ${name}, ${text}`);
+  });
 }
 
 /** A period is only a minimum, so shortening it does not make the coordinator start rounds more often. */

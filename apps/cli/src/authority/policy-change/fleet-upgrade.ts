@@ -75,11 +75,16 @@ export async function upgradeFleet(
   return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);
 }
 
-const changesRounds = ({ owners, input, measures, periods, minRoutersPerPair }: PolicyChangeOptions): boolean =>
-  [owners, input, measures, periods, minRoutersPerPair].some((value) => value !== undefined);
+function changesRounds(options: PolicyChangeOptions): boolean {
+  const { owners, input, measures, periods, minRoutersPerPair, verifiedInputs, quotas, maxScoresPerPair } = options;
+  const terms = [owners, input, measures, periods, minRoutersPerPair, verifiedInputs, quotas, maxScoresPerPair];
+  return terms.some((value) => value !== undefined);
+}
 
 /** Returns the oldest release that knows the requested terms, or undefined if every release does. */
 function findRequiredRelease(options: PolicyChangeOptions): RequiredRelease | undefined {
+  if (typeof options.maxScoresPerPair === 'number') return '0.18.0';
+  if (options.quotas === 'on') return '0.13.0';
   const needsLayoutVersion2 = (options.minRoutersPerPair ?? 1) > 1 || options.measures?.includes('speed');
   if (needsLayoutVersion2) return '0.8.0';
   // Signed pairs and signed reads came with the same release.
@@ -111,10 +116,11 @@ function chooseRecommendation(options: PolicyChangeOptions, { clusterId, hash }:
   const cluster = findSignedCluster(directory, hash);
   const minimumPerPair = options.minRoutersPerPair ?? cluster?.layout?.pairs?.minimum;
   if (owners === 'several' && minimumPerPair === undefined) return MINIMUM_HINT;
-  if (owners && !hasQuotas(cluster)) return recommendQuotas(clusterId);
+  if (owners && !options.quotas && !hasQuotas(cluster)) return recommendQuotas(clusterId);
   const recorded = owners ?? directory.record().owners;
   if (!recorded) return OWNERS_HINT;
   const layout = cluster?.layout;
+  if (options.maxScoresPerPair !== undefined || options.quotas === 'off') return undefined;
   // If the cluster starts to count scores only now, the new policy has the limit by default.
   if (recorded !== 'several' || !layout?.pairs || !recommendScoreLimit(clusterId, layout)) return undefined;
   const { input = layout.input, requestsPerPair = layout.pairs.max_requests } = options;

@@ -4,7 +4,6 @@ import { UsageError } from '../../base/output';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 import { checkCatalogue } from '../policy/catalogue-names';
 import { type NextPolicyOptions, rejectAmbiguousCluster } from '../policy/next-policy';
-import { hasPairs } from '../policy/owners/pair-cluster';
 import { DEFAULT_OWNERS, excludesSignedPairs, recommendClusterOptions } from '../policy/owners/recommended-options';
 
 /**
@@ -13,7 +12,7 @@ import { DEFAULT_OWNERS, excludesSignedPairs, recommendClusterOptions } from '..
  */
 export function addClusterDefaults(
   options: NextPolicyOptions & { readonly cluster: string },
-  { clusters, owners = DEFAULT_OWNERS }: FleetRecord,
+  { clusters, owners = DEFAULT_OWNERS, init_options: initOptions }: FleetRecord,
   policy: FleetPolicy,
 ): NextPolicyOptions {
   const { readers, committee } = policy;
@@ -35,7 +34,5 @@ export function addClusterDefaults(
     );
   checkCatalogue(options.models, options.tasks);
   const recommended = recommendClusterOptions(options, owners, options.threshold ?? committee.threshold);
-  // The command has no option to omit periods, so the cluster follows the fleet's choice.
-  const hasPeriods = policy.clusters.filter(hasPairs).every(({ periods }) => periods);
-  return { ...(hasPeriods && { periods: true }), ...options, ...recommended };
+  return { ...(!initOptions?.['--dev'] && { periods: true }), ...options, ...recommended };
 }

@@ -21,7 +21,13 @@ import { describeColluders } from './colluders';
 import { describeCommittee } from './committee';
 import { describePairs } from './owners/describe';
 import { warnAboutLowScoreLimit } from './owners/score-limit';
-import { derivePairMinimum, type ExpectedRounds, explainClosedPairs, reviewPairMinimum } from '../signing/pair-minimum';
+import {
+  derivePairMinimum,
+  type ExpectedRounds,
+  explainClosedPairs,
+  followThreshold,
+  reviewPairMinimum,
+} from '../signing/pair-minimum';
 import { type PolicyOptions } from './policy-options';
 import { buildPolicyTerms } from './policy-terms';
 import { listPolicyWarnings } from './policy-warnings';
@@ -104,7 +110,10 @@ export function preparePolicy(
   if (options.sampled) checkSampledDelta(options.delta);
 
   const basicTerms = buildPolicyTerms(before, hash, options, Date.now());
-  const draft = applySignedTerms(basicTerms, hash, options);
+  const adapted = basicTerms.clusters.map((cluster) =>
+    before ? followThreshold(cluster, before.committee, basicTerms.committee) : cluster,
+  );
+  const draft = applySignedTerms({ ...basicTerms, clusters: adapted }, hash, options);
 
   const minimums = updateChosenMinimums(fleet.chosen_minimums, findCluster(draft, hash), options);
   const expected = { routers: fleet.expectedRouters ?? fleet.routers, privacy: fleet.privacy };
@@ -200,10 +209,11 @@ function adaptOtherCluster(
   before: ClusterPolicy | undefined,
   fleet: KnownFleet,
 ): ClusterPolicy {
-  const hasSameNoise =
+  const hasSameCap =
     before?.min_assumed_colluders === cluster.min_assumed_colluders &&
-    before.min_participants_per_group === cluster.min_participants_per_group;
-  if (hasSameNoise) return cluster;
+    before.min_participants_per_group === cluster.min_participants_per_group &&
+    before.layout?.pairs?.minimum?.routers === cluster.layout?.pairs?.minimum?.routers;
+  if (hasSameCap) return cluster;
   const expected = fleet.readRounds?.(cluster);
   return expected ? derivePairMinimum(cluster, expected) : cluster;
 }

@@ -102,10 +102,26 @@ export function warnAboutClosedPairs(cluster: ClusterPolicy, expected: ExpectedR
   return explanation ? [`${explanation} (see secagg fleet policy --help)`] : [];
 }
 
+const recommendRouters = ({ threshold }: PolicyTerms['committee']): number =>
+  recommendRoutersPerPair({ owners: 'several', nodes: Infinity, threshold }) ?? 0;
+
+/** Raises a minimum that tolerated the earlier committee's corrupt members, so that it tolerates those of the next one. */
+export function followThreshold(
+  cluster: ClusterPolicy,
+  before: PolicyTerms['committee'],
+  after: PolicyTerms['committee'],
+): ClusterPolicy {
+  const { layout } = cluster;
+  const minimum = layout?.pairs?.minimum;
+  if (!layout?.pairs || !minimum || minimum.routers < recommendRouters(before)) return cluster;
+  const routers = Math.max(minimum.routers, recommendRouters(after));
+  return { ...cluster, layout: { ...layout, pairs: { ...layout.pairs, minimum: { ...minimum, routers } } } };
+}
+
 /** Warns if the committee tolerates more corrupt members than the minimum tolerates lying routers. */
-export function warnAboutLiars({ threshold }: PolicyTerms['committee'], { layout }: ClusterPolicy): string[] {
+export function warnAboutLiars(committee: PolicyTerms['committee'], { layout }: ClusterPolicy): string[] {
   const routers = layout?.pairs?.minimum?.routers;
-  const recommended = recommendRoutersPerPair({ owners: 'several', nodes: Infinity, threshold }) ?? 0;
+  const recommended = recommendRouters(committee);
   if (routers === undefined || routers >= recommended) return [];
   return [
     `${pluralise(routers - 1, 'dishonest router')} can open the pair of a single router; this committee ` +

@@ -48,9 +48,8 @@ export function chooseScoreLimit(
   if (limit === 'off') return undefined;
   const missing = findMissingTerm(after, limit);
   if (!missing) return limit;
-  const command = before ? 'secagg fleet policy ' : '';
   throw new UsageError(
-    `the limit of ${limit} scores per pair requires ${missing}; to give up that limit, use ${command}--max-scores-per-pair off`,
+    `the limit of ${limit} scores per pair requires ${missing}; to give up that limit, also pass --max-scores-per-pair off`,
   );
 }
 
