@@ -62,7 +62,8 @@ describe('a replaced node', () => {
     }
     expect(parseAnyInvitation(formatShortInvitation(readToken()))).toEqual(readToken());
     const url = await fleet.services.start('router-node', fleet.at('f', 'router-node.json'), { SECAGG_PORT: '0' });
-    const fetchPrivacy = async () => (await withRouterNode(url, undefined, (node) => node.status())).privacy;
+    const fetchPrivacy = async () =>
+      (await withRouterNode(url, fleet.at('f', 'token.key'), (node) => node.status())).privacy;
     await eventually('the node has the policy', async () => (await fetchPrivacy()) !== null);
     expect((await fetchPrivacy())?.spent_rho).toBe(unitsToRho(9 * getRoundUnits()));
     shiftClock(36 * DAY);

@@ -262,7 +262,8 @@ describe('with a coordinator of a fleet without --owners', () => {
     const config = fleet.at('a', 'router-node.json');
     const url = await fleet.services.start('router-node', config, { SECAGG_PORT: '0' });
     const { budgetRho } = JSON.parse(readFileSync(config, 'utf8')) as { budgetRho: number };
-    const fetchPrivacy = async () => (await withRouterNode(url, undefined, (node) => node.status())).privacy;
+    const fetchPrivacy = async () =>
+      (await withRouterNode(url, fleet.at('a', 'token.key'), (node) => node.status())).privacy;
     await eventually('the node has the policy', async () => (await fetchPrivacy()) !== null);
     expect((await fetchPrivacy())?.spent_rho).toBeCloseTo(getSpent(budgetRho), 3);
   });

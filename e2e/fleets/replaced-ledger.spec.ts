@@ -23,7 +23,8 @@ async function runNode(name: string): Promise<number | undefined> {
   const services = new Services();
   try {
     const url = await services.start('router-node', fleet.at(name, 'router-node.json'), { SECAGG_PORT: '0' });
-    const fetchPrivacy = async () => (await withRouterNode(url, undefined, (node) => node.status())).privacy;
+    const fetchPrivacy = async () =>
+      (await withRouterNode(url, fleet.at(name, 'token.key'), (node) => node.status())).privacy;
     await eventually('the node has the policy', async () => (await fetchPrivacy()) !== null);
     return (await fetchPrivacy())?.spent_rho;
   } finally {

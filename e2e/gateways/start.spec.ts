@@ -82,7 +82,7 @@ beforeAll(async () => {
   rmSync(join(cwd, 'data'), { recursive: true });
   client = new RouterNodeClient({ url: `http://127.0.0.1:${port}`, token: findNodeToken(directory) });
   coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
-  const init = `fleet init f --cluster eu --coordinator ${coordinatorUrl} --models good,poor --sampled --every-s 7200`;
+  const init = `fleet init f --cluster eu --coordinator ${coordinatorUrl} --models good,poor --sampled --every-s 7200 --readers anyone`;
   const { coordinator } = await json(...init.split(' '), ...fleet);
   await startService(['coordinator'], { SECAGG_CONFIG: coordinator });
 });

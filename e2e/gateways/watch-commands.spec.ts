@@ -11,6 +11,7 @@ import { describeComparisons, setUpComparisons } from '../../apps/cli/src/featur
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { Services } from '../support/services';
+import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(300_000);
@@ -48,10 +49,18 @@ async function fetchWatched() {
 }
 
 /** Starts the fleet that later commands act on. */
-async function startFleet(name: string, policy: string): Promise<void> {
+async function startFleet(
+  name: string,
+  policy: string,
+  init = (...args: string[]) => json('fleet', 'init', ...args),
+): Promise<void> {
   process.env.SECAGG_FLEET_DIR = join(root, name);
   url = `http://127.0.0.1:${await freePort()}`;
-  fleet = await run(`fleet init f ${policy} --coordinator ${url} --watch usual,better,worse --judge judge`);
+  fleet = await init(
+    ...`f ${policy} --coordinator ${url} --watch usual,better,worse --judge judge`.split(' '),
+    '--dir',
+    join(root, name),
+  );
   await services.start('coordinator', String(fleet.coordinator));
 }
 
@@ -266,7 +275,7 @@ describe('the cluster commands', () => {
 
 // With signed pairs, the policy determines the models and the measures, and excludes vectors.
 describe('the cluster commands without signed pairs', () => {
-  beforeAll(() => startFleet('unsigned', '--cluster eu'));
+  beforeAll(() => startFleet('unsigned', '--cluster eu', initEarlierFleet));
 
   it.each(['watch a,b', 'add-model m', 'remove-model worse', 'set-vector --vector-length 4 --l2-bound 1'])(
     'fail if %s edits only a copy',

@@ -145,7 +145,7 @@ it("ends the README's first start with a table of every measure", async () => {
   fleet = paste(firstRound[0]);
   await fleet.waitFor(/#login=[^]*Ctrl-C/);
   expect(fleet.text).toContain(`  ${adaptCommand(firstRound[1])}\n  ${firstRound[2]}\n`);
-  expect(fleet.text).toContain('up to 10,000 observations per round');
+  expect(fleet.text).toContain('up to 2,500 observations per pair and round');
   for (let runs = 1; runs < TRAFFIC_RUNS; runs++) await run(firstRound[1]);
   const second = paste(firstRound.slice(1).join(' && '));
   await second.waitFor(/round 1: collecting/);
@@ -170,10 +170,10 @@ it('publishes the means of the example traffic', async () => {
   const { participants, signal } = JSON.parse(output) as PublishedSignal;
   expect(participants).toHaveLength(NODE_PORTS.length);
   const entry = signal.reward_signals['large:general'];
-  // The first three tolerances are at least eight standard errors.
+  // The first three tolerances are at least eight standard errors. Quality has only 250 scores from each node.
   expect(Math.abs(entry.total_samples - 800 * TRAFFIC_RUNS * NODE_PORTS.length)).toBeLessThan(300);
   expect(Math.abs(entry.success_rate - 0.98)).toBeLessThan(0.018);
-  expect(Math.abs(Number(entry.quality_score) - 0.8)).toBeLessThan(0.02);
+  expect(Math.abs(Number(entry.quality_score) - 0.8)).toBeLessThan(0.14);
   // Noise exceeds these tolerances only if it selects an empty knot at 512 s or at 256 USD per million tokens, or a
   // higher one. That needs five standard errors, or two at each of four knots: about two runs in a million.
   expect(Math.abs(entry.avg_latency - 4.5)).toBeLessThan(2.25);
@@ -204,7 +204,9 @@ it("prints the guide's lines for a gateway when a node joins", async () => {
   ];
   // The guide describes the installed node. A trial's node has no token, so give it one.
   const token = 'SECAGG_TOKEN_FILE=/var/lib/secagg-join/token.key';
-  const printed = await run(`${token} npx secagg join http://127.0.0.1:8400 @fleet/invitations.txt --dir router-0`);
+  const printed = await run(
+    `${token} npx secagg join http://127.0.0.1:8400 @fleet/invitations/router-0.txt --dir router-0`,
+  );
   for (const line of lines) expect(printed).toContain(useFreePorts(line));
 });
 
@@ -250,8 +252,8 @@ it('adds a router and maintains the fleet', async () => {
   const [invite] = readGuideCommands('run-a-fleet', 'Add a router');
   const [, joinFleet] = readGuideBlocks('join-a-fleet', 'Start the node', 'sh');
   await run(invite);
-  // The guide describes a production fleet. This local fleet has one machine and one invitation file.
-  const joinLocally = joinFleet.replace(/https\S+ @\S+/, 'http://127.0.0.1:8400 @fleet/invitations.txt');
+  // The guide describes a production fleet. This local fleet has one machine.
+  const joinLocally = joinFleet.replace(/https\S+ @\S+/, 'http://127.0.0.1:8400 @fleet/invitations/tokyo.txt');
   await run(`${joinLocally} --dir tokyo --port 8506 &`);
   await eventually('the new router is ready', async () => (await fetchReadinessReasons('8506')).length === 0);
   await run('secagg fleet maintain --once');

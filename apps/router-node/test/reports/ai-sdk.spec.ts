@@ -22,10 +22,10 @@ beforeEach(async () => {
   await node.start();
 });
 
-function createModel(options: Partial<Pick<RoutedModelOptions, 'defaultModel' | 'node'>> = {}) {
+function createModel(options: Partial<Pick<RoutedModelOptions, 'defaultModel' | 'node'>> = {}, small: object = {}) {
   const openai = createOpenAI({ baseURL: `${provider.url}/v1`, apiKey: 'none' });
   const models = {
-    small: { model: openai.chat('small'), tools: false, images: false, contextTokens: 2000 },
+    small: { model: openai.chat('small'), tools: false, images: false, contextTokens: 2000, ...small },
     large: {
       model: openai.chat('large'),
       tools: true,
@@ -171,7 +171,9 @@ describe('when the default model lacks a capability', () => {
 
 it('keeps a session on its model', async () => {
   const providerOptions = { secagg: { task: 'chat', session: 's' } };
-  const [first, second] = [createModel({ defaultModel: 'large' }), createModel()];
+  // The spending ceiling lets a session leave the default model only if that model has a price.
+  const priced = { usdPerMillionTokens: { input: 2, output: 8 } };
+  const [first, second] = [createModel({ defaultModel: 'large' }, priced), createModel({}, priced)];
   await generateText({ model: first, ...request, providerOptions });
   await first.flush(30_000);
   const { providerMetadata } = await generateText({ model: second, ...request, providerOptions });
