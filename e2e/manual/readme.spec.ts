@@ -175,6 +175,8 @@ describe(`"${TRIAL}"`, () => {
       const output = await runRound(round, 2);
       expect(output).toContain('models count: large, reasoning, small.');
       const command = /^ {2}(.*secagg names .*)$/m.exec(output)?.[1];
+      expect(output).toMatch(/report\s+more\s+traffic[^]*Before\s+the\s+next\s+round/);
+      await run(readGuideCommands('README', REQUESTS)[1]);
       expect(await run(String(command))).toContain('gpt-4:code, the model is not in the catalogue');
     });
   });

@@ -63,7 +63,7 @@ function describeCatalogue(served: PublishedSignal): string[] {
   if (models.length === 0) return [];
   return [
     `Only the catalogue's models count: ${formatShortList(models, MAX_MODELS_SHOWN)}. ` +
-      '`secagg names` shows the names that a node has received.',
+      '`secagg names` shows the names that a node has received since its last round.',
   ];
 }
 

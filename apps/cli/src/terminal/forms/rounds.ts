@@ -52,7 +52,7 @@ const isEmpty = ({ vector, signal }: ShownResult): boolean =>
 /** Only a local fleet's directory knows the address of a node. */
 function checkNames({ target: { fleet }, args }: Invocation): Step {
   const purpose =
-    'report more traffic, because each request counts in only one round. If you already have, check the names';
+    'report more traffic, because each request counts in only one round. Before the next round, check its names';
   if (args[0] !== undefined || !isLocalFleet(fleet)) return [`${purpose} with \`secagg names\` on a node's machine`];
   const [node] = planLayout(fleet.record().init_options).nodes;
   return [purpose, `${getExecutable()} names ${formatLocalUrl(node)}`];
