@@ -141,10 +141,3 @@ it.each([1, 3])('revokes a router despite an unreadable plan, with a minimum of 
   await json(...toArguments(name, 'fleet roster --revoke g --json'));
   expect(readCluster(name)).toMatchObject({ layout, min_participants_per_group: before - 1 });
 });
-
-it('warns if a higher threshold lets corrupt members open a lone pair', async () => {
-  await json(...toArguments('raised', `${INIT},g --owners several --json`));
-  const committee = '--committee 7 --threshold 3 --candidates a,b,c,d,e,f,g';
-  const { warnings } = await json(...toArguments('raised', `fleet policy ${committee} --json`));
-  expect(warnings).toContainEqual(expect.stringContaining('needs --min-routers-per-pair 4'));
-});

@@ -111,7 +111,7 @@ it('omits a pair whose success rate is mostly noise', () => {
       .split('\n')
       .slice(1),
   ).toEqual([
-    "Only the catalogue's models count: idle, m. `secagg names` shows the names that a node has received.",
+    "Only the catalogue's models count: idle, m. `secagg names` shows the names that a node has received since its last round.",
     expect.stringContaining('--rounds 28'),
     '2 model–task pairs are withheld: too few requests.',
   ]);
