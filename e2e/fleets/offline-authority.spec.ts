@@ -63,7 +63,7 @@ describe('when the online copy has invited a node', () => {
   it('rejects published documents that its key did not sign', async () => {
     await fleet.operate('routers approve --all');
     const file = JSON.parse(readFileSync(fleet.at('requests.json'), 'utf8')) as { published: { roster: string } };
-    await fleet.json(`fleet init acme --cluster eu`, 'other');
+    await fleet.json(`fleet init acme --models m`, 'other');
     await fleet.json('fleet issue tokyo --roles router', 'other');
     await fleet.json('fleet roster', 'other');
     file.published.roster = readFileSync(fleet.at('other', 'roster.cbor'), 'base64');
