@@ -63,7 +63,8 @@ jest.setTimeout(2 * WAIT_MS);
 beforeAll(async () => {
   const port = await findFreePorts(4);
   nodes = [1, 2, 3].map((offset) => `http://127.0.0.1:${port + offset}`);
-  up = `fleet up trial --nodes a,b,c --models m --coordinator http://127.0.0.1:${port}`;
+  // One owner's limit per pair counts enough requests for the tolerance below.
+  up = `fleet up trial --owners one --nodes a,b,c --models m --coordinator http://127.0.0.1:${port}`;
 });
 afterAll(async () => {
   await stop();

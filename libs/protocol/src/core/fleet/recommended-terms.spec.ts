@@ -16,7 +16,7 @@ describe('recommendTerms', () => {
     expect(recommendTerms({ owners: 'one', nodes: 6 }).pairs).toEqual({
       maxRequests: 100_000,
       proofs: true,
-      quotas: false,
+      quotas: true,
     });
     expect(recommendTerms({ owners: 'several', nodes: 6 }).pairs).toEqual({
       maxRequests: 2500,
@@ -24,6 +24,15 @@ describe('recommendTerms', () => {
       proofs: true,
       quotas: true,
     });
+  });
+
+  it.each([
+    [{ pairs: 12 }, 100_000],
+    [{ pairs: 13 }, 98_461],
+    [{ pairs: 13, quotas: false }, 100_000],
+    [{ pairs: 13, requestsPerPair: 7 }, 7],
+  ])('gives one owner with %j the limit %d', (choices, limit) => {
+    expect(recommendTerms({ owners: 'one', nodes: 6, ...choices }).pairs.maxRequests).toBe(limit);
   });
 
   it.each([
