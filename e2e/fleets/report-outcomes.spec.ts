@@ -85,7 +85,7 @@ async function post(path: string, body: string, headers: Record<string, string> 
 const encode = ({ wrap }: Route, reports: readonly object[]): string => JSON.stringify(wrap ? wrap(reports) : reports);
 
 beforeAll(async () => {
-  await fleet.initialise({ options: `--models m --requests-per-pair ${PAIR_LIMIT}` });
+  await fleet.initialise({ options: `--models m --requests-per-pair ${PAIR_LIMIT} --min-routers-per-pair 1` });
   await fleet.startCoordinator();
   await fleet.enrol();
   // The fleet's clients read the token from each node's directory.

@@ -61,7 +61,8 @@ const INIT =
 
   beforeAll(async () => {
     fleet = new Fleet(['a', 'b']);
-    await fleet.initialise({ policy: INIT });
+    // The test reads each replica's overview without a login.
+    await fleet.initialise({ policy: `${INIT} --readers anyone` });
     ports = [Number(new URL(fleet.url).port), await freePort()];
     settings = {
       DATABASE_URL: (server as TestPostgres).createDatabase(),

@@ -170,6 +170,13 @@ describe('when a command is repeated', () => {
     expect(fleet.readNodeToken('router-2')).toBe(token);
   });
 
+  it('join replaces a lost token, with a warning', async () => {
+    rmSync(fleet.at('router-2', 'token.key'));
+    const { warnings } = await fleet.secagg(...(await fleet.invite('router-2')), '--json');
+    expect(String(warnings)).toContain('now requires the new token');
+    expect(fleet.readNodeToken('router-2')).toMatch(/^[\da-f]{64}$/);
+  });
+
   it('join adds no token to an existing member', async () => {
     await fleet.enrol(['router-3']);
     removeToken(fleet.at('router-3'));

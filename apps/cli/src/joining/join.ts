@@ -28,6 +28,7 @@ import {
   warnAboutNewToken,
   writeNodeSettings,
 } from '../node/node-directory';
+import { warnAboutLostToken } from '../node/node-token';
 import { addWarnings, type WithWarnings } from '../base/output';
 import { withCoordinator } from '../requests/clients';
 import { warnAboutDataOverride } from '../node/data-override';
@@ -89,7 +90,7 @@ function join(url: string, token: InvitationToken, options: JoinOptions, whenAdm
   const directory = chooseDirectory(getInvitedId(token), options);
   return withCoordinator(url, { node: directory, invitation: token }, async (client) => {
     const { plan, watched, optIn } = await prepareJoin(client, { url, token, directory, options });
-    const tokenWarnings = warnAboutNewToken(directory);
+    const tokenWarnings = [...warnAboutNewToken(directory), ...warnAboutLostToken(directory, plan.before?.tokenFile)];
     const node = await enrol(client, plan);
     const settings = chooseSettings(plan, node, optIn?.save());
     if (!plan.isMember) recordFirstTexts(plan, settings);

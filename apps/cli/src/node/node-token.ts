@@ -16,6 +16,13 @@ export function createToken(directory: string): void {
   if (!isWritten(path)) writeSecret(path, generateToken());
 }
 
+/** Warns if `join` must replace a member's token. A copy from version control has a configuration, but no keys. */
+export function warnAboutLostToken(directory: string, configuredFile: unknown): string[] {
+  const path = join(directory, TOKEN_FILE);
+  if (configuredFile !== TOKEN_FILE || isWritten(path)) return [];
+  return [`${path} was missing, so the node now requires the new token in that file; give it to your gateway`];
+}
+
 /** A variable whose value is the token in `file`, after an optional prefix. */
 export interface TokenVariable {
   readonly name: string;
