@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
 import { setUpStandalone } from '../../apps/cli/src/features/standalone';
+import { createToken } from '../../apps/cli/src/node/node-token';
 import { withRouterNode } from '../../apps/cli/src/requests/clients';
 import { Services } from '../support/services';
 import { Fleet } from '../support/fleet';
@@ -82,6 +83,7 @@ describe("when the directory's ledger lacks the predecessor's spending", () => {
     removeUntracked('d');
     // This fails because the name is in use, but it generates a key with which the node can start.
     await joinFleet(fleet, 'd');
+    createToken(fleet.at('d'));
     await runNode('d');
     await inviteAgain('d');
     expect(await joinFleet(fleet, 'd')).toMatchObject(rejection);
