@@ -86,7 +86,7 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
         commands: ['cluster apply'],
         cause: async (fleet) => {
           await fleet.operate('fleet policy --cluster eu --members a,b');
-          await fleet.operate('fleet policy --cluster us --min-participants 2');
+          await fleet.operate('fleet policy --cluster us --min-participants 2 --unit router --readers anyone');
           await fleet.operate('fleet publish');
         },
         isFix: false,

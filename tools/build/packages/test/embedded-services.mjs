@@ -1,6 +1,8 @@
 /** Uses the embedded services as an application would, and prints what it saw for embedded-services.spec.ts. */
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
+import { dirname, join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { collectDefaultMetrics, Histogram, register } from 'prom-client';
 import { startRouterNode } from 'secagg';
@@ -47,7 +49,9 @@ seen.unapproved = await getFailure(node.waitUntilReady({ timeoutMs: 0 }));
 
 const observation = { id: 'one', model: 'a', task: 'code', success: true, latency_s: 1 };
 const batch = [observation, observation, { ...observation, id: 'two', latency_s: -1 }];
-const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(batch) };
+const token = readFileSync(join(dirname(fleet.configFile), 'token.key'), 'utf8').trim();
+const headers = { 'content-type': 'application/json', authorization: `Bearer ${token}` };
+const init = { method: 'POST', headers, body: JSON.stringify(batch) };
 seen.direct = await node.observe(batch);
 seen.http = await (await fetch(`${other.url}/v1/observations`, init)).json();
 seen.notANumber = await node.observe({ ...observation, id: 'three', quality: NaN });
