@@ -123,6 +123,22 @@ it.each<[string, unknown]>([
   expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow(message);
 });
 
+it('returns the result when the caller repeats receiveResult after a failed save', () => {
+  const { routers, router, coordinator } = start();
+  const save = jest.fn();
+  const node = createNode(restore(router), withSave(coordinator, save));
+  for (const sender of [node, ...routers.slice(1).map((keys) => createNode(keys, coordinator))])
+    coordinator.collectContribution(sender.encryptRewardSignal(signal));
+  const { published = '' } = coordinator.performSecureAggregation({ minParticipants: 3 });
+  save.mockImplementationOnce(() => {
+    throw new Error('disk full');
+  });
+  expect(() => node.receiveResult(published)).toThrow('disk full');
+  save.mockClear();
+  expect(node.receiveResult(published)).toBeDefined();
+  expect(save).toHaveBeenCalledTimes(1);
+});
+
 it('lets a node with an asynchronous connection receive a result', () => {
   const { router, coordinator } = start();
   createNode(router, coordinator).encryptRewardSignal(signal);

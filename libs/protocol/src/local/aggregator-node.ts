@@ -1,4 +1,8 @@
-/** The node's side of the high-level API. A node encrypts its signal and verifies the published result. */
+/**
+ * The node's side of the high-level API. A node encrypts its signal and verifies the published result.
+ *
+ * The methods stay in one file because they form one public class of the design.
+ */
 import {
   type Bytes,
   type OpenRound,
