@@ -125,6 +125,12 @@ describe('a node that has joined', () => {
     expect((await followLink(link)).status).toBe(401);
   });
 
+  it("prints a working link if the command's clock is ahead", async () => {
+    const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 3_600_000);
+    const { out } = await onTerminal('status').finally(() => clock.mockRestore());
+    expect((await followLink(String(LINK.exec(out)))).status).toBe(204);
+  });
+
   (chromium ? it : it.skip)('opens its page with the link, and explains a used link', async () => {
     const link = String(LINK.exec((await onTerminal('status')).out));
     const browser = await launchBrowser(String(chromium));

@@ -46,6 +46,7 @@ export async function fetchNodeReport(
   const { leading, notes } = arrangeProblems(problems, status);
   const account = listAccountLines(status);
   const jump = describeRoundJump(status.participations.map(({ round }) => round));
+  const nodeNowMs = status.now === undefined ? Date.now() : Date.parse(status.now);
   const { shown, socketPath } = parseServiceUrl(url);
   return buildReport(problems, status, (state) => [
     `node ${id}: ${state}`,
@@ -66,7 +67,7 @@ export async function fetchNodeReport(
         ]
       : []),
     socketPath === undefined
-      ? `page       ${formatPageLink(shown, isTerminal ? token : undefined)}`
+      ? `page       ${formatPageLink(shown, isTerminal ? token : undefined, nodeNowMs)}`
       : `socket     ${socketPath}`,
     ...formatProblems(target, 'Notes', notes),
   ]);

@@ -24,6 +24,21 @@ it.each([
 it('rejects a code from before the restart', () =>
   expect(createLinks(1000).redeem(createCode(2000), LOGIN)).toBe(false));
 
+it('accepts a code from a leading clock only once across a restart', () => {
+  const code = createCode(-30_000);
+  const isAcceptedBefore = createLinks().redeem(code, LOGIN);
+  jest.isolateModules(() => {
+    const restarted: { LoginLinks: typeof LoginLinks } = jest.requireActual('./login-links');
+    const links = new restarted.LoginLinks(() => NOW_MS + 40_000, NOW_MS + 10_000);
+    expect([isAcceptedBefore, links.redeem(code, LOGIN)]).toEqual([false, true]);
+  });
+});
+
+it('rejects a used code after a restart within the same process', () => {
+  const code = createCode();
+  expect([createLinks(), createLinks()].map((links) => links.redeem(code, LOGIN))).toEqual([true, false]);
+});
+
 it('rejects a code in which any byte has changed', () => {
   const code = createCode();
   const changed = [...code.keys()].map((index) => Buffer.from(code.map((byte, i) => (i === index ? byte ^ 1 : byte))));
