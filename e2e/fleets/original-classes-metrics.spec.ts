@@ -46,6 +46,17 @@ describe('with all parties in one process', () => {
     expect(await readFailures(metrics)).toEqual({ insufficient_participants: 1 });
   });
 
+  it('counts each early aggregation, and then the completed round', async () => {
+    const { metrics, coordinator, nodes } = createFleet();
+    for (const node of nodes) {
+      coordinator.collectContribution(node.encryptRewardSignal(signal));
+      coordinator.performSecureAggregation({ minParticipants: 3 });
+    }
+    coordinator.performSecureAggregation({ minParticipants: 2 });
+    expect(await readFailures(metrics)).toEqual({ insufficient_participants: 2 });
+    expect(await metrics.exposition()).toMatch(/^federated_rounds_completed_total\S+ 1$/m);
+  });
+
   it('records a completed round, and each contribution once', async () => {
     const { metrics, coordinator, nodes } = createFleet();
     const contributions = nodes.map((node) => node.encryptRewardSignal(signal));
@@ -62,7 +73,7 @@ describe('with all parties in one process', () => {
     const { nodeMetrics, coordinator, nodes } = createFleet({ privacy: { rounds: 1 } });
     const [node] = nodes;
     node.encryptRewardSignal(signal);
-    const { published = '' } = coordinator.performSecureAggregation({ minParticipants: 2 });
+    const { published = '' } = coordinator.abortRound();
     expect(() => node.encryptRewardSignal(signal)).toThrow('budget');
     expect(() => node.keepReceipt('?')).toThrow('base64');
     expect(() => node.receiveResult('?')).toThrow('base64');

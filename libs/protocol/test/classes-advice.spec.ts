@@ -25,7 +25,7 @@ function start(routers: number, options: Partial<Protocol.SecureAggregationOptio
     for (const node of nodes.slice(0, senders)) coordinator.collectContribution(node.encryptRewardSignal(signal));
     return coordinator.performSecureAggregation({ minParticipants });
   }
-  return { nodes, aggregate };
+  return { coordinator, nodes, aggregate };
 }
 
 describe('when a signal has a misspelt pair', () => {
@@ -83,8 +83,10 @@ describe('when too few routers contribute', () => {
   });
 
   it('counts the same signals after the advised steps', () => {
-    const { nodes, aggregate } = start(3, { unit: 'request', unsafeNoNoise: true });
-    const aborted = aggregate(LISTED, 2, 3);
+    const { coordinator, nodes, aggregate } = start(3, { unit: 'request', unsafeNoNoise: true });
+    const early = aggregate(LISTED, 2, 3);
+    expect(early).toMatchObject({ message: expect.stringMatching(/still open.*abortRound.*receiveResult/) });
+    const aborted = coordinator.abortRound();
     expect(aborted).toMatchObject({ message: expect.stringMatching(/discarded.*receiveResult/) });
     for (const node of nodes.slice(0, 2)) node.receiveResult(aborted.published ?? '');
     expect(aggregate(LISTED).signal?.reward_signals[PAIR].total_samples).toBe(3000);

@@ -71,10 +71,10 @@ describe('when every pair is closed', () => {
 });
 
 it.each([
-  [2, 142, []],
-  [3, 1210, [SHARED]],
+  [2, 74, []],
+  [3, 630, [SHARED]],
 ])('counts a signal with %d decimal places as %d requests', async (signalRateDecimals, counted, open) => {
-  const { nodes, runRound } = createOwnersFleet('direct', { catalogue, signalRateDecimals });
+  const { nodes, runRound } = createOwnersFleet('direct', { catalogue, measures: ['success'], signalRateDecimals });
   const { outcome } = await runRound(() => createSignal({ [SHARED]: 5000 }));
   expect(nodes[0].signalReport).toMatchObject({ counted });
   expect(Object.keys(outcome.signal?.reward_signals ?? {})).toEqual(open);

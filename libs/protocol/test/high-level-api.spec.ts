@@ -83,10 +83,10 @@ it('round-trips contributions through JSON and lets each router verify the resul
 });
 
 it('aborts a round with too few contributions and continues with the next', () => {
-  const { coordinator, nodes } = start(4);
+  const { coordinator, nodes } = start(4, { minParticipants: 3 });
   coordinator.collectContribution(nodes[0].encryptRewardSignal(signal(0.9, 10)));
   coordinator.collectContribution(nodes[1].encryptRewardSignal(signal(0.9, 10)));
-  const aborted = coordinator.performSecureAggregation({ minParticipants: 3 });
+  const aborted = coordinator.abortRound();
   expect(aborted).toEqual({
     signal: null,
     reason: 'insufficient_participants',

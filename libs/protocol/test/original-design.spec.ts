@@ -80,7 +80,7 @@ describe.each([
 it("does not report a member's late contribution as unauthorized", () => {
   const { coordinator, nodes, runRound } = start(createKeys());
   const late = nodes[0].encryptRewardSignal(signal);
-  coordinator.performSecureAggregation({ minParticipants: 3 });
+  coordinator.abortRound();
   expect(coordinator.collectContribution(late)).toMatchObject({ reason: 'stale_round' });
   runRound();
   expect(coordinator.collectContribution(late)).toMatchObject({ reason: 'no_round' });

@@ -109,12 +109,18 @@ describe('when the fleet has its own bounds', () => {
     expect(latency).toBeCloseTo(0.8, 0);
   });
 
-  it('names both bounds if a signal declares higher ones', () => {
+  it('names both latency bounds if a signal declares a higher one', () => {
     const { keys, nodes } = createFleet(6, { ...tight, latencyBoundSeconds: 12.36 });
+    expect(() => nodes[0].encryptRewardSignal(createCheapSignal({ clock: keys.clock }))).toThrow(
+      /at most 12.36 s, got 60;.*latencyBoundSeconds/,
+    );
+  });
+
+  it('names both cost bounds if a signal declares a higher one', () => {
+    const { keys, nodes } = createFleet(6, { ...tight, latencyBoundSeconds: 60 });
     nodes[0].encryptRewardSignal(createCheapSignal({ clock: keys.clock }));
     const [{ code, detail }] = nodes[0].signalReport!.warnings;
     expect(code).toBe('signal_fields_withheld');
-    expect(detail).toContain("request_bounds.latency_s is 60, but the fleet's bound is 12.36;");
     expect(detail).toContain("request_bounds.cost_usd_per_token is 0.0001, but the fleet's bound is 0.00001;");
   });
 

@@ -99,9 +99,9 @@ describe('with signalMeasures', () => {
 
 describe('without signalMeasures', () => {
   it('warns once for all nodes, and states the declaration', () => {
-    runRound({ owners: 'several' }, {});
+    runRound({ owners: 'several' }, {}, { ...plain(), request_bounds: { latency_s: 60 } });
     expect(listWarnings()).toEqual([
-      expect.stringMatching(/substitute.*signalMeasures.*60 s.*unweighted and unrounded.*epsilon/),
+      expect.stringMatching(/quality_score.*signalMeasures.*60 s.*unweighted and unrounded.*epsilon/),
     ]);
   });
 
@@ -112,7 +112,7 @@ describe('without signalMeasures', () => {
 
   it('warns that rounded signals supply no latency', () => {
     runRound(EXACT, { signalRateDecimals: 3 });
-    expect(listWarnings()).toEqual([expect.stringMatching(/substitute.*unrounded values/)]);
+    expect(listWarnings()).toEqual([expect.stringMatching(/avg_latency.*not sent.*unrounded values/)]);
   });
 
   it('still rejects a signal that contradicts its own bound', () =>

@@ -28,7 +28,8 @@ function start(options: object = {}, previous: readonly RouterKeys[] = [], size 
   const nodes = keys.routers.map((router, i) => createNode(router, previous[i] && restore(previous[i])));
   function run({ sent = signal, isSettled = true, minParticipants = size } = {}): void {
     for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(sent));
-    const { published } = coordinator.performSecureAggregation({ minParticipants });
+    const published =
+      coordinator.performSecureAggregation({ minParticipants }).published ?? coordinator.abortRound().published;
     if (isSettled) for (const node of nodes) node.receiveResult(published ?? '');
   }
   /** Runs rounds until a budget is exhausted, and returns their number. */

@@ -95,6 +95,7 @@ describe.each([{}, { unit: 'router' } as const])('with the options %j', (options
       JSON.stringify(
         node.encryptRewardSignal({
           ...signal,
+          request_bounds: { latency_s: 60 },
           reward_signals: { 'all:general': { success_rate: 1, avg_latency: 1, total_samples: 1 } },
         }),
       )

@@ -145,9 +145,10 @@ describe('with an accumulator', () => {
   });
 
   it('accepts a signal again after its round was aborted', () => {
-    const { nodes, run } = start(3);
+    const { coordinator, nodes, run } = start(3);
     const signal = takeSignal();
-    nodes[0].receiveResult(run(signal, 1).published as Uint8Array);
+    run(signal, 1);
+    nodes[0].receiveResult(coordinator.abortRound().published as Uint8Array);
     expect(run(signal).signal?.participant_count).toBe(3);
   });
 });
@@ -165,7 +166,7 @@ describe('when everything is withheld', () => {
     const outcome = start(6, { unit: 'router', maxRequestsPerRouter: undefined }).run(summary(1_000_000));
     expect(outcome).not.toMatchObject({ message: expect.stringMatching(/more requests|report at least/) });
     expect(outcome).toMatchObject({ message: expect.stringContaining('omit unit, fields and maxRequestsPerRouter') });
-    const advised = start(6, { unit: undefined, maxRequestsPerRouter: undefined });
+    const advised = start(6, { unit: undefined, maxRequestsPerRouter: undefined }, { signalMeasures: ['latency'] });
     expect(advised.run(summary(1_000_000)).signal?.reward_signals).toHaveProperty([KEY]);
   });
 });

@@ -1,6 +1,7 @@
 /** Checks that restoring a router's keys never refills its budget. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { ledgerBalance } from '@secagg/dp-noise';
 import {
   createSecureAggregationKeys,
@@ -80,7 +81,7 @@ describe('a node with save that restarts before every call', () => {
       );
     const contribute = (i: number) => coordinator.collectContribution(restart(i).encryptRewardSignal(signal));
     const finish = () => coordinator.performSecureAggregation({ minParticipants: 3 });
-    return { files, restart, contribute, finish };
+    return { coordinator, files, restart, contribute, finish };
   }
 
   it('stops when its budget is spent', () => {
@@ -100,10 +101,10 @@ describe('a node with save that restarts before every call', () => {
   });
 
   it('stores the refund of an aborted round', () => {
-    const { files, restart, contribute, finish } = startRestarting();
+    const { coordinator, files, restart, contribute } = startRestarting();
     contribute(0);
     expect(getSpent(parse(files[0]))).toBeGreaterThan(0);
-    restart(0).receiveResult(finish().published ?? '');
+    restart(0).receiveResult(coordinator.abortRound().published ?? '');
     expect(getSpent(parse(files[0]))).toBe(0);
   });
 });
@@ -121,6 +122,40 @@ it.each<[string, unknown]>([
   const { router, coordinator } = start();
   const source = withSave(coordinator, save as () => void);
   expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow(message);
+});
+
+it.each(['save', 'openRound'])('leaves no unhandled rejection if an asynchronous %s fails', async (name) => {
+  const { router, coordinator } = start();
+  const source = { ...withSave(coordinator), [name]: () => Promise.reject(new Error('unavailable')) };
+  expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow();
+  // Jest fails the running test if Node.js reports an unhandled rejection.
+  await setImmediate();
+  expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow(
+    `\`${name}\` returned a promise`,
+  );
+});
+
+describe('when a program restores the keys of a whole fleet', () => {
+  const RIGHT_USE =
+    /parseCoordinatorKeys\(json\), \{ save \}.*runRound.*parseRouterKeys\(json\), \{ send: .*participate/;
+  const saved = JSON.parse(JSON.stringify(createSecureAggregationKeys(3, { catalogue: ['m:t'], clock })));
+  const parsed = { routers: saved.routers.map(parse), coordinator: parseCoordinatorKeys(saved.coordinator, { clock }) };
+
+  it.each([
+    ['the JSON value', saved],
+    ['the JSON value with parsed parties', { ...saved, ...parsed }],
+    ['the JSON value with a clock', { ...saved, ...parsed, clock }],
+    ['only the parsed parties', parsed],
+  ])('shows the right use for %s', (_, keys) => {
+    expect(() => new SecureRewardAggregatorCoordinator(keys)).toThrow(
+      expect.objectContaining({ code: 'invalid', message: expect.stringMatching(RIGHT_USE) }),
+    );
+  });
+
+  it.each(['openRound', 'abortRound'] as const)("shows the right use for a restored coordinator's %s", (method) => {
+    const coordinator = new SecureRewardAggregatorCoordinator(parsed.coordinator, { save: () => undefined });
+    expect(() => coordinator[method]()).toThrow(RIGHT_USE);
+  });
 });
 
 it('returns the result when the caller repeats receiveResult after a failed save', () => {
@@ -142,7 +177,7 @@ it('returns the result when the caller repeats receiveResult after a failed save
 it('lets a node with an asynchronous connection receive a result', () => {
   const { router, coordinator } = start();
   createNode(router, coordinator).encryptRewardSignal(signal);
-  const { published = '' } = coordinator.performSecureAggregation({ minParticipants: 3 });
+  const { published = '' } = coordinator.abortRound();
   const keys = restore(router);
   new SecureRewardAggregatorNode(keys, { send: async () => '', save: async () => undefined }).receiveResult(published);
   expect(getSpent(keys)).toBe(0);

@@ -1,5 +1,12 @@
 /** The coordinator's side of the high-level API. */
-import { type Bytes, type RoundConfig, type ScreenedResult, SecaggError, transcriptMessage } from '@secagg/schema';
+import {
+  type AbortReason,
+  type Bytes,
+  type RoundConfig,
+  type ScreenedResult,
+  SecaggError,
+  transcriptMessage,
+} from '@secagg/schema';
 import { checkOptions, DAY_MS, isFinalPhase } from '@secagg/schema/internal';
 import { auditTranscript } from '../auditor/audit-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
@@ -13,7 +20,7 @@ import { createSaver, type SaveKeys, withBase64Json } from './json';
 import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
 import { type AggregationMetrics, checkMetrics, getAbortCode, getErrorCode } from './metrics';
-import { explainMissedMinimum } from './minimum-advice';
+import { explainMissedMinimum, isBelowMinimum, type Participation } from './minimum-advice';
 import { type AggregationOutcome, type CollectOutcome } from './outcomes';
 import { checkExpiry, type CoordinatorKeys } from './party-keys';
 import { inheritRoundNumber } from './previous-keys';
@@ -33,6 +40,10 @@ export interface RunRoundOptions {
 }
 
 const MAX_TIMER_MS = 2 ** 31 - 1;
+
+const RESTORED_USE =
+  'create the coordinator with `(parseCoordinatorKeys(json), { save })` and call runRound, and create each node with ' +
+  '`(parseRouterKeys(json), { send: (message) => coordinator.handle(message), save })` and call participate';
 
 /**
  * Collects encrypted contributions and publishes their sum.
@@ -100,7 +111,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     },
   ) {
     // For a string, the `in` operator would throw an error that quotes the secret keys.
-    if (typeof keys === 'object' && keys !== null && 'fleet' in keys) {
+    const isObject = typeof keys === 'object' && keys !== null;
+    // JSON retains the data of a fleet, but not its methods.
+    if (isObject && 'routers' in keys && typeof (keys as SecureAggregationKeys).fleet?.startEpoch !== 'function')
+      throw new SecaggError('invalid', `the keys of a whole fleet cannot be restored as one object; ${RESTORED_USE}`);
+    if (isObject && 'fleet' in keys) {
       this.fleet = keys.fleet;
       const { clusterHash, plan, decay, clock } = keys;
       this.keys = { clusterHash, party: keys.fleet.coordinator, plan, decay, clock };
@@ -172,8 +187,9 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
 
   /**
    * Returns the open round, encoded for routers, and announces a new one if none is open. The round stays open until
-   * you call `performSecureAggregation`. Call it within a day, because routers reject an older round.
-   * @throws SecaggError `budget_exhausted` or `policy` if no round can be announced.
+   * `performSecureAggregation` has enough contributions, or until you call `abortRound`. Routers can join it for a day.
+   * @throws SecaggError `budget_exhausted` or `policy` if no round can be announced, or `policy` if the open round is
+   * too old to join.
    */
   openRound(): Bytes {
     const { party, clock } = this.keys;
@@ -189,6 +205,13 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
         throw error;
       }
     }
+    const { config } = roundOf(party.state, this.current).verified;
+    if (clock() - config.round_time_ms > party.state.view.policy.clock_tolerance_ms)
+      throw new SecaggError(
+        'policy',
+        `round ${config.round} has been open for more than a day, so routers cannot join it; finish it with ` +
+          'performSecureAggregation, or with abortRound if too few routers contributed',
+      );
     return withBase64Json(party.open(this.current));
   }
 
@@ -209,9 +232,10 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   }
 
   /**
-   * Closes the open round and has the committee open its sum. If there are too few contributions, the round is aborted
-   * instead: its contributions are discarded, and routers can use `published` to get their charge refunded. In both
-   * cases the next contribution starts a new round.
+   * Closes the open round and has the committee open its sum. The next contribution then starts a new round.
+   *
+   * If there are too few contributions, it returns the reason `insufficient_participants`, and the round stays open
+   * with its contributions. Collect more and call it again, or call `abortRound`.
    * @param options `minParticipants` is the number of contributions required. It can raise the announced minimum but never lower it.
    * @throws SecaggError `invalid` if `minParticipants` is missing or is not a number. The round then stays open.
    */
@@ -223,23 +247,51 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
         'invalid',
         `minParticipants must be a number, got ${minParticipants}; pass, for example, { minParticipants: 3 }`,
       );
-    const { coordinator, members } = this.requireFleet();
+    const fleet = this.requireFleet();
     const key = this.current;
     if (key === undefined) {
       // The first contribution opens a round, so no router has contributed.
       this.metrics?.roundFailed('insufficient_participants');
       return { signal: null, reason: 'no_round' };
     }
-    const nowMs = this.keys.clock();
-    this.closeRound(key, minParticipants, nowMs);
-    runCommittee(coordinator, members, nowMs);
+    const participation = this.countParticipation(key, minParticipants);
+    if (!isBelowMinimum(participation)) return this.decideRound(fleet, key, minParticipants);
+    this.metrics?.roundFailed('insufficient_participants');
+    const message = explainMissedMinimum(participation, 'open');
+    return this.addInvalidSenders(key, { signal: null, reason: 'insufficient_participants', message });
+  }
+
+  /**
+   * Aborts the open round and discards its contributions. Pass the outcome's `published` to `receiveResult` of each node
+   * that encrypted a signal for the round. That refunds its charge, and lets it send the same signal to the next round.
+   * @returns A null signal. The reason is `insufficient_participants` if the round lacked the minimum that the keys sign,
+   * and otherwise `policy`. If no round is open, the reason is `no_round`, and `published` is absent.
+   * @throws SecaggError `invalid` if the committee runs in the nodes. `runRound` aborts its own round after `collectMs`.
+   */
+  abortRound(): AggregationOutcome {
+    const fleet = this.requireFleet();
+    const key = this.current;
+    if (key === undefined) return { signal: null, reason: 'no_round' };
+    const isShort = isBelowMinimum(this.countParticipation(key, 0));
+    return this.decideRound(fleet, key, 0, isShort ? 'insufficient_participants' : 'policy');
+  }
+
+  /** Closes a round, and has the committee in this process open its sum or confirm its abort. */
+  private decideRound(
+    { coordinator, members }: LocalFleet,
+    key: string,
+    minParticipants: number,
+    abortReason?: AbortReason,
+  ): AggregationOutcome {
+    this.closeRound(key, abortReason);
+    runCommittee(coordinator, members, this.keys.clock());
     for (const member of members) member.forget(key);
     return this.finishRound(key, minParticipants);
   }
 
   private requireFleet(): LocalFleet {
     if (this.fleet) return this.fleet;
-    throw new SecaggError('invalid', 'the committee runs in the nodes, so you must use runRound');
+    throw new SecaggError('invalid', `the committee runs in the nodes, so you must use runRound; ${RESTORED_USE}`);
   }
 
   private needsEpoch(): boolean {
@@ -276,7 +328,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       new Set([...round.accepted.keys(), ...party.listInvalidSenders(key).keys()]).size;
     await this.endpoint.waitUntil(() => countSenders() >= plan.maxParticipants, options.collectMs);
 
-    this.closeRound(key, options.minParticipants, clock());
+    const isShort = isBelowMinimum(this.countParticipation(key, options.minParticipants));
+    this.closeRound(key, isShort ? 'insufficient_participants' : undefined);
     this.endpoint.notify();
     await this.endpoint.waitUntil(() => {
       const { steps } = party;
@@ -292,15 +345,17 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     return outcome;
   }
 
-  private closeRound(key: string, minParticipants: number, nowMs: number): void {
-    const coordinator = this.keys.party;
+  private countParticipation(key: string, requestedMinimum: number): Participation {
+    const { accepted, verified } = roundOf(this.keys.party.state, key);
+    return { accepted: accepted.size, signedMinimum: verified.config.min_participants_per_group, requestedMinimum };
+  }
+
+  private closeRound(key: string, reason: AbortReason | undefined): void {
     this.current = undefined;
-    const round = roundOf(coordinator.state, key);
-    const enough = round.accepted.size >= Math.max(minParticipants, round.verified.config.min_participants_per_group);
-    coordinator.commit({
+    this.keys.party.commit({
       events: [
-        { type: 'round-closed', key, atMs: nowMs },
-        ...(enough ? [] : [{ type: 'abort-proposed', key, reason: 'insufficient_participants' } as const]),
+        { type: 'round-closed', key, atMs: this.keys.clock() },
+        ...(reason ? [{ type: 'abort-proposed', key, reason } as const] : []),
       ],
       reply: undefined,
     });
@@ -310,7 +365,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const invalid = this.keys.party.listInvalidSenders(key);
     // A rejected contribution was counted when it arrived.
     for (const how of invalid.values()) if (how === 'disputed') this.metrics?.messageRefused('bad_proof');
-    const outcome = this.readOutcome(key, minParticipants);
+    return this.addInvalidSenders(key, this.readOutcome(key, minParticipants));
+  }
+
+  private addInvalidSenders(key: string, outcome: AggregationOutcome): AggregationOutcome {
+    const invalid = this.keys.party.listInvalidSenders(key);
     return { ...outcome, ...(invalid.size > 0 && { invalidSenders: [...invalid.keys()].sort() }) };
   }
 
@@ -338,12 +397,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const reason = body.kind === 'abort' ? body.reason : 'committee_unavailable';
     this.metrics?.roundFailed(getAbortCode(reason));
     if (reason !== 'insufficient_participants') return { signal: null, reason, published };
-    const message = explainMissedMinimum({
-      accepted: round.accepted.size,
-      signedMinimum: round.verified.config.min_participants_per_group,
-      requestedMinimum,
-      isDirect: this.fleet !== undefined,
-    });
+    const participation = this.countParticipation(key, requestedMinimum);
+    const message = explainMissedMinimum(participation, this.fleet ? 'aborted' : 'timedOut');
     return { signal: null, reason, message, published };
   }
 

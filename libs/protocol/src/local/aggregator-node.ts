@@ -147,8 +147,8 @@ export class SecureRewardAggregatorNode {
    * router's privacy budget. The signal must belong to the round's cluster. Check `signalReport` afterwards.
    * @throws SecaggError `invalid` if the signal is invalid or belongs to another cluster, or if the keys were restored and
    * the node has no synchronous `save` function. Throws `stale_round` if this router has already contributed to the round,
-   * `duplicate` if the unit is `request` and the signal may overlap the previous one, or `policy` or `budget_exhausted` if
-   * it must not take part.
+   * `duplicate` if the unit is `request` and the signal may overlap the previous one, `policy` if the keys measure latency
+   * and the signal does not declare it, or `policy` or `budget_exhausted` if the router must not take part.
    */
   encryptRewardSignal(signal: LocalSignal): EncryptedRewardContribution {
     const { coordinator } = this;
@@ -157,7 +157,10 @@ export class SecureRewardAggregatorNode {
     return this.countErrors(() => {
       if (this.keys.party.isRestored && !coordinator.save)
         throw new SecaggError('invalid', MISSING_SAVE, { path: 'save' });
-      const bytes = this.encrypt(this.parse(signal), this.decodeRound(coordinator.openRound()));
+      const parsed = this.parse(signal);
+      const round = this.decodeRound(requireSynchronous('openRound', coordinator.openRound()));
+      this.checkFirstContribution(round);
+      const bytes = this.encrypt(parsed, round);
       this.saveNow();
       return toEncryptedContribution(bytes);
     });
@@ -169,8 +172,8 @@ export class SecureRewardAggregatorNode {
    * @param signal The local signal. Only `reward_signals` is required.
    * @returns The result, or undefined if the round was aborted or had no outcome.
    * @throws SecaggError `invalid` for an invalid signal, `policy` if the keys have expired, or `unavailable` if the
-   * coordinator is unreachable. If this router or the coordinator rejects the contribution, as with `budget_exhausted`,
-   * the error is thrown when the round has finished, because the other routers may need this one's committee work.
+   * coordinator is unreachable. If this router or the coordinator rejects the contribution, as with `budget_exhausted`
+   * or an undeclared latency, the error is thrown when the round has finished, because the other routers may need this one's committee work.
    */
   async participate(
     signal: LocalSignal,
@@ -216,6 +219,17 @@ export class SecureRewardAggregatorNode {
     }
   }
 
+  /** `checkRound` rejects a second contribution too, but cannot name the methods that finish a round. */
+  private checkFirstContribution(round: OpenRound): void {
+    const earlier = this.keys.party.state.participations.get(getRoundKey(round));
+    if (!earlier || earlier.outcome) return;
+    throw new SecaggError(
+      'stale_round',
+      'this router has already contributed to the open round; before the next signal, the coordinator must finish that ' +
+        'round with performSecureAggregation, or with abortRound if too few routers contributed',
+    );
+  }
+
   private countErrors<T>(run: () => T): T {
     try {
       return run();
@@ -232,10 +246,7 @@ export class SecureRewardAggregatorNode {
   /** Stores the keys of a node that has a {@link RoundSource}. */
   private saveNow(): void {
     if (this.coordinator instanceof CoordinatorLink) return;
-    const result = this.coordinator.save?.(JSON.stringify(this.keys));
-    if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return;
-    const problem = '`save` returned a promise; write synchronously, or use `{ send, save }` and call participate';
-    throw new SecaggError('invalid', problem, { path: 'save' });
+    requireSynchronous('save', this.coordinator.save?.(JSON.stringify(this.keys)));
   }
 
   private async saveInherited(link: CoordinatorLink): Promise<void> {
@@ -333,7 +344,8 @@ export class SecureRewardAggregatorNode {
     const isPerRequest = config.privacy.unit === 'request';
     const previous = party.findPreviousSignal();
     if (isPerRequest) checkPeriod(signal, this.declared, previous, nowMs);
-    const { vector, report, missing } = encodeLocalSignal(signal, this.declared, config, party.catalogue);
+    const terms = { catalogue: party.catalogue, layout: party.state.view.policy.clusters[0].layout };
+    const { vector, report, missing } = encodeLocalSignal(signal, this.declared, config, terms);
     const bytes = party.build(round, vector, nowMs);
     this.missing = missing;
     if (nanWarning) emitWarningOnce(`${nanWarning.detail}; ${nanWarning.action}`, `secagg_${nanWarning.code}`);
@@ -403,4 +415,13 @@ export class SecureRewardAggregatorNode {
 function getRoundKey({ announcement }: { readonly announcement: Signed }): string {
   const { cluster, round } = roundConfigMessage.decode(announcement.body);
   return roundKey(cluster, round);
+}
+
+/** @throws SecaggError `invalid` if a function of a {@link RoundSource} has returned a promise. */
+function requireSynchronous<T>(name: keyof RoundSource, result: T): T {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== 'function') return result;
+  // The caller gets the error below. A later rejection would otherwise be unhandled, and end the process.
+  Promise.resolve(result).catch(() => undefined);
+  const problem = `\`${name}\` returned a promise; make it synchronous, or use \`{ send, save }\` and call participate`;
+  throw new SecaggError('invalid', problem, { path: name });
 }

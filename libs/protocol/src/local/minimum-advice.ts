@@ -1,22 +1,34 @@
 /** Explains why a round of the high-level API had too few contributions. It uses only what the coordinator knows. */
 
-interface Participation {
+export interface Participation {
   /** The number of contributions that the coordinator accepted, before the committee checked them. */
   readonly accepted: number;
   readonly signedMinimum: number;
   /** The caller's `minParticipants`. */
   readonly requestedMinimum: number;
-  /** Whether the caller closed the round with `performSecureAggregation`, instead of `runRound`. */
-  readonly isDirect: boolean;
 }
 
-/** States the minimum that applied, its origin, and how to repeat the round. */
-export function explainMissedMinimum(participation: Participation): string {
-  const retry = participation.isDirect
-    ? 'pass `published` to receiveResult of each node that contributed, and then encrypt and collect the signals again'
-    : 'call runRound and participate again, with a higher collectMs if routers were late';
-  return `${describeShortfall(participation)}. The round's contributions were discarded, so ${retry}`;
-}
+export const isBelowMinimum = ({ accepted, signedMinimum, requestedMinimum }: Participation): boolean =>
+  accepted < Math.max(signedMinimum, requestedMinimum);
+
+const NEXT_STEPS = {
+  open:
+    'The round is still open and retains its contributions, so collect more and call performSecureAggregation again. ' +
+    'To give up, call abortRound, and pass its `published` to receiveResult of each node that contributed',
+  aborted:
+    "The round's contributions were discarded, so pass `published` to receiveResult of each node that contributed, " +
+    'and then encrypt and collect the signals again',
+  timedOut:
+    "The round's contributions were discarded, so call runRound and participate again, with a higher collectMs if " +
+    'routers were late',
+};
+
+/**
+ * States the minimum that applied, its origin, and how to continue.
+ * @param state `timedOut` is for `runRound`, and the other values are for a coordinator with its own committee.
+ */
+export const explainMissedMinimum = (participation: Participation, state: keyof typeof NEXT_STEPS): string =>
+  `${describeShortfall(participation)}. ${NEXT_STEPS[state]}`;
 
 function describeShortfall({ accepted, signedMinimum, requestedMinimum }: Participation): string {
   const needed = Math.max(signedMinimum, requestedMinimum);

@@ -109,9 +109,10 @@ function fitUnitsToWords(requests: number, units: number, { fields }: SecureAggr
 
 function rejectRecommendedOptions(options: SecureAggregationOptions): void {
   const conflict = `conflicts with this value of ${findOlderOption(options)}, which selects a mode without signed pairs or proofs`;
-  const { minRoutersPerPair = 1, quotas } = options;
+  const { minRoutersPerPair = 1, quotas, measures } = options;
   if (minRoutersPerPair > 1) throw invalid('minRoutersPerPair', `minRoutersPerPair ${conflict}; omit one of them`);
   if (quotas) throw invalid('quotas', `quotas ${conflict}; omit one of them`);
+  if (measures !== undefined) throw invalid('measures', `measures ${conflict}; omit one of them`);
   for (const name of BOUND_OPTIONS)
     if (options[name] !== undefined) throw invalid(name, `${name} ${conflict}; set fields.${name} instead`);
 }

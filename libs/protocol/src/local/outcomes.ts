@@ -28,8 +28,9 @@ export type AggregationOutcome = (
   | {
       readonly signal: null;
       readonly reason: AbortReason | 'no_round' | 'committee_unavailable';
-      /** With `insufficient_participants`, states the minimum that applied and how to repeat the round. */
+      /** With `insufficient_participants`, states the minimum that applied and how to continue. */
       readonly message?: string;
+      /** Present if the round was aborted. It is absent after an early `performSecureAggregation`, whose round stays open. */
       readonly published?: Bytes;
     }
   | {

@@ -51,8 +51,14 @@ export interface SecureAggregationOptions {
    */
   readonly quotas?: boolean;
   /**
+   * What the fleet measures, like `secagg fleet init --measures`. It must include `success`, and defaults to all four.
+   * With `latency`, a node rejects every signal that does not declare its latency, so routers with rounded signals need
+   * `['success']`. GAP-371 requires `avg_latency`, so the results of a fleet without `latency` have a pessimistic substitute.
+   */
+  readonly measures?: readonly ('success' | 'latency' | 'quality' | 'cost')[];
+  /**
    * The highest latency that a signal may declare, as a multiple of 0.001. Defaults to 60. The noise on a
-   * mean is proportional to its bound. Pass the same value to `SignalAccumulator`, or the latency is withheld.
+   * mean is proportional to its bound. Pass the same value to `SignalAccumulator`, because a node rejects a higher one.
    */
   readonly latencyBoundSeconds?: number;
   /**
@@ -127,6 +133,7 @@ const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
   minParticipants: 'sensitive',
   minRoutersPerPair: 'sensitive',
   quotas: 'sensitive',
+  measures: 'sensitive',
   latencyBoundSeconds: 'sensitive',
   costBoundUsdPerToken: 'sensitive',
   committee: { size: 'sensitive', threshold: 'sensitive' },

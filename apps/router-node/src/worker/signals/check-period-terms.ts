@@ -1,27 +1,22 @@
 /** Rejects the signals that would single out this router in a cluster with periods. */
 import { type RequestSignal, SecaggError } from '@secagg/schema';
-import { getSignedBounds, type SignalTotals } from '@secagg/schema/internal';
+import { checkLatencyBound, type SignalTotals } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { PERIOD_STEPS } from '../../store/observations/claims/periods';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'transaction'>;
 
+const LATENCY_ADVICE =
+  "declare it with secagg join --signal-measures, or ask the fleet's operator for --measures success";
+
 /**
  * The checks use only declarations and times, so that no request decides whether the others count.
  * @throws SecaggError `policy`
  */
-export function checkPeriodTerms(tables: Tables, signal: RequestSignal, { bounds }: SignalTotals, nowMs: number): void {
+export function checkPeriodTerms(tables: Tables, signal: RequestSignal, totals: SignalTotals, nowMs: number): void {
   const { terms } = tables.periods;
   if (!terms) return;
-  const maxLatency = getSignedBounds(terms.layout).latency;
-  if (terms.layout.measures.includes('latency') && (bounds.latency ?? Infinity) > maxLatency)
-    throw new SecaggError(
-      'policy',
-      `expected unrounded values and a declared latency bound of at most ${maxLatency} s, got ${bounds.latency ?? 'no usable bound'}; ` +
-        "a signal without latency would reveal this router's volume; declare it with secagg join --signal-measures, or ask the " +
-        "fleet's operator for --measures success",
-      { path: 'request_bounds.latency_s' },
-    );
+  checkLatencyBound(terms.layout, totals, LATENCY_ADVICE);
   // A stale signal expires, so its length does not matter.
   if (!tables.periods.isStale(Date.parse(signal.timestamp), nowMs)) checkSpan(tables, signal, terms.minMs, nowMs);
 }
