@@ -30,6 +30,7 @@ coordinator:
   identity: secagg-coordinator
   sealed: false
   # The Secret and key that contain the postgres:// URL of an existing database. The URL must have an sslmode.
+  # The network policy allows `port`. If a Service maps the URL's port to another, state the port of the database's pod.
   database: { secret: secagg-database, key: url, port: 5432 }
   # Contents of the configuration file. See docs/reference/configuration.md, "Configuration".
   config: { clusters: [] }

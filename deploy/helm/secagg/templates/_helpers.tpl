@@ -76,12 +76,24 @@ characters, because Kubernetes appends 11 to the name of a StatefulSet to form a
 {{ regexReplaceAll "[^a-z0-9]+" (lower .) "-" | trunc 43 | trimAll "-" }}-{{ sha256sum . | trunc 8 }}
 {{- end }}
 
+{{/* Shortens the name of a StatefulSet if Kubernetes could not create its pods. */}}
+{{- define "secagg.setName" -}}
+{{- if regexMatch "^[a-z0-9][-a-z0-9]{0,50}[a-z0-9]$" .name }}{{ .name }}
+{{- else }}
+{{- /* Kubernetes sometimes appends fewer characters, so a longer name can have a pod and a volume with keys. */}}
+{{- if dig "status" "replicas" 0 (lookup "apps/v1" "StatefulSet" .root.Release.Namespace .name) }}
+{{- fail (printf "the StatefulSet %s needs a name of at most 52 characters, and the new name has an empty volume: back up its data, delete the StatefulSet, upgrade, and restore the data" .name) }}
+{{- end }}
+{{- include "secagg.hashedName" .name }}
+{{- end }}
+{{- end }}
+
 {{/* A node's id, or its `name` if its invitation supplies the id. */}}
 {{- define "secagg.nodeKey" -}}
 {{ include "secagg.string" .id | default (include "secagg.string" .name) }}
 {{- end }}
 
-{{/* The name of a node's StatefulSet and Service. Valid names must not change, because they identify the volume. */}}
+{{/* The name of a node's Service, from which its other names derive. Valid names must not change, because they identify the volume. */}}
 {{- define "secagg.nodeName" -}}
 {{- $name := printf "%s-%s" .root.Release.Name (include "secagg.nodeKey" .node) }}
 {{- if regexMatch "^[a-z0-9][-a-z0-9]{0,61}[a-z0-9]$" $name }}{{ $name }}

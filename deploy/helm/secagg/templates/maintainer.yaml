@@ -2,7 +2,7 @@
 {{- if .Values.coordinator.enabled }}
 {{- fail "the maintainer holds the authority's key, so it must run apart from the coordinator: install it as its own Helm release, with coordinator.enabled=false" }}
 {{- end }}
-{{- $name := printf "%s-maintainer" .Release.Name }}
+{{- $name := include "secagg.setName" (dict "root" $ "name" (printf "%s-maintainer" .Release.Name)) }}
 {{- with .Values.maintainer }}
 apiVersion: apps/v1
 kind: StatefulSet

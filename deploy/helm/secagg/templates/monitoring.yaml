@@ -28,5 +28,5 @@ metadata:
   labels:
     {{- include "secagg.labels" $ | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
-spec: {{- .Files.Get "files/rules.yml" | fromYaml | toYaml | nindent 2 }}
+spec: {{- include "secagg.alerts" $ | nindent 2 }}
 {{- end }}

@@ -22,7 +22,9 @@ spec:
     {{- end }}
   egress:
     - ports: [{ port: {{ .Values.coordinator.database.port }} }]
+    # A policy applies to the port of the receiving pod, and OpenShift's name servers listen on 5353.
     - ports: [{ port: 53, protocol: UDP }, { port: 53, protocol: TCP }]
+    - ports: [{ port: 5353, protocol: UDP }, { port: 5353, protocol: TCP }]
 {{- end }}
 {{- if .Values.nodes }}
 ---

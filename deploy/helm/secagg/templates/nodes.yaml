@@ -30,7 +30,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ include "secagg.setName" (dict "root" $ "name" $name) }}
   labels: {{- include "secagg.labels" $ | nindent 4 }}
 spec:
   serviceName: {{ $name }}

@@ -24,6 +24,12 @@ const MONITOR_PORTS = ['monitor', 9500];
     expect(listPeers(values, MONITOR_PORTS)).toEqual([peers, peers]);
   });
 
+  it("let the coordinator reach only its database and the name servers, including OpenShift's", () => {
+    const policy = renderChart(...values).find(({ kind }) => kind === 'NetworkPolicy')?.spec as { egress: Rule[] };
+    const dns = [53, 5353].flatMap((port) => ['UDP', 'TCP'].map((protocol) => ({ port, protocol })));
+    expect(policy.egress.flatMap(({ ports }) => ports)).toEqual([{ port: 5432 }, ...dns]);
+  });
+
   describe.each(['[]', 'null', '""'])('with the peers %s', (empty) => {
     it('admit no one to the monitor ports', () => {
       expect(listPeers([...values, '--set-json', `networkPolicy.monitoring=${empty}`], MONITOR_PORTS)).toEqual([]);

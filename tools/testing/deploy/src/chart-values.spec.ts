@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { helm, renderChart, type Resource, values } from './chart';
+import { helm, maintainerValues, renderChart, renderRelease, type Resource, values } from './chart';
 
 interface Container {
   readonly image: string;
@@ -18,7 +18,17 @@ interface Pod {
   };
 }
 
-const IDS = ['router-0', 'a-b', 'a.b', 'a_b', 'a-', 'x'.repeat(57), 'x'.repeat(63), 'x'.repeat(64), 20000000];
+const IDS = [
+  'router-0',
+  'a-b',
+  'a.b',
+  'a_b',
+  'a-',
+  ...[46, 47, 57].map((length) => 'x'.repeat(length)),
+  'x'.repeat(63),
+  'x'.repeat(64),
+  20000000,
+];
 const volume = (name: string) => ({ name, configMap: { name } });
 const mount = (name: string) => ({ name, mountPath: `/etc/${name}` });
 const extras = (name: string) => ({ extraVolumes: [volume(name)], extraVolumeMounts: [mount(name)] });
@@ -64,8 +74,26 @@ const getPod = ({ spec }: Resource) => (spec as { template: Pod }).template;
   });
 
   it('keeps names and labels that are already valid', () => {
-    for (const id of ['router-0', 'a-b', 'x'.repeat(57)])
+    for (const id of ['router-0', 'a-b', 'x'.repeat(46)])
       expect(findPod(`fleet-${id}`).metadata.labels['secagg/id']).toBe(id);
+    expect(findAll('Service').map(({ metadata }) => metadata.name)).toContain(`fleet-${'x'.repeat(57)}`);
+  });
+
+  // Kubernetes appends 11 characters to such a name to form a label, and otherwise creates no pod.
+  it('gives every StatefulSet a distinct name of at most 52 characters', () => {
+    const shared = [
+      { id: 'a', identity: 'keys', standalone: true, app: [{ name: 'b' }], shared: { tokenSecret: 'c' } },
+    ];
+    const args = [...maintainerValues, '--set-json', `nodes=${JSON.stringify(shared)}`];
+    const sets = [
+      ...resources,
+      ...['r'.repeat(42), 'r'.repeat(53), 'a.b'].flatMap((name) => renderRelease(name, ...args)),
+    ].filter(({ kind }) => kind === 'StatefulSet');
+    expect(new Set(sets.map(({ metadata }) => metadata.name)).size).toBe(IDS.length + 9);
+    for (const { metadata, spec } of sets) {
+      expect(metadata.name).toMatch(/^[a-z][-a-z0-9]{0,50}[a-z0-9]$/);
+      expect(spec).toHaveProperty('serviceName', expect.stringMatching(/^[-a-z0-9]{1,63}$/));
+    }
   });
 
   it.each([

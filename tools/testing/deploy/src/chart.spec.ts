@@ -134,9 +134,4 @@ function typeCheck(resources: readonly Resource[]): string {
     );
     expect(patched.initContainers).toMatchObject([{ image, command }]);
   });
-
-  it('includes the alerts from deploy/prometheus', () => {
-    const rule = renderChart(...values).find(({ kind }) => kind === 'PrometheusRule');
-    expect(rule?.spec).toEqual(readDeployYaml('prometheus/rules.yml'));
-  });
 });

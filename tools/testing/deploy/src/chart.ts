@@ -29,8 +29,10 @@ export const operatorValues = [
 export const memberValues = ['-f', deployPath('helm/member.yaml')];
 export const releasedValues = ['-f', join(__dirname, 'released-values.yaml')];
 
-export function renderChart(...args: string[]): Resource[] {
-  const text = execFileSync(helm as string, ['template', 'fleet', chart, ...args], { encoding: 'utf8', stdio: 'pipe' });
+export const renderChart = (...args: string[]): Resource[] => renderRelease('fleet', ...args);
+
+export function renderRelease(name: string, ...args: string[]): Resource[] {
+  const text = execFileSync(helm as string, ['template', name, chart, ...args], { encoding: 'utf8', stdio: 'pipe' });
   return parseAllDocuments(text).flatMap((document) => (document.toJSON() as Resource | null) ?? []);
 }
 

@@ -156,6 +156,31 @@ const PODS = {
     );
   });
 
+  describe('with a node whose name has more than 52 characters', () => {
+    const id = 'x'.repeat(50);
+    const install = (namespace: string) =>
+      `helm install fleet deploy/helm/secagg -n ${namespace} --create-namespace ` +
+      `--set 'coordinator.enabled=false,node.invitationsSecret=invitations,nodes[0].id=${id}'`;
+
+    it('creates its pod', async () => {
+      kubernetes.sh(install('long'));
+      await eventually('the pod', () => kubernetes.sh('kubectl get pods -n long -o name').includes('pod/fleet-x'));
+    });
+
+    it('never abandons the volume of a pod with the long name', async () => {
+      // The StatefulSet adopts this pod, which Kubernetes itself could have created only with a short revision hash.
+      const template = { metadata: { labels: { app: 'a' } }, spec: { containers: [{ name: 'a', image: 'a' }] } };
+      const spec = { selector: { matchLabels: { app: 'a' } }, template, updateStrategy: { type: 'OnDelete' } };
+      const set = { apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: `fleet-${id}` }, spec };
+      kubernetes.sh(`kubectl create namespace lucky
+        kubectl create -n lucky -f - <<< '${JSON.stringify(set)}'`);
+      await eventually('the account', () => kubernetes.sh('kubectl get serviceaccounts -n lucky').includes('default'));
+      kubernetes.sh(`kubectl run fleet-${id}-0 -n lucky --image a --labels app=a
+        kubectl wait statefulset/fleet-${id} -n lucky --for 'jsonpath={.status.replicas}=1' --timeout 120s`);
+      expect(() => kubernetes.sh(install('lucky'))).toThrow('the new name has an empty volume');
+    });
+  });
+
   it('applies a Helm upgrade', async () => {
     const upgrade = readCommands('On Kubernetes').trim().split('\n').at(-1)?.replace('helm install', 'helm upgrade');
     kubernetes.sh(`${upgrade} --set coordinator.replicas=3 --set image.tag=0.2.0`);
