@@ -8,7 +8,8 @@ import { runOnShippedLock } from './shipped-lock.mjs';
 const EXCEPTIONS = '.github/audit-exceptions.json';
 
 const exceptions = new Map(Object.entries(JSON.parse(readFileSync(EXCEPTIONS, 'utf8'))));
-const { stdout } = runOnShippedLock(['audit', '--json', '--include=optional']);
+// If npm is configured to be offline, it prints an empty report without a request.
+const { stdout } = runOnShippedLock(['audit', '--json', '--offline=false']);
 const { vulnerabilities } = JSON.parse(stdout);
 if (!vulnerabilities) {
   console.error(`the registry returned no audit report, so nothing was checked: ${stdout}`);

@@ -28,7 +28,8 @@ export function runOnShippedLock(args) {
     copyFileSync('package-lock.json', join(cwd, 'package-lock.json'));
     // This removes the other packages from the copy of the lock file.
     execFileSync(...getNpmCommand(['install', '--no-audit', '--no-fund', '--package-lock-only', '--offline']), { cwd });
-    return spawnSync(...getNpmCommand([...args, '--package-lock-only']), {
+    // These options override `omit` in the user's configuration.
+    return spawnSync(...getNpmCommand([...args, '--package-lock-only', '--include=optional', '--include=peer']), {
       cwd,
       encoding: 'utf8',
       maxBuffer: 1e8,

@@ -14,8 +14,11 @@ jest.setTimeout(300_000);
 const directory = mkdtempSync(join(tmpdir(), 'secagg-audit-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-/** @param affected maps a package's name to its advisory's id. Without it, the service fails. */
-async function audit(affected: Record<string, string> | undefined, exceptions: object = {}) {
+/**
+ * @param affected maps a package's name to its advisory's id. Without it, the service fails.
+ * @param npmrc the user's configuration of npm
+ */
+async function audit(affected: Record<string, string> | undefined, exceptions: object = {}, npmrc = '') {
   let submitted: Record<string, string[]> = {};
   const server = createServer((request, response) => {
     void buffer(request).then((body) => {
@@ -42,6 +45,7 @@ async function audit(affected: Record<string, string> | undefined, exceptions: o
   const cwd = mkdtempSync(join(directory, 'checkout-'));
   mkdirSync(join(cwd, '.github'));
   writeFileSync(join(cwd, '.github/audit-exceptions.json'), JSON.stringify(exceptions));
+  writeFileSync(join(cwd, '.npmrc'), npmrc);
   for (const name of ['package.json', 'package-lock.json']) cpSync(join(root, name), join(cwd, name));
   const env = {
     PATH: process.env.PATH,
@@ -72,6 +76,13 @@ it('fails for each advisory that has no exception', async () => {
     'GHSA-a (low) affects libsodium',
     'GHSA-b (low) affects kysely',
   ]);
+});
+
+it("asks the registry about every package, whatever npm's configuration", async () => {
+  const npmrc = 'offline=true\naudit=false\nomit[]=optional\nomit[]=peer\n';
+  const { hasFailed, output } = await audit({ 'sodium-native': 'GHSA-a' }, {}, npmrc);
+  expect(output).toContain('GHSA-a (low) affects sodium-native');
+  expect(hasFailed).toBe(true);
 });
 
 it('accepts an advisory with a reason, and prints that reason', async () => {
