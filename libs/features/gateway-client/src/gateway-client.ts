@@ -9,11 +9,13 @@ import {
   hasCallerLimit,
   limitOutput,
   type Prices,
+  readAnswer,
   toBody,
   toFields,
 } from '@secagg/comparison';
 import { ConnectionPool, parseServiceUrl, readBody, serviceUrl } from '@secagg/coordinator-api';
 import { exitCodes, HostFault } from '@secagg/host';
+import { mayBeUnknownPath, splitGatewayUrl } from './api-paths';
 import { lacksCachePrices, readModelGroups } from './price-list';
 import { type GatewayResponse, getErrorText, readResponse } from './read-response';
 
@@ -53,7 +55,7 @@ export function parseGatewayKey(text: string | undefined, source: string): strin
 }
 
 export interface GatewayOptions {
-  /** The gateway's URL, with or without `/v1`. */
+  /** The gateway's root, or the base URL of its API. */
   readonly url: string;
   readonly key: string;
   /** These prices take precedence over the gateway's. */
@@ -71,15 +73,14 @@ export class GatewayClient {
   /** The URL without `/v1`. */
   readonly baseUrl: string;
   private readonly pool: ConnectionPool;
-  private readonly apiPath: string;
+  /** The paths at which the API may be. Only one remains after the first answer. */
+  private apiPaths: readonly string[];
   /** For each model, the factor by which its bills have exceeded the highest cost at its list price. */
   private readonly surcharges = new Map<string, number>();
   private sendsLitellmFields = true;
 
   constructor(private readonly options: GatewayOptions) {
-    const [suffix] = /(\/v1)?(\/chat\/completions)?\/*$/.exec(options.url)!;
-    this.baseUrl = options.url.slice(0, options.url.length - suffix.length);
-    this.apiPath = suffix.startsWith('/chat') ? '' : '/v1';
+    ({ baseUrl: this.baseUrl, apiPaths: this.apiPaths } = splitGatewayUrl(options.url));
     this.pool = new ConnectionPool(parseServiceUrl(this.baseUrl), { connections: options.isolatesCalls ? 1024 : 8 });
     this.prices = options.prices ?? new Map();
   }
@@ -130,8 +131,24 @@ export class GatewayClient {
     return limit === undefined || hasCallerLimit(request) ? request : limitOutput(request, limit);
   }
 
+  /** Returns the response from the first path that exists, or else from the first path. */
   private async post(model: string, request: ChatRequest): Promise<GatewayResponse | string> {
-    const path = `${this.apiPath}/${request.native?.endpoint ?? 'chat/completions'}`;
+    const misses: GatewayResponse[] = [];
+    for (const apiPath of this.apiPaths) {
+      const path = `${apiPath}/${request.native?.endpoint ?? 'chat/completions'}`;
+      const response = await this.postTo(path, model, request);
+      if (typeof response === 'string') return response;
+      if (!mayBeUnknownPath(response, path)) {
+        if (!this.options.isolatesCalls && response.status === 200 && readAnswer(request, response.body))
+          this.apiPaths = [apiPath];
+        return response;
+      }
+      misses.push(response);
+    }
+    return misses[0];
+  }
+
+  private async postTo(path: string, model: string, request: ChatRequest): Promise<GatewayResponse | string> {
     const body = { model, ...toBody(request) };
     const callTag = this.options.createCallTag?.() ?? createUnsignedTag();
     if (this.sendsLitellmFields) {

@@ -14,6 +14,7 @@ import {
 } from '@secagg/comparison';
 import { parseRetryAfter } from '@secagg/coordinator-api';
 import { readBilledCost, readResponseUsage } from '@secagg/gateway-formats/token-usage';
+import { findError, unwrapList } from './error-body';
 
 export interface GatewayResponse {
   readonly status: number;
@@ -47,15 +48,14 @@ function classifyError(response: GatewayResponse): CallFailure['problem'] {
   if ((status >= 401 && status <= 404) || ACCOUNT_ERROR.test(text)) return 'denied';
   if (status === 429 || COOLDOWN_ERROR.test(text)) return 'rate_limit';
   // A redirect, or the error page of a proxy, reveals nothing about the model.
-  const { error, object } = toFields(body);
-  return status < 400 || (error === undefined && object !== 'error') ? 'unreachable' : 'model_error';
+  return status < 400 || findError(status, body) === undefined ? 'unreachable' : 'model_error';
 }
 
 /** Only the names of known fields are copied from the error, because its text can quote the prompt. */
 function readRejection(response: GatewayResponse, request: ChatRequest): { rejection: Rejection; cause?: string } {
   const text = getErrorText(response);
   const words = new Set(text.split(/\\n|\W+/));
-  const { param } = toFields(toFields(response.body).error);
+  const { param } = toFields(findError(response.status, response.body));
   const sent = listParameters(request);
   const exact = sent.filter((name) => name === param);
   const isNamed = (name: string) => (LIMIT_FIELDS.includes(name) ? LIMIT_NAME.test(text) : words.has(name));
@@ -68,9 +68,9 @@ function readRejection(response: GatewayResponse, request: ChatRequest): { rejec
 
 /** OpenRouter has already sent status 200 when an error occurs during generation. */
 function unwrapError(response: GatewayResponse): GatewayResponse {
-  const body = toFields(response.body);
+  const body = toFields(unwrapList(response.body));
   const choice = toFields(toFields(body.choices)[0]);
-  const error = body.error || choice.error || (choice.finish_reason === 'error' && {});
+  const error = unwrapList(body.error) || unwrapList(choice.error) || (choice.finish_reason === 'error' && {});
   if (response.status !== 200 || !error) return response;
   const { code } = toFields(error);
   const isStatus = (typeof code === 'number' || typeof code === 'string') && /^[45]\d\d$/.test(String(code));

@@ -6,6 +6,7 @@
  */
 import { EventEmitter } from 'node:events';
 import { Client, type Dispatcher, Pool } from 'undici';
+import { version } from '../../package.json';
 import { type ServiceUrl } from '../http/service-url';
 import { Connector, type Demand, isForwarded, type Route } from './connector';
 import { HostLookup } from './host-lookup';
@@ -61,7 +62,9 @@ export class ConnectionPool {
     ...rest
   }: PoolRequest): Promise<Dispatcher.ResponseData<unknown>> {
     const demand: Demand = { signal, connectTimeoutMs, onStage };
-    const options = { path: this.pathPrefix + path, headers: { ...headers, ...this.proxyHeaders }, signal };
+    // Common firewalls reject a request without a User-Agent header, and undici adds none.
+    const sent = { 'user-agent': `secagg/${version}`, ...headers, ...this.proxyHeaders };
+    const options = { path: this.pathPrefix + path, headers: sent, signal };
     const response = this.pool.request<unknown>({ ...rest, ...options, opaque: demand }).catch((error: unknown) => {
       throw error instanceof ConnectFailure ? error.cause : error;
     });
