@@ -46,6 +46,44 @@ describe('duplicate keys', () => {
   });
 });
 
+describe('syntax errors', () => {
+  it.each([
+    ['// "secret\n{}', 'line 1, column 1'],
+    ['{\n  "é": 1, // secret\n  "b": 2\n}', 'line 2, column 11'],
+    ['{"a": 1/* secret */}', 'line 1, column 8'],
+    ['{"a": "http://b" # secret\n}', 'line 1, column 18'],
+    ['{"a": true}\r\n// secret', 'line 2, column 1'],
+  ])('names the comment in %j', (text, position) => {
+    expect(() => parse(text)).toThrow(
+      new InvalidValueError(`cannot be read as JSON, ${position}: JSON does not allow comments; remove the comment`),
+    );
+  });
+
+  it.each([
+    ['{\r\n  "é": 1,\r\n}', 'line 2, column 9'],
+    ['{"a": [1, 2, ]}', 'line 1, column 12'],
+    ['[{"a": {},}]', 'line 1, column 10'],
+    ['{"a": 1},\n', 'line 1, column 9'],
+  ])('names the trailing comma in %j', (text, position) => {
+    expect(() => parse(text)).toThrow(
+      new InvalidValueError(
+        `cannot be read as JSON, ${position}: JSON does not allow a trailing comma; remove the comma`,
+      ),
+    );
+  });
+
+  it.each([
+    '{"a": "// b, ]" "c": 1}',
+    '{"a": /etc/b}',
+    '{"a": 1,',
+    '{"a": 1,, "b": 2}',
+    '{"a": "b\\//"x}',
+    '{"a": "b\\#"}',
+  ])('names neither cause for %j', (text) =>
+    expect(() => parse(text)).toThrow(/^cannot be read as JSON, line 1, column \d+$/),
+  );
+});
+
 describe('nesting', () => {
   it('accepts 64 levels', () => {
     expect(parse('['.repeat(64) + ']'.repeat(64))).toHaveLength(1);

@@ -55,7 +55,11 @@ export function parseStrictJson(text: string, firstLine = 1, firstColumn = 1): u
   } catch {
     // Discard the message of JSON.parse, because it quotes the text around the error.
     const index = findSyntaxError(text);
-    throw new InvalidValueError(`cannot be read as JSON${index === undefined ? '' : `, ${position(index)}`}`);
+    if (index === undefined) throw new InvalidValueError('cannot be read as JSON');
+    const cause = explainSyntaxError(text, index);
+    throw new InvalidValueError(
+      `cannot be read as JSON, ${position(cause?.index ?? index)}${cause ? `: ${cause.advice}` : ''}`,
+    );
   }
   if (duplicate) {
     const key = JSON.stringify(duplicate.key.slice(0, MAX_SHOWN_KEY_LENGTH));
@@ -125,6 +129,19 @@ export function findSyntaxError(text: string): number | undefined {
     const position = /absolute position "(\d+)"/.exec(error instanceof Error ? error.message : '')?.[1];
     return bytes.subarray(0, Number(position ?? offset)).toString().length;
   }
+}
+
+/** Recognises what other configuration formats allow, if the error at `index` is outside a string. */
+function explainSyntaxError(text: string, index: number): { index: number; advice: string } | undefined {
+  let isInString = false;
+  for (let i = 0; i < index; i += text[i] === '\\' ? 2 : 1) if (text[i] === '"') isInString = !isInString;
+  if (isInString) return undefined;
+  const rest = text.slice(index);
+  if (/^(\/[/*]|#)/.test(rest)) return { index, advice: 'JSON does not allow comments; remove the comment' };
+  const advice = 'JSON does not allow a trailing comma; remove the comma';
+  if (/^,\s*$/.test(rest)) return { index, advice };
+  const before = text.slice(0, index).trimEnd();
+  return before.endsWith(',') && /^[\]}]/.test(rest) ? { index: before.length - 1, advice } : undefined;
 }
 
 function formatPosition(text: string, index: number, firstLine: number, firstColumn = 1): string {
