@@ -6,6 +6,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
+import { isatty } from 'node:tty';
 import {
   BACK_UP_DAILY,
   BACK_UP_FOR_TIMER,
@@ -19,6 +20,7 @@ import {
   SET_UP_FOR_PARENT,
   STOP_MESSAGE,
 } from './base/executables';
+import { detachFromSession } from './base/hangup';
 import {
   adoptSecretVariables,
   hideSecretVariables,
@@ -42,8 +44,11 @@ export async function launch(args: readonly string[]): Promise<void> {
   if (args[0] === RUN_AS_WORKER) {
     const context = await (await import('./change-of-user/worker-process')).becomeWorker(args[1]);
     process.argv.splice(2, 2);
+    // A worker has only pipes, and receives the signals of the process that started it.
+    if (context.columns === undefined) detachFromSession();
     return launchHere(args.slice(2), context);
   }
+  if (!isatty(1) && !isatty(2)) detachFromSession();
   if (!mayConcernInstalledService(args)) return launchHere(args, {});
   const outcome = await (await import('./change-of-user/dispatch')).dispatchFromProcess(args);
   if (typeof outcome === 'number') process.exitCode = outcome;

@@ -1,4 +1,4 @@
-import { ignoreBrokenPipe } from '@secagg/host';
+import { tolerateClosedOutput } from '@secagg/host';
 import { type Output } from './base/output';
 import { runCli } from './program';
 import { type Selection } from './target/selection';
@@ -18,6 +18,6 @@ export const createProcessOutput = ({ columns, flushFiles }: RunContext = {}): O
 
 /** Runs the command line with the streams of this process. */
 export async function run(args: readonly string[], context: RunContext): Promise<void> {
-  ignoreBrokenPipe();
+  tolerateClosedOutput();
   process.exitCode = await runCli(args, createProcessOutput(context), context.selection);
 }

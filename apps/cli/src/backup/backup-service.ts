@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { pause } from '@secagg/client';
 import { listBackups, readServiceState, writeServiceState } from '@secagg/host';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { ignoreHangup } from '../base/hangup';
 import { CommandError } from '../base/output';
 import { backUpDatabase, printFailure } from './daily-backup';
 
@@ -11,6 +12,7 @@ const CHECK_INTERVAL_MS = 60_000;
 
 /** Never returns, unless the backups' directory is unusable at the start. */
 export async function runBackupService(dataDir: string, backupDirectory: string): Promise<void> {
+  ignoreHangup((text) => process.stderr.write(`${text}\n`));
   try {
     const service = new BackupService(resolve(dataDir), resolve(backupDirectory));
     for (;;) await pause(service.runIfDue());

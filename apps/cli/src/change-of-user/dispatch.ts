@@ -1,7 +1,7 @@
 /** Runs a command as the user that the resolver has selected, before the command opens any file. See ADR 272. */
 import { chownSync, lstatSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { ignoreBrokenPipe } from '@secagg/host';
+import { tolerateClosedOutput } from '@secagg/host';
 import { describeFailure } from '../base/failure';
 import { createOwnerError } from '../installer/accounts';
 import { EXECUTABLE } from '../system/layout';
@@ -34,7 +34,7 @@ interface Request extends Inputs {
 type Outcome = number | Selection | undefined;
 
 export function dispatchFromProcess(args: readonly string[]): Promise<Outcome> {
-  ignoreBrokenPipe();
+  tolerateClosedOutput();
   // Hide an invitation from the process list.
   if (args[0] === 'join') process.title = 'secagg join';
   return dispatch(getLocalHost(), process.argv[1], args, createProcessOutput());

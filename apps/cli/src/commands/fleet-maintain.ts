@@ -6,6 +6,7 @@ import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { coordinatorUrl } from '../fleet-directory/fleet-lookup';
 import { runPass } from '../authority/maintainer/pass';
 import { withPresence } from '../authority/maintainer/presence';
+import { ignoreHangup } from '../base/hangup';
 import { CommandResult, ExitWithStatus, type CommandOutput } from '../base/output';
 import { withCoordinator } from '../requests/clients';
 import { EXPIRY_WARNING, createEventOutput, maintainForever } from '../authority/maintainer/loop';
@@ -30,6 +31,7 @@ export const fleetMaintainCommand = () =>
       // The directory is changed synchronously, so a handler never interrupts a change.
       for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => process.exit(0));
       const events = createEventOutput(output, json);
+      ignoreHangup(events.err);
       return withPresence(directory, events, () => maintainForever(directory, coordinator, events));
     });
 

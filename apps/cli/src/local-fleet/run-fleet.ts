@@ -13,6 +13,7 @@ import { makeDirectory, withFileLock } from '../base/files';
 import { readInvitationFile } from '../invitation-format/invitation-file';
 import { joinOnce } from '../joining/join';
 import { getConfigPath, readNodeSettings } from '../node/node-directory';
+import { ignoreHangup, stopsOnHangup } from '../base/hangup';
 import { CommandError, type Output } from '../base/output';
 import { withCoordinator } from '../requests/clients';
 import { chooseMonitor } from './monitor';
@@ -21,7 +22,7 @@ import { describeRunningFleet } from './preflight';
 import { hasDeclarations } from './signal-options';
 import { Supervisor } from './supervisor';
 
-const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** Outlasts another command's preflight check, which briefly acquires the lock. */
 const LOCK_TIMEOUT_MS = 1000;
 
@@ -43,6 +44,8 @@ export async function runLocalFleet(
       await new Promise<void>((resolve, reject) => {
         // The listeners stay, because npx forwards a second copy of Ctrl-C.
         for (const signal of STOP_SIGNALS) process.on(signal, () => resolve());
+        if (stopsOnHangup()) process.on('SIGHUP', () => resolve());
+        else ignoreHangup(output.err);
         supervisor = new Supervisor(directory.at('logs'), (text) => output.err(text), reject);
         startServices(directory, layout, supervisor)
           .then(onStarted)

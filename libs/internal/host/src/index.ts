@@ -1,7 +1,8 @@
 export { collectGarbage, collectRegularly } from './collect-garbage';
 export { closeAll, type Loop, loops, type Part, registration } from './parts';
 export { Polls } from './polls';
-export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';
+export { tolerateClosedOutput } from './closed-output';
+export { type OnSignal, runConfigCheck, runService } from './run-service';
 export type { ServiceHandle, ServiceOptions, Settings } from './service-types';
 export {
   type HostOptions,

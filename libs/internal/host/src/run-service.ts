@@ -6,6 +6,7 @@ import { type DestinationStream, pino } from 'pino';
 import type * as z from 'zod';
 import { Command, CommanderError } from 'commander';
 import { version } from '../package.json';
+import { tolerateClosedOutput } from './closed-output';
 import { enableFailpoints } from './failpoint';
 import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
 import {
@@ -57,7 +58,7 @@ async function start<Config extends { id: string; logLevel: string }>(
   program: Program<Config>,
   onSignal: OnSignal,
 ): Promise<void> {
-  ignoreBrokenPipe();
+  tolerateClosedOutput();
   const action = parseServiceArgs(program, process.argv.slice(2), (text) => process.stdout.write(`${text}\n`));
   if (!action) return;
   await program.prepare?.(process.env, action !== 'check-config');
@@ -173,11 +174,3 @@ export function parseServiceArgs(
 
 const formatSettingHelp = ({ variable, field, default: value, description }: SettingRow): string =>
   `  ${variable || field}${value === '' ? '' : ` (${value === 'required' ? value : `default ${value}`})`}\n      ${description}`;
-
-/** Ignores EPIPE on stdout and stderr, which occurs when output is piped to a command such as `head`. */
-export function ignoreBrokenPipe(): void {
-  for (const stream of [process.stdout, process.stderr])
-    stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EPIPE') throw error;
-    });
-}

@@ -51,6 +51,12 @@ export class Terminal {
     }
   }
 
+  /** Closes the terminal, as the end of a login session does. */
+  async hangUp(): Promise<void> {
+    this.relay.kill();
+    await this.exited;
+  }
+
   /** Presses Ctrl-C, and hangs up if the command is still running after `graceMs`. Services ignore a hang-up. */
   async close(graceMs = 30_000): Promise<void> {
     this.interrupt();

@@ -18,6 +18,7 @@ import { describeColumns, describeIgnoredText } from './prompt-columns';
 import { describeSampling, type PromptFile, readPromptFile } from './prompt-file';
 import { Replay } from './replay';
 import { isStreamPath, makeDirectory, replaceSecret } from '../../base/files';
+import { stopsOnHangup } from '../../base/hangup';
 import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError, pluralise } from '../../base/output';
 
 const PROGRESS_INTERVAL_MS = 3000;
@@ -84,6 +85,8 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
     notify: output.err,
   });
   process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  // A closing terminal can send this signal twice.
+  if (stopsOnHangup()) process.on('SIGHUP', interrupt);
   try {
     const resumed = calls.spentUsd > 0 ? ` Resuming a run that has spent ${formatDollars(calls.spentUsd)}.` : '';
     output.err(`Read ${pluralise(prompts.length, 'prompt')}.${resumed}`);
@@ -104,7 +107,7 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
     }
     return publish(job, replay, calls);
   } finally {
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt).off('SIGHUP', interrupt);
     calls.close();
   }
 }
