@@ -128,7 +128,7 @@ it.each(['save', 'openRound'])('leaves no unhandled rejection if an asynchronous
   const { router, coordinator } = start();
   const source = { ...withSave(coordinator), [name]: () => Promise.reject(new Error('unavailable')) };
   expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow();
-  // Jest fails the running test if Node.js reports an unhandled rejection.
+  // An unhandled rejection would end the test process here.
   await setImmediate();
   expect(() => createNode(restore(router), source).encryptRewardSignal(signal)).toThrow(
     `\`${name}\` returned a promise`,
