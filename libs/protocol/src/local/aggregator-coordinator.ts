@@ -113,7 +113,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     // For a string, the `in` operator would throw an error that quotes the secret keys.
     const isObject = typeof keys === 'object' && keys !== null;
     // JSON retains the data of a fleet, but not its methods.
-    if (isObject && 'routers' in keys && typeof (keys as SecureAggregationKeys).fleet?.startEpoch !== 'function')
+    if (isObject && 'routers' in keys && typeof keys.fleet?.startEpoch !== 'function')
       throw new SecaggError('invalid', `the keys of a whole fleet cannot be restored as one object; ${RESTORED_USE}`);
     if (isObject && 'fleet' in keys) {
       this.fleet = keys.fleet;
