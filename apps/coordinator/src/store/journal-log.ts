@@ -95,8 +95,8 @@ export type TaskChange = RawBuilder<unknown>;
 /** If a shared database lacks a commit in the checkpoint, each method throws `RolledBack` and does nothing else. */
 export interface JournalLog {
   /**
-   * Acquires the journal lock, runs `act` and commits. If this throws after `act` was called, the outcome of the commit
-   * is unknown. Throws `unavailable` if acquiring the lock times out.
+   * Acquires the journal lock, runs `act` and commits. It never calls `act` twice. If this throws after `act` was called,
+   * the outcome of the commit is unknown. Throws `unavailable` if acquiring the lock times out.
    */
   runTransaction<T>(
     afterId: number,

@@ -1,7 +1,6 @@
 /** The embedded SQLite database and journal, for a coordinator without replicas. */
 import { Database, whenUnlocked } from '@secagg/journal/sqlite';
 import {
-  CompiledQuery,
   type DatabaseConnection,
   Kysely,
   SqliteAdapter,
@@ -49,15 +48,17 @@ class Driver extends SqliteDriver {
   }
 
   /** Write transactions take the lock immediately, so that they cannot fail to acquire it halfway through. */
-  override async beginTransaction(connection: DatabaseConnection, settings?: TransactionSettings): Promise<void> {
-    await connection.executeQuery(
-      CompiledQuery.raw(settings?.accessMode === 'read only' ? 'begin' : 'begin immediate'),
-    );
+  override async beginTransaction(_: DatabaseConnection, settings?: TransactionSettings): Promise<void> {
+    this.database.control(settings?.accessMode === 'read only' ? 'BEGIN' : 'BEGIN IMMEDIATE');
+  }
+
+  override async commitTransaction(): Promise<void> {
+    this.database.control('COMMIT');
   }
 
   /** SQLite rolls back automatically if the disk is full. A second rollback would fail and hide the original error. */
-  override async rollbackTransaction(connection: DatabaseConnection): Promise<void> {
-    if (this.database.inTransaction) await super.rollbackTransaction(connection);
+  override async rollbackTransaction(): Promise<void> {
+    if (this.database.inTransaction) this.database.control('ROLLBACK');
   }
 }
 

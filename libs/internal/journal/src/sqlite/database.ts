@@ -1,12 +1,13 @@
 /** An embedded SQLite database that belongs to one process. Every commit is on disk when it returns. */
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { basename } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { exitCodes, failpoint, toHostFault, HostFault, ensurePrivateDatabase, syncPath } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import type Libsql from 'libsql';
 import { closeAfterFailure, closeConnection, retryClose } from './close-connection';
 import { openSqlite } from './driver';
+import { isLockConflict, LOCK_TIMEOUT_MS, whenUnlocked } from './locks';
+import { Statements } from './statements';
 
 export type SqlValue = string | number | Uint8Array | null;
 /** A row's values in the order of the selected columns. Byte strings are `Uint8Array`s. */
@@ -25,7 +26,8 @@ export class DatabaseInUse extends HostFault {
 }
 
 export class Database {
-  private readonly statements = new Map<string, Libsql.Statement>();
+  private readonly statements: Statements;
+  private readonly memorySavers: (() => () => void)[] = [];
   private depth = 0;
   private isHalted = false;
   private isClosed = false;
@@ -35,7 +37,9 @@ export class Database {
     private readonly path: string,
     private readonly unlock: () => void,
     private readonly isShared: boolean,
-  ) {}
+  ) {
+    this.statements = new Statements(db);
+  }
 
   /**
    * Opens or creates the file, accessible only to its owner, and applies pending migrations.
@@ -91,12 +95,12 @@ export class Database {
   // Values are passed as one array, because the driver treats a lone object, byte string or null as named parameters.
 
   run(sql: string, ...values: SqlValue[]): number {
-    const statement = unlessLocked(() => this.prepare(sql));
-    // Do not cache the statement if a value is large, because the driver retains a statement's last parameters until
-    // the statement is garbage-collected.
-    if (values.some((value) => value instanceof Uint8Array && value.length > MAX_CACHED_BYTES))
-      this.statements.delete(sql);
-    return unlessLocked(() => statement.run(values).changes);
+    try {
+      return this.use(sql, (statement) => statement.run(values).changes);
+    } finally {
+      if (values.some((value) => value instanceof Uint8Array && value.length > MAX_CACHED_BYTES))
+        this.statements.forget(sql);
+    }
   }
 
   get(sql: string, ...values: SqlValue[]): Row | undefined {
@@ -105,12 +109,12 @@ export class Database {
   }
 
   all(sql: string, ...values: SqlValue[]): Row[] {
-    return unlessLocked(() => this.prepare(sql).raw().all(values) as unknown[][]).map((row) => row.map(fromDriver));
+    return this.use(sql, (statement) => statement.raw().all(values) as unknown[][]).map((row) => row.map(fromDriver));
   }
 
   /** Like {@link all}, but returns each row as an object keyed by column name. */
   rows<T>(sql: string, ...values: SqlValue[]): T[] {
-    const found = unlessLocked(() => this.prepare(sql).raw(false).all(values) as Record<string, unknown>[]);
+    const found = this.use(sql, (statement) => statement.raw(false).all(values) as Record<string, unknown>[]);
     return found.map((row) => {
       for (const name of Object.keys(row)) row[name] = fromDriver(row[name]);
       return row as T;
@@ -120,11 +124,17 @@ export class Database {
   /** Returns a statement with the better-sqlite3 interface, for use by a query builder. */
   statement(sql: string) {
     return {
-      reader: unlessLocked(() => this.prepare(sql)).reader,
+      reader: this.use(sql, (statement) => statement.reader),
       all: (values: readonly unknown[]) => this.rows(sql, ...(values as SqlValue[])),
       run: (values: readonly unknown[]) => ({ changes: this.run(sql, ...(values as SqlValue[])), lastInsertRowid: 0 }),
       iterate: (values: readonly unknown[]) => this.rows(sql, ...(values as SqlValue[])).values(),
     };
+  }
+
+  /** Begins or ends a transaction that spans asynchronous calls, for use by a query builder. */
+  control(sql: 'BEGIN' | 'BEGIN IMMEDIATE' | 'COMMIT' | 'ROLLBACK'): void {
+    this.assertRunning();
+    this.statements.exec(sql);
   }
 
   /** Whether a transaction is open. Checks `open` first, because the driver crashes if the database is closed. */
@@ -175,25 +185,37 @@ export class Database {
   }
 
   /**
-   * Runs `work` atomically; its writes are durable on return. A nested call joins the outer transaction.
+   * Runs `work` atomically; its writes are durable on return. A nested call joins the outer transaction. If the
+   * transaction fails, the state that {@link trackMemory} has registered is restored before the error propagates.
    * @throws `unavailable` if another process has locked the database, as all query methods do. See {@link unlocked}.
    */
   transaction<T>(work: () => T): T {
     this.assertRunning();
     if (this.depth > 0) return work();
+    const restorers = this.memorySavers.map((save) => save());
     this.depth += 1;
     try {
-      unlessLocked(() => this.db.exec('BEGIN IMMEDIATE'));
+      this.statements.exec('BEGIN IMMEDIATE');
       const result = work();
-      this.db.exec('COMMIT');
+      this.statements.exec('COMMIT');
       return result;
     } catch (error) {
+      for (const restore of restorers) restore();
       // SQLite rolls back automatically if the disk is full. A second rollback would fail and hide the original error.
       if (this.inTransaction) this.db.exec('ROLLBACK');
       throw error;
     } finally {
       this.depth -= 1;
     }
+  }
+
+  /**
+   * Registers state in memory that a {@link transaction} can change, because a rollback restores only the database.
+   * @param save Runs before every transaction, so it must be fast. It returns the function that restores the state, or
+   * discards a cache, if that transaction fails. Neither function may use the database.
+   */
+  trackMemory(save: () => () => void): void {
+    this.memorySavers.push(save);
   }
 
   /**
@@ -243,13 +265,9 @@ export class Database {
     }
   }
 
-  private prepare(sql: string): Libsql.Statement {
+  private use<T>(sql: string, run: (statement: Libsql.Statement) => T): T {
     this.assertRunning();
-    const known = this.statements.get(sql);
-    if (known) return known;
-    const statement = this.db.prepare(sql) as Libsql.Statement;
-    this.statements.set(sql, statement);
-    return statement;
+    return this.statements.use(sql, run);
   }
 
   /** Checks for corruption before any write can make it worse. */
@@ -290,8 +308,7 @@ function lock(path: string): () => void {
     guard.exec('BEGIN EXCLUSIVE');
   } catch (error) {
     guard.close();
-    if (toHostFault(error).exitCode === exitCodes.inUse)
-      throw new DatabaseInUse(`${path} is in use by another process`);
+    if (isLockConflict(error)) throw new DatabaseInUse(`${path} is in use by another process`);
     throw error;
   }
   return () => {
@@ -304,38 +321,8 @@ function lock(path: string): () => void {
 const IN_MEMORY = ':memory:';
 /** How long opening waits for another process, in milliseconds. */
 const OPEN_TIMEOUT_MS = 2000;
-/** The polling interval and the timeout for a locked database. */
-const POLL_MS = 25;
-const LOCK_TIMEOUT_MS = 5000;
 /** Statements with larger parameters are not cached. */
 const MAX_CACHED_BYTES = 1024 * 1024;
-
-/**
- * Retries `act` while another process has the database locked, without blocking the event loop.
- * @throws `unavailable` if the lock is held for longer than `patienceMs`.
- */
-export async function whenUnlocked<T>(act: () => T | Promise<T>, patienceMs = LOCK_TIMEOUT_MS): Promise<T> {
-  for (const sinceMs = performance.now(); ; await pause(POLL_MS)) {
-    try {
-      return await act();
-    } catch (error) {
-      if (toHostFault(error).exitCode !== exitCodes.inUse) throw error;
-      if (performance.now() - sinceMs > patienceMs) throw lockedFault(error);
-    }
-  }
-}
-
-/** Runs `act` and converts a lock conflict into a retryable `unavailable` error. */
-function unlessLocked<T>(act: () => T): T {
-  try {
-    return act();
-  } catch (error) {
-    throw toHostFault(error).exitCode === exitCodes.inUse ? lockedFault(error) : error;
-  }
-}
-
-const lockedFault = (cause: unknown): SecaggError =>
-  Object.assign(new SecaggError('unavailable', 'another process has locked the database'), { cause });
 
 /** Converts blobs, which the driver returns as Buffer or ArrayBuffer, to Uint8Array. */
 function fromDriver(value: unknown): SqlValue {

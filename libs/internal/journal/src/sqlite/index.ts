@@ -1,3 +1,4 @@
-export { Database, DatabaseInUse, type Migration, type SqlValue, whenUnlocked } from './database';
+export { Database, DatabaseInUse, type Migration, type SqlValue } from './database';
 export { loadSqlite, openSqlite } from './driver';
+export { whenUnlocked } from './locks';
 export { StoredJournal } from './stored-journal';
