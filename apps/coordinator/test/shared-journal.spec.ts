@@ -194,6 +194,8 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
 
   it('applies a step once if its commit acknowledgement was lost', async () => {
     const replica = await open();
+    const delivered: [type: string, elsewhere: boolean][] = [];
+    replica.journal.onEvent(({ type }, elsewhere) => delivered.push([type, elsewhere]));
     const carryOut = PostgresLog.prototype.runTransaction;
     const spy = jest.spyOn(PostgresLog.prototype, 'runTransaction').mockImplementationOnce(async function lost(
       this: PostgresLog,
@@ -205,7 +207,21 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
     expect(await getErrorCode(replica.journal.commit((state) => startEpoch(state, 1000, now)))).toBe('unavailable');
     spy.mockRestore();
     expect(await epochs(replica)).toEqual([1]);
+    expect(delivered).toEqual([['epoch-started', false]]);
     expect((await replica.journal.commit((state) => startEpoch(state, 1000, now))).epoch).toBe(2);
+  });
+
+  it('delivers no event of a transaction that COMMIT rejects', async () => {
+    const replica = await open();
+    const onEvent = jest.fn();
+    replica.journal.onEvent(onEvent);
+    await query(`CREATE FUNCTION reject() RETURNS trigger AS $$ BEGIN RAISE 'rejected'; END $$ LANGUAGE plpgsql;
+      CREATE CONSTRAINT TRIGGER reject AFTER INSERT ON journal INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION reject()`);
+    expect(await getErrorCode(replica.journal.commit((state) => startEpoch(state, 1000, now)))).toBe('unavailable');
+    await query('DROP TRIGGER reject ON journal');
+    expect(await epochs(replica)).toEqual([]);
+    expect(onEvent).not.toHaveBeenCalled();
+    expect((await replica.journal.commit((state) => startEpoch(state, 1000, now))).epoch).toBe(1);
   });
 
   it('fences off a replica that stalls while holding the lock', async () => {

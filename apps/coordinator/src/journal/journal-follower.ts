@@ -13,7 +13,7 @@ import {
   type JournalPosition,
   RolledBack,
 } from '../store/checkpoint';
-import { type JournalLog, type JournalTransaction, type Newer } from '../store/journal-log';
+import { type JournalEntry, type JournalLog, type JournalTransaction, type Newer } from '../store/journal-log';
 import { type CoordinatorRole, JournalBatch, type Memory } from './journal-batch';
 import { decodeEntry } from '../store/journal-entries';
 import { recoverFromRollback, replayUnderLock } from './journal-recovery';
@@ -47,13 +47,13 @@ export class JournalFollower {
   /** When this process last had every entry, on the monotonic clock. */
   private followedAtMs = performance.now();
   private stale = false;
-  private invalidations = 0;
+  private generations = 0;
 
   constructor(
     private readonly options: JournalOptions,
     { memory, position }: ReplayedJournal,
-    /** Called after another replica's event has been applied. */
-    private readonly onApplied: (event: CoordinatorEvent) => void,
+    /** Called for another replica's events, and for those of this process whose commit only a rebuild has confirmed. */
+    private readonly onApplied: (event: CoordinatorEvent, elsewhere: boolean) => void,
   ) {
     this.memory = memory;
     this.latest = position;
@@ -76,9 +76,9 @@ export class JournalFollower {
     return this.stale;
   }
 
-  /** Increases each time the state is discarded. */
+  /** Increases when the state is discarded and when it is replaced, so that a read of stale state never looks valid. */
   get generation(): number {
-    return this.invalidations;
+    return this.generations;
   }
 
   /** The commits that the next query must verify. */
@@ -128,14 +128,16 @@ export class JournalFollower {
   /** Flags the state as stale and invalidates any reads in progress. */
   invalidate(): void {
     this.stale = true;
-    this.invalidations += 1;
+    this.generations += 1;
   }
 
   /** Replaces the state by replaying the journal. Recovers the journal if it has lost commits. */
   async rebuild(): Promise<void> {
     const { log, role, onRestored } = this.options;
+    const batch = this.uncommitted;
+    const unseen = new Map(batch?.entries.map((entry) => [entry.id, entry]));
     const { memory, position } = await log
-      .everything((entries, snapshot) => replayJournal(role, entries, snapshot), this.checkpoint)
+      .everything((entries, snapshot) => replayJournal(role, markSeen(entries, unseen), snapshot), this.checkpoint)
       .catch((error: unknown) => {
         if (error instanceof RolledBack) return replayUnderLock(log, role, this.checkpoint);
         throw error;
@@ -148,7 +150,10 @@ export class JournalFollower {
     this.latest = position;
     this.uncommitted = undefined;
     this.stale = false;
+    this.generations += 1;
     onRestored?.();
+    // A commit can succeed although its confirmation is lost. The listeners must then still act on its events.
+    if (batch && unseen.size === 0) for (const event of batch.events) this.onApplied(event, false);
   }
 
   /** Applies a page of other replicas' entries. Returns false if the page is empty. */
@@ -161,6 +166,8 @@ export class JournalFollower {
       const event = decodeEntry(entry);
       if (event) this.applyOther(event);
       this.latest = advancePosition(this.latest, entry);
+      // If a listener throws, the position must already include the entry, or the next poll would apply it again.
+      if (event) this.onApplied(event, true);
     }
     if (entries.length === 0) this.followedAtMs = performance.now();
     return entries.length > 0;
@@ -185,7 +192,6 @@ export class JournalFollower {
       this.invalidate();
       throw error;
     }
-    this.onApplied(event);
   }
 
   /** If this fails, the checkpoint and the old state remain, so the next rebuild detects the rollback again. */
@@ -195,5 +201,17 @@ export class JournalFollower {
     this.contributions = [];
     onRolledBack?.(recovery.events);
     return recovery;
+  }
+}
+
+/** Yields the stored entries, and removes each from `unseen` if it is identical to the one with its id there. */
+async function* markSeen(
+  entries: AsyncIterable<JournalEntry>,
+  unseen: Map<number, JournalEntry>,
+): AsyncIterable<JournalEntry> {
+  for await (const entry of entries) {
+    const own = unseen.get(entry.id);
+    if (own?.type === entry.type && Buffer.compare(own.body, entry.body) === 0) unseen.delete(entry.id);
+    yield entry;
   }
 }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { emptyCoordinator, LocalFleet, startEpoch } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
+import { until } from '@secagg/test-support/wait';
 import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { type CoordinatorJournal } from './journal';
 import { type JournalEntry, type JournalLog } from '../store/journal-log';
@@ -67,8 +68,9 @@ describe('CoordinatorJournal', () => {
     await soon();
     transactions[0].fail(new Error('disk full'));
     await expect(reply).rejects.toMatchObject({ code: 'unavailable' });
-    expect(failures).toEqual([new Error('disk full')]);
     await expect(settled()).rejects.toMatchObject({ code: 'unavailable' });
+    await until(() => failures.length > 1);
+    expect(failures).toEqual([new Error('disk full'), new Error('nothing to restore')]);
     await expect(journal.reading()()).rejects.toMatchObject({ code: 'unavailable' });
   });
 

@@ -61,7 +61,7 @@ export class CoordinatorJournal {
     readonly options: JournalOptions,
     replayed: ReplayedJournal,
   ) {
-    this.follower = new JournalFollower(options, replayed, (event) => this.emit(event, true));
+    this.follower = new JournalFollower(options, replayed, (event, elsewhere) => this.emit(event, elsewhere));
   }
 
   /** The state as this process knows it. Do not cache the result, because a rebuild replaces the object. */
@@ -140,7 +140,10 @@ export class CoordinatorJournal {
     };
   }
 
-  /** Registers a listener for all events, in order. This process's own events are delivered once they are durable. */
+  /**
+   * Registers a listener for all events, in order. This process's own events are delivered once they are known to be
+   * durable, which is after the rebuild if the database did not confirm their commit.
+   */
   onEvent(listener: EventListener): void {
     this.listeners.push(listener);
   }
@@ -225,7 +228,7 @@ export class CoordinatorJournal {
       this.follower.confirmBatch(written);
     } catch (error) {
       // Memory may contain uncommitted events.
-      if (this.pendingCommit) this.follower.invalidate();
+      if (this.pendingCommit) this.discardState();
       throw error;
     } finally {
       this.pendingCommit = undefined;
@@ -235,6 +238,13 @@ export class CoordinatorJournal {
     for (const event of written.events) this.emit(event, false);
     for (const sendReply of settle) sendReply();
     for (const reader of readers) reader.resolve();
+  }
+
+  /** Queues the rebuild immediately, because timers read the state without requesting one. */
+  private discardState(): void {
+    this.follower.invalidate();
+    // The queue reports a failure, and the next step or request tries again.
+    this.fresh().catch(() => undefined);
   }
 
   /** Runs the steps in order, each on the state left by the previous one, and defers their replies until the commit. */

@@ -5,10 +5,11 @@ import { Changes } from '@secagg/http';
 import { LocalFleet } from '@secagg/protocol';
 import { type Bytes, defaultFields, type PartyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
-import { memoryJournal } from '../../test/support/memory-journal';
+import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { RouterActivity } from '../fleet/router-activity';
 import { type RuntimeState } from '../state/runtime-state';
-import { type StoredContribution } from '../store/journal-log';
+import { encodeEntry } from '../store/journal-entries';
+import { type JournalEntry, type JournalLog, readPages, type StoredContribution } from '../store/journal-log';
 import { type FinishedRound } from '../store/round-store';
 import { JournalContributionStore } from '../state/contributions';
 import { RoundDriver } from './round-driver';
@@ -17,7 +18,7 @@ import { RoundFinisher } from './round-finisher';
 const start = Date.UTC(2026, 0, 1);
 
 /** Sets up a fully answered round, on a store that fails a configurable number of reads and writes. */
-function answeredRound() {
+function answeredRound(createLog?: (history: JournalEntry[]) => JournalLog) {
   const fleet = new LocalFleet({
     routers: 3,
     committee: { size: 1, threshold: 1 },
@@ -26,8 +27,9 @@ function answeredRound() {
     cluster: { unsafe_no_noise: true },
     limits: { unsafeNoNoise: true },
   });
-  fleet.startEpoch(start);
   const { coordinator } = fleet;
+  const history = [encodeEntry({ type: 'fleet-updated', documents: coordinator.state.view.documents }, 1)];
+  fleet.startEpoch(start);
   const stored: (StoredContribution & { key: string })[] = [];
   coordinator.onEvent = (event) => {
     if (event.type === 'contribution-accepted') stored.push(event);
@@ -72,7 +74,7 @@ function answeredRound() {
     },
     finishedRound: async (roundKey: string) => records.get(roundKey),
   };
-  const journal = memoryJournal(coordinator.state);
+  const journal = memoryJournal(coordinator.state, createLog?.(history), () => undefined);
   const errors: Error[] = [];
   const runtime = {
     tasks: createTasks(errors),
@@ -87,7 +89,7 @@ function answeredRound() {
   const polls = { contacts: { get: () => ({ lastMs: 0, isConnected: true }) }, routerActivity: new RouterActivity() };
   const finisher = new RoundFinisher(runtime, polls, async () => undefined);
   const phase = () => coordinator.state.rounds.get(key)?.phase;
-  return { key, left, driver, finisher, errors, records, phase };
+  return { key, left, journal, store, driver, finisher, errors, records, phase };
 }
 
 it('publishes a round after a failed read of its contributions', async () => {
@@ -110,4 +112,28 @@ it("writes a round's record after failed writes", async () => {
   await finisher.stop();
   expect(records.get(key)).toMatchObject({ phase: 'published', contributions: 3 });
   expect(errors.length).toBeGreaterThanOrEqual(2);
+});
+
+it('writes no record for an outcome that is rolled back', async () => {
+  let failCommit: ((error: Error) => void) | undefined;
+  const { key, journal, store, driver, finisher, records } = answeredRound((history) => ({
+    ...memoryLog(() => new Promise((_, reject) => (failCommit = reject))),
+    everything: (use) =>
+      use(
+        readPages(async (after) => ({ entries: history.slice(after), nowMs: 0 })),
+        undefined,
+      ),
+  }));
+  driver.start();
+  await until(() => failCommit !== undefined);
+  driver.stop();
+  expect(journal.state.rounds.get(key)?.phase).toBe('published');
+  // The commit fails, and the state is rebuilt, while the finisher queries the store.
+  jest.spyOn(store, 'finishedRound').mockImplementationOnce(async () => {
+    failCommit?.(new Error('connection lost'));
+    await journal.committed();
+    return undefined;
+  });
+  await expect(finisher.finishRound(key)).rejects.toMatchObject({ code: 'unavailable' });
+  expect(records.size).toBe(0);
 });

@@ -98,8 +98,12 @@ export class RoundFinisher {
 
   /** Writes a round's record and output, if the round has finished and they have not been written yet. */
   async finishRound(key: string): Promise<void> {
+    // The final phase may be in memory before it is committed, and a record must never outlive a rollback.
+    const waitUntilDurable = this.runtime.journal.reading();
     const round = await this.findUnwrittenRound(key);
-    if (round) await this.write(key, round);
+    if (!round) return;
+    await waitUntilDurable();
+    await this.write(key, round);
   }
 
   /** Returns the round if it has finished but its stored record is missing or out of date. */
@@ -128,10 +132,6 @@ export class RoundFinisher {
 
   private async write(key: string, round: RoundState): Promise<void> {
     const { journal, store, now } = this.runtime;
-    // The final phase may be in memory before it is committed, and a record must never outlive a rollback.
-    const waitUntilDurable = journal.reading();
-    await waitUntilDurable();
-
     const record = createRecord(key, round, now());
     const { output, suspicion, result } = deriveOutcome(journal.state, key, round);
     const updateScores = suspicion && countRound(journal.state.view, record.cluster, suspicion);
