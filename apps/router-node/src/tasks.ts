@@ -18,6 +18,7 @@ export const TASKS = {
   claims: { name: 'claim_settlement', impact: "a finished round's observations are neither deleted nor used again" },
   trialPriors: { name: 'trial_priors', impact: 'the trial relies on earlier rounds' },
   evidence: { name: 'evidence', impact: 'evidence of misbehaviour is not stored' },
+  tokens: { name: 'token_record', impact: 'the status may not recognise a gateway that still uses a former token' },
   plannedPairs: { name: 'planned_pairs', impact: "the status does not compare the gateway's names with the plan" },
 
   // The remaining tasks contact the coordinator.

@@ -1,17 +1,20 @@
 /** Recognises the tokens that the node accepts or once accepted. A former token grants no access. */
 import { createHmac } from 'node:crypto';
-import { getErrorMessage, hashToken, type LoginEntry } from '@secagg/host';
+import { hashToken, type LoginEntry } from '@secagg/host';
 import { type Node } from '../node';
 import { type AcceptedTokenTable } from '../store/router/accepted-tokens';
+import { TASKS } from '../tasks';
 
 export class KnownTokens {
   /** The digests are keyed, so that a backup does not let an attacker test guesses of a weak token. */
   private readonly key: Buffer;
   private readonly digests: Set<string>;
   private latestHash: Uint8Array | undefined;
+  /** The digests that the table still lacks, oldest first. */
+  private readonly unstored: Uint8Array[] = [];
 
   constructor(
-    private readonly node: Pick<Node, 'context' | 'log'>,
+    private readonly node: Pick<Node, 'context' | 'tasks'>,
     private readonly table: AcceptedTokenTable,
     private readonly readLogins: () => readonly LoginEntry[],
   ) {
@@ -36,12 +39,13 @@ export class KnownTokens {
     this.latestHash = tokenHash;
     const digest = this.computeDigest(tokenHash);
     this.digests.add(digest.toString('hex'));
-    try {
-      this.table.put(new Uint8Array(digest));
-    } catch (error) {
-      // A full disk must not lock out the gateway or the operator.
-      this.node.log.warn({ detail: getErrorMessage(error) }, "failed to store the digest of the node's token");
-    }
+    this.unstored.push(new Uint8Array(digest));
+    // Write in the background, because a lock or a full disk must not lock out the gateway or the operator.
+    void this.node.tasks.runUntilDone(TASKS.tokens, () => this.storeDigests());
+  }
+
+  private storeDigests(): void {
+    for (; this.unstored.length > 0; this.unstored.shift()) this.table.put(this.unstored[0]);
   }
 
   private computeDigest(tokenHash: Uint8Array): Buffer {

@@ -88,6 +88,8 @@ export class ReplayedStore {
     this.spies.push(
       // A restart discards all state in memory, but stays in the replay's transaction.
       jest.spyOn(Database, 'open').mockReturnValue(this.database),
+      // Each replay opens new tables, which the shared database must not retain.
+      jest.spyOn(this.database, 'trackMemory').mockReturnValue(),
       jest.spyOn(RowSum.prototype, 'add').mockImplementation(function (this: RowSum, observations, scores) {
         const rows = [...observations];
         for (const { tokens } of rows) record(tokens);

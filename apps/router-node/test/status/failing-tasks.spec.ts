@@ -12,6 +12,7 @@ import { EpochManager } from '../../src/committee/epochs';
 import { FleetTracker } from '../../src/connection/fleet-tracker';
 import { Enrolment } from '../../src/fleet/enrolment';
 import { RoundFeed } from '../../src/rounds/round-feed';
+import { AcceptedTokenTable } from '../../src/store/router/accepted-tokens';
 import { RoundHistory } from '../../src/store/router/round-history';
 import { TASKS } from '../../src/tasks';
 import { CoordinatorDouble } from '../support/coordinator-double';
@@ -140,6 +141,11 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
     expect((await fetch(`${node.url}/v1/ingest/litellm`, { method: 'POST', headers, body })).ok).toBe(true);
     skip(10_000);
     return node;
+  },
+  token_record() {
+    breakMethod(AcceptedTokenTable.prototype, 'put');
+    writeFileSync(fleet.at('token'), TOKEN, { mode: 0o600 });
+    return startNode('router-0', { SECAGG_TOKEN_FILE: fleet.at('token') });
   },
   planned_pairs() {
     jest.spyOn(CoordinatorClient.prototype, 'catalogue').mockResolvedValue({ keys: ['m1:t1'], vector: {} } as never);

@@ -148,6 +148,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
         new Renaming(database, { observations, requests, places, sample }, renameOthers, rules),
       transaction: <T>(work: () => T): T => database.transaction(work),
       durably: <T>(name: string, work: () => T): T => database.durably(name, work),
+      trackMemory: (save: () => () => void) => database.trackMemory(save),
       checkpoint: () => database.checkpoint(),
       check: () => database.checkWritable(),
       close: () => database.close(),

@@ -17,9 +17,11 @@ export class WaitingSample {
   private cached: WaitingCounts | undefined;
 
   constructor(
-    private readonly tables: Pick<ObservationTables, 'observations' | 'sample' | 'transaction'>,
+    private readonly tables: Pick<ObservationTables, 'observations' | 'sample' | 'trackMemory'>,
     private readonly limits: WaitingLimits,
-  ) {}
+  ) {
+    tables.trackMemory(() => () => this.forgetCounts());
+  }
 
   get isFullOfUnlisted(): boolean {
     return this.count().unlisted >= this.limits.maxUnlistedObservations;
@@ -53,7 +55,7 @@ export class WaitingSample {
    * Discards the state derived from the waiting rows: their counts, the highest draws that a full store admits, and an
    * eviction in progress.
    *
-   * Call this after a rollback, and in every other job step that changes which rows wait or how they are limited: a new
+   * Call this in every job step that changes which rows wait or how they are limited, except for reports: a new
    * policy or catalogue, a claim and its settlement, renaming, expiry and clearing. Do not call it otherwise, because
    * it abandons an eviction that spans several commits.
    */

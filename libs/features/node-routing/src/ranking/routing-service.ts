@@ -49,7 +49,7 @@ export class RoutingService {
   private readonly bills: BillLedger;
   private readonly hashCaller: RoutingHost['hashCaller'];
   private readonly scoreLimit = new ScoreLimitDetector();
-  private pendingRemovals: OutageFailures[] = [];
+  private readonly pendingRemovals: OutageFailures[] = [];
 
   constructor(
     private readonly node: RoutingHost,
@@ -146,20 +146,17 @@ export class RoutingService {
     return callers.selectForRanking(current, this.hashCaller(caller));
   }
 
-  /** Combines the removals that one batch causes into one transaction. */
+  /** Combines the removals that one batch causes into one transaction, and retries it until it commits. */
   private scheduleRemoval(failures: readonly OutageFailures[]): void {
-    if (this.pendingRemovals.length === 0) queueMicrotask(() => void this.removePending());
     this.pendingRemovals.push(...failures);
+    void this.node.tasks.runUntilDone(TASKS.priors, () => this.removePending(), 'the failures of an outage');
   }
 
   private async removePending(): Promise<void> {
-    const failures = this.pendingRemovals;
-    this.pendingRemovals = [];
-    try {
-      await this.node.jobs.removeOutageFailures(failures);
-      this.priors.changed();
-    } catch (error) {
-      this.node.log.warn({ error }, 'failed to remove the failures of an outage from the priors');
-    }
+    const failures = [...this.pendingRemovals];
+    if (failures.length === 0) return;
+    await this.node.jobs.removeOutageFailures(failures);
+    this.pendingRemovals.splice(0, failures.length);
+    this.priors.changed();
   }
 }

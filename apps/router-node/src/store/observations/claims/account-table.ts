@@ -89,6 +89,14 @@ export class AccountTable {
     private readonly periods: Pick<PeriodTable, 'terms' | 'age' | 'stamp'>,
   ) {
     this.lastIdAtStartup = nextId(database, 'account_settlement') - 1;
+    database.trackMemory(() => {
+      const { deletedSinceStartup } = this;
+      return () => {
+        this.deletedSinceStartup = deletedSinceStartup;
+        // The next settlement reuses the id of one that was rolled back.
+        this.decoded.clear();
+      };
+    });
   }
 
   get state(): AccountState {

@@ -92,6 +92,10 @@ export class PeriodTable {
     database.run('UPDATE period_state SET created_at_ms = ?1 WHERE created_at_ms IS NULL OR created_at_ms > ?1', now());
     const [terms] = database.get('SELECT terms FROM period_state') as [string | null];
     this.terms = terms === null ? undefined : (JSON.parse(terms) as PeriodTerms);
+    database.trackMemory(() => {
+      const { expiredSinceStart, unlistedSinceStart } = this;
+      return () => Object.assign(this, { expiredSinceStart, unlistedSinceStart });
+    });
   }
 
   get age(): StoreAge {

@@ -44,6 +44,10 @@ export class ReportedRequests {
     this.log = new NameLog(database, maxRemembered, this.oldestId);
     this.retained = new RetainedNames(database, hash, Math.floor((maxRemembered ?? 0) / 2));
     this.waitingScores = new WaitingScores(database, hash, sealed);
+    database.trackMemory(() => {
+      const { unmatchedScores, unknownScores, oldestId, deletedBeforeId } = this;
+      return () => Object.assign(this, { unmatchedScores, unknownScores, oldestId, deletedBeforeId });
+    });
   }
 
   /**

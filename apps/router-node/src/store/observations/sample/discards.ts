@@ -23,7 +23,12 @@ export class Discards {
   constructor(
     private readonly database: Database,
     private readonly tables: Tables,
-  ) {}
+  ) {
+    database.trackMemory(() => {
+      const { unlistedSinceStart } = this;
+      return () => Object.assign(this, { unlistedSinceStart });
+    });
+  }
 
   /** The number of reports since the last round that are not in the sample. */
   get omitted(): number {

@@ -20,13 +20,12 @@ export class PairBuckets {
   private keys: ReadonlySet<string> = new Set();
 
   constructor(private readonly database: Database) {
-    this.reload();
-  }
-
-  /** Call this after a transaction with {@link set} has been rolled back. */
-  reload(): void {
-    const [text] = this.database.get('SELECT signed_pairs FROM period_state') as [string | null];
+    const [text] = database.get('SELECT signed_pairs FROM period_state') as [string | null];
     this.adopt(text === null ? undefined : (JSON.parse(text) as SignedPairs));
+    database.trackMemory(() => {
+      const { signed, matcher, keys } = this;
+      return () => Object.assign(this, { signed, matcher, keys });
+    });
   }
 
   set(signed: SignedPairs | undefined): void {

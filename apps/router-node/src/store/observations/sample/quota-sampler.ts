@@ -140,6 +140,14 @@ export class QuotaSampler implements Sampler {
     this.cached = undefined;
   }
 
+  saveState(): () => void {
+    const { hasUnreviewedClaims } = this;
+    return () => {
+      this.hasUnreviewedClaims = hasUnreviewedClaims;
+      this.reset();
+    };
+  }
+
   /**
    * Returns the rows of a pair that a round may use. A claim's rows must not be assigned to it yet.
    * @returns also whether the pair has overflowed, and has too few rows although it had more reports than places

@@ -126,6 +126,10 @@ export class Reservoir implements Sampler {
     this.evicting = [];
   }
 
+  saveState(): () => void {
+    return () => this.reset();
+  }
+
   /**
    * Returns the highest draw that a round may select, or undefined if there is no limit. A round must ignore the rows
    * that the next eviction would remove. Otherwise, the one request that triggers an eviction would remove many

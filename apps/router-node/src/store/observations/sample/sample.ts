@@ -46,6 +46,14 @@ export class Sample {
     private readonly settings: SampleSettings,
   ) {
     this.sampler = database.transaction(() => this.createSampler());
+    database.trackMemory(() => {
+      const { sampler } = this;
+      const restoreSampler = sampler.saveState();
+      return () => {
+        this.sampler = sampler;
+        restoreSampler();
+      };
+    });
   }
 
   /** Counts the waiting rows that a round can select. Without a quota of unlisted rows, that is all of them. */
@@ -55,20 +63,9 @@ export class Sample {
 
   /** Adopts the policy's pairs. A switch of quotas discards all rows, because they were sampled under the other rules. */
   setSignedPairs(signed: SignedPairs | undefined): void {
-    const { buckets, discards } = this.tables;
-    if (isDeepStrictEqual(signed, buckets.signed)) return;
-    const { sampler } = this;
-    const { unlistedSinceStart } = discards;
-    try {
-      this.database.transaction(() => this.changePairs(signed));
-    } catch (error) {
-      this.sampler = sampler;
-      discards.unlistedSinceStart = unlistedSinceStart;
-      buckets.reload();
-      throw error;
-    } finally {
-      this.sampler.reset();
-    }
+    if (isDeepStrictEqual(signed, this.tables.buckets.signed)) return;
+    this.database.transaction(() => this.changePairs(signed));
+    this.sampler.reset();
   }
 
   /** Records how many requests the latest round could take, in the caller's transaction. */

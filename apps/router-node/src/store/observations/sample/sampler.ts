@@ -49,4 +49,7 @@ export interface Sampler {
 
   /** Discards the state in memory, so that every report is admitted again. */
   reset(): void;
+
+  /** Returns a function that makes the state in memory valid again if the next transaction is rolled back. */
+  saveState(): () => void;
 }

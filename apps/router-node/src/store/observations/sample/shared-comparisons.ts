@@ -29,6 +29,8 @@ export class SharedComparisons implements PairDraws {
   /** The eligible reports in progress, with the draw of those that the coin selected. */
   private readonly eligible = new WeakMap<Row, Draw | undefined>();
   private readonly admitted = new WeakMap<Row, AdmittedDraw>();
+  /** The rows that the latest transaction has admitted. After a rollback, other rows receive their ids. */
+  private lastAdmitted: Row[] = [];
 
   /** @param rules undefined unless the owner has opted in */
   constructor(
@@ -37,7 +39,12 @@ export class SharedComparisons implements PairDraws {
     private readonly tables: { observations: ObservationTable; requests: ReportedRequests; excluded: ExcludedRequests },
     private readonly rules: DrawRules | undefined,
     private readonly now: () => number = Date.now,
-  ) {}
+  ) {
+    database.trackMemory(() => {
+      this.lastAdmitted = [];
+      return () => this.lastAdmitted.forEach((row) => this.admitted.delete(row));
+    });
+  }
 
   /** Tosses the coin while the prompt is available. Only the coin of a call's first stored report counts. */
   read({ source, value, row }: RawReport): void {
@@ -70,6 +77,7 @@ export class SharedComparisons implements PairDraws {
       const empty = { ...splitSignalKey(key), success: true, latency_s: 0, requester: row.observation.requester };
       const id = observations.add([observations.buildRow(empty, MIN_COMPARISON_DRAW + observations.draw())], nowMs);
       this.admitted.set(row, { ...draw, id });
+      this.lastAdmitted.push(row);
       ledger.drawn += 1;
     }
     this.save(ledger);
