@@ -24,9 +24,11 @@ async function runRoundInNewFleet(): Promise<void> {
   round = await fleet.runRound();
 }
 
+const readDetails = ({ noisy, details }: PublishedSignal) => (noisy ?? details)['m:chat'];
+
 /** In about one of 1,000 rounds, the noise lifts the latency to four standard errors, so the services publish it. */
 async function isLatencyInflated(): Promise<boolean> {
-  const { unclamped, standard_errors: errors } = (await fleet.readResult(round)).details['m:chat'];
+  const { unclamped, standard_errors: errors } = readDetails(await fleet.readResult(round));
   return unclamped.avg_latency >= 4 * errors.avg_latency;
 }
 
@@ -49,8 +51,8 @@ it.each([
   expect(noisy?.['m:chat'].standard_errors.avg_latency).toBeGreaterThan(1);
 });
 
-it('recovers the complete result from the transcript', async () => {
-  const result = await fleet.readResult(round);
-  expect(result).toHaveProperty(['signal', 'reward_signals', 'm:chat', 'avg_latency']);
-  expect(result).toHaveProperty('withheld_by_services', [{ key: 'm:chat', reason: 'noise' }]);
+it('withholds the same pair in the JSON of the command', async () => {
+  const { signal, withheld } = await fleet.readResult(round);
+  expect(signal.reward_signals).toEqual({});
+  expect(withheld).toEqual([{ key: 'm:chat', reason: 'noise' }]);
 });

@@ -18,8 +18,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { removeDirectory } from '@secagg/test-support/platform';
-import { CoordinatorClient, type IngestAnswer, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
-import { type PublishedResult } from '@secagg/protocol';
+import {
+  CoordinatorClient,
+  type IngestAnswer,
+  type PublishedSignal,
+  RouterNodeClient,
+  type RouterNodeStatus,
+} from '@secagg/client';
 import { signRead } from '@secagg/protocol/internal';
 import { READ_HEADER } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
@@ -334,10 +339,10 @@ export class Fleet {
     );
   }
 
-  /** Returns the result that the CLI recomputes from a round's transcript. */
-  async readResult(round: number): Promise<PublishedResult> {
+  /** Returns the served result, which the CLI recomputes from a round's transcript. */
+  async readResult(round: number): Promise<PublishedSignal> {
     const result = await this.operate(`round result ${this.url} --cluster ${this.cluster} --round ${round}`);
-    return result as unknown as PublishedResult;
+    return result as unknown as PublishedSignal;
   }
 
   async close(): Promise<void> {

@@ -6,21 +6,22 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { type CoordinatorClient } from '@secagg/client';
+import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
 import {
   auditTranscript,
   buildContribution,
   type Identity,
   type OpenedRound,
-  type PublishedResult,
   publishedResult,
   splitTranscript,
   verifyAnnouncement,
   verifyEpoch,
   verifyFleet,
 } from '@secagg/protocol';
+import { screenResult } from '@secagg/protocol/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
+import { RegressionReports } from '../../apps/coordinator/src/results/regression-reports';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { secagg } from '../../apps/cli/test/support/secagg';
@@ -85,9 +86,9 @@ async function saveTranscript(round: number): Promise<string> {
 }
 
 /** Declares the round and its tests. Returns a function that gives further tests the round's result. */
-export function testRecommendedRound(input: 'requests' | 'signals'): () => PublishedResult {
+export function testRecommendedRound(input: 'requests' | 'signals'): () => PublishedSignal {
   const report = input === 'requests' ? reportRequests : reportSignal;
-  let result: PublishedResult;
+  let result: PublishedSignal;
 
   beforeAll(async () => {
     fleet = new Fleet(NODES);
@@ -118,6 +119,22 @@ export function testRecommendedRound(input: 'requests' | 'signals'): () => Publi
     expect(latency_withheld).toBeUndefined();
     for (const name of ['total_samples', 'success_rate', 'avg_latency'] as const)
       expect(Math.abs(published[name] - expected[name])).toBeLessThan(6 * errors[name]);
+  });
+
+  it('serves the same signal through every interface', async () => {
+    const select = ({ signal, without_latency, details, withheld }: Partial<PublishedSignal>) =>
+      JSON.parse(JSON.stringify({ signal, without_latency, details, withheld })) as object;
+    const transcript = await fleet.client.transcript(fleet.cluster, result.signal.aggregation_round);
+    const ofClasses = screenResult(auditTranscript(fleet.directory.publicKey(), transcript) as OpenedRound);
+    const served = [ofClasses as unknown as PublishedSignal, await fleet.client.signal(fleet.cluster)];
+    for (const id of HONEST)
+      served.push((await (await fleet.fetch(`${fleet.node(id).url}/v1/signal`)).json()) as PublishedSignal);
+    // The coordinator does not store the sums of a very large catalogue.
+    const findRound = jest.spyOn(RegressionReports.prototype, 'findRound').mockResolvedValue(undefined);
+    served.push(await fleet.client.signal(fleet.cluster));
+    expect(findRound).toHaveBeenCalled();
+    findRound.mockRestore();
+    expect(served.map(select)).toEqual(served.map(() => select(result)));
   });
 
   it('passes both audits', async () => {

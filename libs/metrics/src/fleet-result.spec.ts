@@ -19,6 +19,11 @@ it('exports only the lower bound of a latency with a hidden tail', async () => {
   expect((await scrape([createPair(1, { high: Infinity })])).match(/estimate=.*/g)).toEqual(['estimate="low"} 1']);
 });
 
+it('exports both ends of a range and its plain mean, but no value', async () => {
+  const samples = (await scrape([createPair(1, { is_range: true })])).match(/estimate=.*/g);
+  expect(samples).toEqual(['estimate="low"} 1', 'estimate="high"} 3', 'estimate="unlimited"} 2']);
+});
+
 it('removes a value that the next result withholds', async () => {
   expect(await scrape([createPair(1)], [createPair(1, { isWithheld: true })])).not.toContain('estimate=');
 });

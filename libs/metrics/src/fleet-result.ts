@@ -6,7 +6,11 @@ const GAUGES = [
   ['quality_score', 'router_fleet_quality', 'Mean quality score'],
   ['latency_p50', 'router_fleet_latency_median_seconds', 'Median latency'],
   ['latency_p95', 'router_fleet_latency_p95_seconds', '95th percentile of latency'],
-  ['avg_latency', 'router_fleet_latency_mean_seconds', 'Mean latency'],
+  [
+    'avg_latency',
+    'router_fleet_latency_mean_seconds',
+    'Mean latency, which is capped at eight medians unless the routers send signals,',
+  ],
   ['cost_efficiency', 'router_fleet_cost_usd_per_token', 'Cost per token, as a mean over requests,'],
   ['speed_p50', 'router_fleet_speed_median_tokens_per_second', 'Median output tokens per second'],
 ] as const;
@@ -19,10 +23,26 @@ export interface ResultPair {
   readonly model: string;
   readonly task: string;
   readonly requests: number;
-  /** Returns a value with its 95% interval. `high` is Infinity if only a lower bound is known. */
-  readonly read: (
-    quantity: (typeof GAUGES)[number][0],
-  ) => { value: number; low: number; high: number; isWithheld?: boolean; unlimited?: number } | undefined;
+  readonly read: (quantity: (typeof GAUGES)[number][0]) => Estimate | undefined;
+}
+
+/** A value with its 95% interval. */
+interface Estimate {
+  readonly value: number;
+  readonly low: number;
+  /** Infinity if only a lower bound is known. */
+  readonly high: number;
+  readonly isWithheld?: boolean;
+  /** The plain mean, if the cap lowers a mean latency. */
+  readonly unlimited?: number;
+  /** Whether a cost is known only as a range. `value` is then the plain mean. */
+  readonly is_range?: boolean;
+}
+
+/** Returns the samples of an estimate, by the value of the label `estimate`. */
+function listSamples({ value, low, high, unlimited, is_range: isRange }: Estimate): Record<string, number> {
+  if (isRange) return { low, high, unlimited: value };
+  return { ...(high === Infinity ? { low } : { value, low, high }), ...(unlimited && { unlimited }) };
 }
 
 export function fleetResultMetrics(instruments: Instruments): {
@@ -54,9 +74,8 @@ export function fleetResultMetrics(instruments: Instruments): {
         for (const { model, task, read } of busiest) {
           const shown = read(quantity);
           if (!shown || shown.isWithheld) continue;
-          const estimates = shown.high === Infinity ? (['low'] as const) : (['value', 'low', 'high'] as const);
-          for (const estimate of estimates) gauge.set({ cluster, model, task, estimate }, shown[estimate]);
-          if (shown.unlimited) gauge.set({ cluster, model, task, estimate: 'unlimited' }, shown.unlimited);
+          for (const [estimate, value] of Object.entries(listSamples(shown)))
+            gauge.set({ cluster, model, task, estimate }, value);
         }
       }
     },

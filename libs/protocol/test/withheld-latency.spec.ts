@@ -42,7 +42,7 @@ it('publishes a robust success rate without a latency', () => {
   });
 });
 
-it('replaces a noisy latency with a rough estimate in the classes', () => {
+it('serves the upper end of a latency near zero in the classes', () => {
   const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], random });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const signal = {

@@ -24,7 +24,7 @@ export type { DecodedSums, KeyDetails, Mean, Measure, Withheld } from './layout/
 export type { FieldOptions } from './layout/default-fields';
 export type { FieldName, FieldSpec } from './layout/fields';
 export type { RoundLayout } from './layout/layout';
-export type { ScreenedResult } from './layout/noisy-values';
+export type { EntryWithoutLatency, ScreenedResult } from './layout/noisy-values';
 export type { VectorShape, VectorValues } from './layout/vector';
 export type { Bytes } from './codec/canonical-cbor';
 export type { Message } from './messages/define';

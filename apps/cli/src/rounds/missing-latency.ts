@@ -4,7 +4,7 @@ import { type VerifiedResult } from './verified-results';
 
 /** The number of latencies is noisy, so a result cannot distinguish none from a few. */
 const NOTE =
-  'no router supplied a latency, or too few did, so avg_latency is a substitute; a signal supplies its latency, ' +
+  'no router supplied a latency, or too few did, so the signal lacks these pairs; a signal supplies its latency, ' +
   "quality and cost only if they are declared; if every request has them, within the fleet's bounds and in an " +
   'unweighted, unrounded mean, pass --signal-measures all to secagg join, or restart secagg fleet up --local with that option';
 

@@ -1,7 +1,7 @@
 /** Writes verified results as CSV, with one row for each round and model–task pair. */
 import { type PublishedSignal } from '@secagg/client';
 import { splitSignalKey } from '@secagg/schema';
-import { type DisplayedQuantity, type DisplayedValue } from '@secagg/schema/internal';
+import { type DisplayedQuantity, type DisplayedValue, listPublishedKeys } from '@secagg/schema/internal';
 import { getResultColumn, readCell } from './result-columns';
 
 /** One model–task pair in one round. */
@@ -65,10 +65,11 @@ function defineLimit(
   });
 }
 
-/** The cell is empty unless the mean is limited. */
+/** The cell is empty unless the cap lowers a latency, or a cost is only a range. */
 function definePlainMean(heading: string, quantity: DisplayedQuantity): ColumnGroup {
   return defineColumn(heading, ({ result, key }) => {
-    const mean = readCell(result, key, getResultColumn(quantity))?.unlimited;
+    const cell = readCell(result, key, getResultColumn(quantity));
+    const mean = cell?.is_range ? cell.value : cell?.unlimited;
     return mean === undefined ? '' : formatNumber(mean);
   });
 }
@@ -94,13 +95,14 @@ const formatNumber = (value: number): string => String(Number(value.toFixed(MAX_
 
 function formatCells(cell: DisplayedValue | undefined): string[] {
   if (!cell) return ['', '', ''];
-  const { value, low, high } = cell;
-  return high === Infinity ? ['', formatNumber(low), ''] : [value, low, high].map(formatNumber);
+  const [value, low, high] = [cell.value, cell.low, cell.high].map(formatNumber);
+  if (cell.high === Infinity) return ['', low, ''];
+  return [cell.is_range ? '' : value, low, high];
 }
 
 function listRows(result: PublishedSignal): Row[] {
   const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
-  const keys = [...Object.keys(result.signal.reward_signals), ...reasons.keys()].sort();
+  const keys = [...listPublishedKeys(result), ...reasons.keys()].sort();
   return keys.map((key) => ({ result, key, withheldReason: reasons.get(key) }));
 }
 

@@ -2,14 +2,18 @@
 import { type PublishedSignal } from '@secagg/client';
 import { type RoundLayout, type Withheld } from '@secagg/schema';
 import {
+  CAP_NOTE,
+  capsLatency,
   COST_NOTE,
   describeClosedPairs,
   type DisplayedQuantity,
   type DisplayedValue,
-  explainLimits,
   formatShortList,
   GENERAL_TASK,
+  LIMITED_NOTE,
+  listPublishedKeys,
   LOWER_BOUND_NOTE,
+  RANGE_NOTE,
   SPEED_NOTE,
   splitKey,
 } from '@secagg/schema/internal';
@@ -30,8 +34,9 @@ const MAX_MODELS_SHOWN = 20;
 
 const isGeneral = (key: string): boolean => splitKey(key).task === GENERAL_TASK;
 const lacksRequests = ({ reason }: Withheld): boolean => reason === 'noise' || reason === 'no_samples';
-const listKeys = ({ signal, withheld }: PublishedSignal): string[] => [
-  ...new Set([...Object.keys(signal.reward_signals), ...withheld.map(({ key }) => key)]),
+const improvesWithRounds = (entry: Withheld): boolean => lacksRequests(entry) || entry.reason === 'lower_bound';
+const listKeys = (served: PublishedSignal): string[] => [
+  ...new Set([...listPublishedKeys(served), ...served.withheld.map(({ key }) => key)]),
 ];
 
 /** Returns the notes, starting with those that have a remedy. */
@@ -53,7 +58,7 @@ export function listResultNotes(served: PublishedSignal, layout: Layout, table: 
 
 /** Every signed catalogue has the task `general`, even if its operator listed only other tasks and no router uses it. */
 function omitUnusedGeneral(served: PublishedSignal): readonly Withheld[] {
-  const isUsed = Object.keys(served.signal.reward_signals).some(isGeneral) || listKeys(served).every(isGeneral);
+  const isUsed = listPublishedKeys(served).some(isGeneral) || listKeys(served).every(isGeneral);
   return served.withheld.filter((entry) => isUsed || !isGeneral(entry.key) || !lacksRequests(entry));
 }
 
@@ -68,7 +73,7 @@ function describeCatalogue(served: PublishedSignal): string[] {
 }
 
 function suggestPooling({ pooled, signal }: PublishedSignal, withheld: readonly Withheld[]): string[] {
-  if (pooled || signal.aggregation_round === 1 || !withheld.some(lacksRequests)) return [];
+  if (pooled || signal.aggregation_round === 1 || !withheld.some(improvesWithRounds)) return [];
   return [
     `Add --rounds ${SUGGESTED_ROUNDS} to \`round result\` to pool recent rounds, which withholds fewer values and costs no budget.`,
   ];
@@ -90,13 +95,14 @@ function explainCells(served: PublishedSignal, layout: Layout, { columns, cells 
     cells.flatMap((row) => row.flatMap((cell, c) => (cell && quantities.includes(columns[c].quantity) ? [cell] : [])));
   const hasLatency = listCells('avg_latency', 'latency_p50', 'latency_p95').length > 0;
   const dash = cells.flat().includes(undefined) ? ' A dash indicates a value that is withheld or not collected.' : '';
-  const limited = columns.filter((_, c) => cells.some((row) => row[c]?.unlimited));
   return [
     `Margins and ranges are 95% intervals.${dash}`,
     ...describeLimit(layout, listCells('total_samples'), listKeys(served).length),
     ...(hasLatency && served.latency_of === 'successes' ? ['Latency covers only successful requests.'] : []),
     ...(cells.flat().some((cell) => cell?.high === Infinity) ? [LOWER_BOUND_NOTE] : []),
-    ...limited.map(({ quantity }) => explainLimits([quantity])),
+    ...(capsLatency(served) ? [CAP_NOTE] : []),
+    ...(cells.flat().some((cell) => cell?.unlimited) ? [LIMITED_NOTE] : []),
+    ...(cells.flat().some((cell) => cell?.is_range) ? [RANGE_NOTE] : []),
     ...(listCells('cost_efficiency').length > 0 ? [COST_NOTE] : []),
     ...(listCells('speed_p50').length > 0 ? [SPEED_NOTE] : []),
   ];

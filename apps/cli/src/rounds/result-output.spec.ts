@@ -4,7 +4,7 @@ import { accumulate, defaultFields, type RewardSignal, type RoundLayout } from '
 import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { RESULT_COLUMNS } from './result-columns';
 import { formatResultCsv } from './result-csv';
-import { formatResultTable, annotateNoisyValues } from './result-output';
+import { formatResultTable } from './result-output';
 
 const formatTable = (result: PublishedSignal): string =>
   formatResultTable(serveSignal(result), { fields: defaultFields(), max_requests_per_router: 10_000 });
@@ -84,10 +84,6 @@ it('suggests pooling only if a value is withheld', () => {
   expect(formatTable({ ...createResult({ quality_score: 3 }), withheld: [] })).toContain('--rounds 28');
 });
 
-it('adds nothing to the JSON of an accurate result', () => {
-  expect(annotateNoisyValues(createResult())).toEqual(createResult());
-});
-
 describe.each([
   ['avg_latency', /±0.04 +- +12.0/],
   ['quality_score', /±1.2 +- +4.5/],
@@ -97,11 +93,6 @@ describe.each([
 
   it('omits the value from the table', () => {
     expect(formatTable(result)).toMatch(row);
-  });
-
-  it('marks the value in the JSON, and changes no released field', () => {
-    const withheld = [{ key: 'm:chat', measure, reason: 'noise' }];
-    expect(annotateNoisyValues(result)).toEqual({ ...result, withheld_by_services: withheld });
   });
 });
 
@@ -138,7 +129,8 @@ describe('with two pooled rounds of histograms', () => {
     ['the limit per pair', /at most 2,500 requests per pair and round/],
     ["the nodes' own limit", /or fewer with its own settings/],
     ['the median first', /median s +p95 s +mean latency s/],
-    ["a busy pair's intervals", /busy:t .* 4 \(3.6–4.4\) +4 \(2.8–5.7\) +4.00 ±0.09/],
+    ["a busy pair's intervals", /busy:t .* 4 \(3.6–4.4\) +4 \(2.8–5.7\) +4 \(3.9–4.8\)/],
+    ['the cap', /mean latency counts each request as at most eight times the median/],
     ["a small pair's lower bounds", /small:t .* 4 \(2.8–5.7\) +at least 2.8 +at least 3.2/],
   ])('shows %s', (_, pattern) => {
     expect(formatResultTable(served, layout)).toMatch(pattern);
@@ -173,8 +165,8 @@ describe('with speed, and a router that reports milliseconds', () => {
   const served = serveSignal(createResult(), [{ round: 1, timeMs: 0, participants: 6, layout, source }]);
 
   it.each([
-    /tokens\/s\n.* 2\.1\d ±[\d.]+\* \(plain mean 22\) +- +6\d \(\d+–\d+\)\n/,
-    /\* indicates a mean/,
+    /tokens\/s\n.* 2\.1 \([\d.–]+\)\* \(plain mean 22\) +- +6\d \(\d+–\d+\)\n/,
+    /\* indicates that this cap lowers the mean/,
     /Speed is the median/,
   ])('shows %s in the table', (pattern) => {
     expect(formatResultTable(served, layout)).toMatch(pattern);
@@ -199,16 +191,22 @@ describe('when a sixth of the costs is in cents', () => {
   const source = { kind: 'sums', sums: accumulate(layout, rows).vector, noiseVariance: 0 } as const;
   const served = serveSignal(createResult(), [{ round: 1, timeMs: 0, participants: 6, layout, source }]);
 
-  it.each([' 2* (plain mean 35) ', 'omits requests above 24 times the median'])('shows "%s" in the table', (text) => {
-    expect(formatResultTable(served, layout)).toContain(text);
-  });
+  it.each([/ from (1.9|2) to 3[56] /, /depends on requests above 24 times the median/])(
+    'shows %s in the table',
+    (pattern) => {
+      expect(formatResultTable(served, layout)).toMatch(pattern);
+    },
+  );
 
-  it('has the limited mean, the limit and the plain mean in the CSV', () => {
+  it('has both ends, the limit and the plain mean in the CSV', () => {
     const [headings, cells] = formatResultCsv([served])
       .split('\n')
       .map((line) => line.split(','));
-    const read = (name: string): number => Number(cells[headings.indexOf(`${name}_usd_per_1m_tokens`)]);
-    expect(['mean', 'limit', 'plain_mean'].map(read)).toEqual([2, expect.closeTo(52, -1), expect.closeTo(35, 2)]);
+    const read = (name: string): string => cells[headings.indexOf(name.replace('*', 'usd_per_1m_tokens'))];
+    expect(read('mean_*')).toBe('');
+    expect(
+      ['mean_*_low', 'mean_*_high', 'limit_*', 'plain_mean_*'].map((name) => Math.round(Number(read(name)))),
+    ).toEqual([2, 35, 54, 35]);
   });
 });
 

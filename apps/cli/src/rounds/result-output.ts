@@ -1,7 +1,5 @@
 /** Presents a verified result in `round result`, with the same withholding rule as the services. */
 import { type PublishedSignal } from '@secagg/client';
-import { type PublishedResult } from '@secagg/protocol';
-import { type Withheld, withholdNoisyValues } from '@secagg/schema';
 import {
   type DisplayedValue,
   findHistogram,
@@ -9,23 +7,13 @@ import {
   formatRange,
   isPercentile,
   LIMITED_SUFFIX,
+  listPublishedKeys,
 } from '@secagg/schema/internal';
 import { alignColumns } from '../base/output';
 import { readCell, RESULT_COLUMNS } from './result-columns';
 import { type Layout, listResultNotes } from './result-notes';
 
-type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy'>;
-
 const MAX_DECIMALS = 4;
-
-/** Lists the values that the services withhold as noise. The released fields stay equal to those of `signal.json`. */
-export function annotateNoisyValues<Shown extends Result>(
-  result: Shown,
-): Shown & { readonly withheld_by_services?: readonly Withheld[] } {
-  const known = new Set(result.withheld);
-  const added = withholdNoisyValues(result).withheld.filter((entry) => !known.has(entry));
-  return added.length === 0 ? result : { ...result, withheld_by_services: added };
-}
 
 /**
  * Formats one row for each published model–task pair. The table never shows a placeholder or a noisy value.
@@ -33,7 +21,7 @@ export function annotateNoisyValues<Shown extends Result>(
  * @param advice further notes that have a remedy, which precede the others
  */
 export function formatResultTable(served: PublishedSignal, layout: Layout, advice: readonly string[] = []): string {
-  const keys = Object.keys(served.signal.reward_signals);
+  const keys = listPublishedKeys(served);
   const columns = RESULT_COLUMNS.filter(
     ({ quantity }) => !isPercentile(quantity) || findHistogram(layout.fields, quantity.split('_')[0]),
   );

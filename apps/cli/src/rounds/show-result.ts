@@ -4,7 +4,7 @@ import { CommandResult, UsageError } from '../base/output';
 import { describeInvalidInput } from './invalid-inputs';
 import { describeMissingLatency } from './missing-latency';
 import { formatResultCsv } from './result-csv';
-import { formatResultTable, annotateNoisyValues } from './result-output';
+import { formatResultTable } from './result-output';
 import {
   fetchEarlierResult,
   fetchResult,
@@ -15,7 +15,7 @@ import {
 } from './verified-results';
 
 /** The result of one round, or of several pooled rounds. */
-export type ShownResult = VerifiedResult['result'] | ReturnType<typeof serveResult>;
+export type ShownResult = ReturnType<typeof serveResult>;
 
 interface ResultFormat {
   readonly table?: true;
@@ -76,12 +76,11 @@ function formatResults(
       formatResultCsv(results.map((entry) => serveResult(entry)).reverse()),
     );
   const served = serveResult(latest, rounds === undefined ? undefined : results);
-  const json = served.pooled ? served : annotateNoisyValues(latest.result);
   const invalid = results.flatMap(({ evidence: { round }, invalidInputs }) =>
     invalidInputs.map((input) => ({ round, ...input })),
   );
-  return new CommandResult(
-    { ...json, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
+  return new CommandResult<ShownResult>(
+    { ...served, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
     hasTable ? [formatResultTable(served, latest.layout, latencyNotes), ...notes].join('\n') : undefined,
   );
 }

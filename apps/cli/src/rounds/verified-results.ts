@@ -113,9 +113,8 @@ export async function fetchResults(source: ResultSource, last: number, count: nu
 
 /** Returns the values that a node serves for a result, or for the pooled results that start with it. */
 export function serveResult({ result, evidence }: VerifiedResult, pooled?: readonly VerifiedResult[]): PublishedSignal {
-  const { signal, details, withheld, privacy, bounds, latency_of, pair_minimum, robust } = result;
   return serveSignal(
-    { signal, details, withheld: [...withheld], privacy, bounds, latency_of, pair_minimum, robust },
+    result as PublishedSignal,
     pooled?.map((entry) => entry.evidence),
     evidence,
   );

@@ -3,14 +3,30 @@ import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/co
 import { UNTIL_CHANGED, usePolled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart';
 import { formatEstimate, formatNumber, isKnown } from '@secagg/dashboard/parts/format';
-import { getBounds, listSeries, qualifyMean, MEASURE_LABELS, readEstimate } from '@secagg/dashboard/parts/measures';
+import {
+  getBounds,
+  isRate,
+  listSeries,
+  qualifyMean,
+  MEASURE_LABELS,
+  readEstimate,
+} from '@secagg/dashboard/parts/measures';
 import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Select } from '@secagg/dashboard/parts/select';
 import { formatTick, TIME_STEPS } from '@secagg/dashboard/parts/time-axis';
 import { changeView, useView } from '@secagg/dashboard/view/current-view';
 import { ModelSearch } from '@secagg/dashboard/view/model-search';
 import { createNameFilter } from '@secagg/dashboard/view/name-filter';
-import { explainLimits, LOWER_BOUND_NOTE, splitKey } from '@secagg/schema/internal';
+import {
+  CAP_NOTE,
+  capsLatency,
+  clamp,
+  findEntry,
+  LIMITED_NOTE,
+  LOWER_BOUND_NOTE,
+  RANGE_NOTE,
+  splitKey,
+} from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 
@@ -87,7 +103,7 @@ interface PairTraffic {
 function countTraffic(keys: Trends['keys'], requests: Trends['requests'], signal: Props['signal']): PairTraffic[] {
   const count = (key: string): number =>
     requests?.[key]?.reduce<number>((sum, part) => sum + (part ?? 0), 0) ||
-    (signal?.signal.reward_signals[key]?.total_samples ?? 0);
+    ((signal && findEntry(signal, key))?.total_samples ?? 0);
   return Object.keys(keys)
     .map((key) => ({ ...splitKey(key), requests: count(key) }))
     .sort((a, b) => b.requests - a.requests);
@@ -117,15 +133,17 @@ function Lines({ trends, task, models, signal }: LinesProps): JSX.Element {
     .flatMap(({ model, series }) => {
       const key = `${model}:${task}`;
       let last = series.findLast((point) => point !== null);
-      if (last && (measure === 'avg_latency' || last.isLimited)) {
+      if (last && !isRate(measure)) {
         const latest = (signal && readEstimate(signal, key, measure)) ?? qualifyMean(last, signal, key, measure);
         // The legend also stands for the earlier points of the line.
         last = { ...latest, isLimited: latest.isLimited ?? last.isLimited };
       }
-      const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
-      return last
-        ? [{ model, last, values: shown.map((at) => at?.value ?? null), errors: shown.map((at) => at?.error ?? null) }]
-        : [];
+      const shown = series.map((at) => (at && (at.range ?? isKnown(at, limit)) ? at : null));
+      const readEdge = (sign: number): (number | null)[] =>
+        shown.map((at) => at && clamp(at.value + 2 * sign * at.error, 0, max));
+      // A range has a band, but no line.
+      const values = shown.map((at) => (at && !at.range ? at.value : null));
+      return last ? [{ model, last, values, band: { lows: readEdge(-1), highs: readEdge(1) } }] : [];
     });
   if (found.length === 0) return <Empty title="No data">No round has published this metric.</Empty>;
   if (lines.length === 0) return <Empty title="No data">No model of this task matches the filter.</Empty>;
@@ -153,7 +171,14 @@ function Lines({ trends, task, models, signal }: LinesProps): JSX.Element {
       {coloured.some(({ last }) => last.atLeast !== undefined) ? (
         <p class="note">{LOWER_BOUND_NOTE} The lines and bands also omit those requests.</p>
       ) : null}
-      {coloured.some(({ last }) => last.isLimited) ? <p class="note">{explainLimits([measure])}</p> : null}
+      {measure === 'avg_latency' && signal && capsLatency(signal) ? (
+        <p class="note">
+          {CAP_NOTE} {coloured.some(({ last }) => last.isLimited) ? LIMITED_NOTE : ''}
+        </p>
+      ) : null}
+      {found.some(({ model, series }) => busiest.includes(model) && series.some((at) => at?.range)) ? (
+        <p class="note">A band without a line is a range. {RANGE_NOTE}</p>
+      ) : null}
       {models.length > MAX_LINES ? (
         <p class="note">
           The chart shows the {MAX_LINES} busiest of {models.length} models. Use the filter to choose others.

@@ -1,5 +1,5 @@
 /** Caches each cluster's regression report, and recomputes it only if the stored rounds have changed. */
-import { type FleetRegressions } from '@secagg/coordinator-api';
+import { type FleetRegressions, type PublishedSignal } from '@secagg/coordinator-api';
 import { failureFields, type Part } from '@secagg/host';
 import { roundKey } from '@secagg/protocol';
 import { addMemberChanges, RegressionFollower, type RoundSummary } from '@secagg/regressions';
@@ -11,7 +11,7 @@ import { isUnavailable } from '../store/store-failures';
 import { NO_SUMMARY } from '../store/summary-store';
 import { TASKS } from '../tasks';
 import { readMemberChanges } from './member-changes';
-import { recoverSummary, runSteps, type StoredSummary } from './round-summaries';
+import { recoverSummary, recoverSums, runSteps, type StoredSummary } from './round-summaries';
 
 type LoadedSummary = StoredSummary | 'unavailable' | 'unusable';
 
@@ -25,6 +25,8 @@ export class RegressionReports implements Part {
   private readonly cached = new Map<string, CachedReport>();
   /** Each cluster's latest update. Requests share an update until it starts, so that they never get an older result. */
   private readonly updates = new Map<string, { hasStarted: boolean; readonly result: Promise<FleetRegressions> }>();
+  /** The sums of each cluster's served round, if its summary lacks them. */
+  private readonly recovered = new Map<string, { round: number; readonly sums: Promise<StoredRound | undefined> }>();
   private readonly recovering = new Set<string>();
   private readonly stopping = new AbortController();
 
@@ -74,6 +76,25 @@ export class RegressionReports implements Part {
     if (typeof cached === 'object') return cached.poolable;
     const text = await this.runtime.store.summaries.read(roundKey(cluster, round));
     return text === undefined || text === NO_SUMMARY ? undefined : (JSON.parse(text) as StoredSummary).poolable;
+  }
+
+  /**
+   * Returns the round of a cluster's latest result. A mean from a histogram cannot be served without the round's sums,
+   * so they are recomputed from the transcript if the catalogue was too large to store them.
+   */
+  async findServedRound(
+    cluster: string,
+    { signal, details, robust }: PublishedSignal,
+  ): Promise<StoredRound | undefined> {
+    const round = signal.aggregation_round;
+    const stored = await this.findRound(cluster, round);
+    if (stored || robust || !Object.values(details).some((pair) => pair.highest_knots)) return stored;
+    const known = this.recovered.get(cluster);
+    if (known?.round === round) return known.sums;
+    const sums = recoverSums(this.runtime, roundKey(cluster, round), this.stopping.signal);
+    this.recovered.set(cluster, { round, sums });
+    sums.catch(() => this.recovered.delete(cluster));
+    return sums;
   }
 
   /** Whether the first report after an upgrade is waiting for transcripts to be read, which can take minutes. */

@@ -1,6 +1,7 @@
 /** Creates the summary that is stored with each published round, because a signal lacks the withheld sums. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import {
+  type AuditedRound,
   auditInSteps,
   authorityKeysOf,
   type OpenedRound,
@@ -10,7 +11,7 @@ import {
 } from '@secagg/protocol';
 import { type RoundSummary, summariseWithinLimit } from '@secagg/regressions';
 import { transcriptMessage } from '@secagg/schema';
-import { type PoolableRound } from '@secagg/schema/internal';
+import { type PoolableRound, type StoredRound } from '@secagg/schema/internal';
 import { type RuntimeState } from '../state/runtime-state';
 import { NO_SUMMARY } from '../store/summary-store';
 
@@ -29,25 +30,41 @@ export function encodeSummary(opened: OpenedRound, result: PublishedResult): str
   return JSON.stringify({ ...summary, poolable } satisfies StoredSummary);
 }
 
+type Stores = Pick<RuntimeState, 'journal' | 'store'>;
+
 /**
  * Recomputes the summary of a round that an earlier release published.
  * @returns undefined if the transcript has expired
  * @throws SecaggError if the transcript is invalid
  */
-export async function recoverSummary(
-  { journal, store }: Pick<RuntimeState, 'journal' | 'store'>,
+export async function recoverSummary(stores: Stores, key: string, signal: AbortSignal): Promise<string | undefined> {
+  // Check the signal first, because the transcript of a vector round can be very large.
+  const { vector, implausible } = JSON.parse((await stores.store.signal(key)) ?? '{}') as Partial<PublishedResult>;
+  if (vector || implausible) return NO_SUMMARY;
+  const audited = await auditStored(stores, key, signal);
+  return audited && (audited.kind === 'opened' ? encodeSummary(audited, publishedResult(audited)) : NO_SUMMARY);
+}
+
+/**
+ * Recomputes the sums of a round whose summary lacks them.
+ * @returns undefined if the transcript has expired
+ * @throws SecaggError if the transcript is invalid
+ */
+export async function recoverSums(stores: Stores, key: string, signal: AbortSignal): Promise<StoredRound | undefined> {
+  const audited = await auditStored(stores, key, signal);
+  return audited?.kind === 'opened' ? roundEvidence(audited, publishedResult(audited)) : undefined;
+}
+
+async function auditStored(
+  { journal, store }: Stores,
   key: string,
   signal: AbortSignal,
-): Promise<string | undefined> {
-  // Check the signal first, because the transcript of a vector round can be very large.
-  const { vector, implausible } = JSON.parse((await store.signal(key)) ?? '{}') as Partial<PublishedResult>;
-  if (vector || implausible) return NO_SUMMARY;
+): Promise<AuditedRound | undefined> {
   const transcript = await store.transcripts.read(key);
   if (!transcript) return undefined;
   // The first authority key verifies the rounds both before and after a hand-over.
   const [authorityKey] = authorityKeysOf(journal.state.view);
-  const audited = await runSteps(auditInSteps(authorityKey, transcriptMessage.view(transcript)), signal);
-  return audited.kind === 'opened' ? encodeSummary(audited, publishedResult(audited)) : NO_SUMMARY;
+  return runSteps(auditInSteps(authorityKey, transcriptMessage.view(transcript)), signal);
 }
 
 /** Runs a long computation, and lets the service handle requests between its steps. */

@@ -29,9 +29,12 @@ describe('when the second round counts only the latency of successes', () => {
 });
 
 it.each([
-  ['avg_latency', 2.15],
-  ['cost_efficiency', 2e-6],
-] as const)('follows the served %s, which is limited', async (measure, expected) => {
+  ['avg_latency', { keys: { 'm:t': [[expect.closeTo(2.15, 1), expect.any(Number)]] }, limited: ['m:t'] }],
+  [
+    'cost_efficiency',
+    { keys: { 'm:t': [null] }, ranges: { 'm:t': [[expect.closeTo(2e-6, 7), expect.closeTo(4.2e-6, 7)]] } },
+  ],
+] as const)('follows the served %s if some requests are extreme', async (measure, expected) => {
   const signed = createSignedLayout({
     measures: ['success', 'latency', 'cost', 'speed'],
     pairs: { models: ['m'], maxRequests: 1 },
@@ -57,13 +60,12 @@ it.each([
     finishedRounds: async () => [{ key: '1', round: 1, finishedAtMs: 1 }],
     signal: async () => JSON.stringify(result),
   } as unknown as Parameters<typeof buildTrends>[0];
-  const { keys, limited } = await buildTrends(store, 'c', measure, 1, async (round) => ({
+  const trends = await buildTrends(store, 'c', measure, 1, async (round) => ({
     round,
     layout,
     source,
   }));
-  expect((keys['m:t'][0]?.[0] ?? NaN) / expected).toBeCloseTo(1, 1.5);
-  expect(limited).toEqual(['m:t']);
+  expect(trends).toMatchObject(expected);
 });
 
 it('states the number of scores behind each value of quality', async () => {

@@ -8,14 +8,16 @@ import { type RoundStore } from '../store/round-store';
 
 /** One pair's measure in one round. */
 interface Point {
-  readonly estimate: [value: number, standardError: number];
+  /** Absent if the cost is only a range. */
+  readonly estimate?: [value: number, standardError: number];
+  readonly range?: [low: number, high: number];
   /** The number of requests or scores behind the value, or null if the standard error already includes the sampling error. */
   readonly requests: number | null;
-  /** Whether the value is a limited mean of latency or cost. */
+  /** Whether the cap lowers this mean latency. */
   readonly isLimited: boolean;
 }
 
-/** @param findRound returns a round's sums, from which the limited means and the number of scores follow */
+/** @param findRound returns a round's sums, from which the capped latencies, the ranges and the number of scores follow */
 export async function buildTrends(
   store: Pick<RoundStore, 'finishedRounds' | 'signal'>,
   cluster: string,
@@ -36,7 +38,7 @@ export async function buildTrends(
     const text = await store.signal(roundKey);
     if (text === undefined) continue;
     const stored = JSON.parse(text) as PublishedSignal;
-    const needsSums = measure === 'quality_score' || (measure !== 'success_rate' && stored.latency_of);
+    const needsSums = measure !== 'success_rate';
     const sums = needsSums ? await findRound?.(round) : undefined;
     const served = sums && serveSignal(stored, undefined, sums);
     if (isLatency && stored.latency_of !== latencyOf) {
@@ -58,7 +60,9 @@ export async function buildTrends(
 
   const keys: Trends['keys'] = {};
   const requests: Required<Trends>['requests'] = {};
+  const ranges: Required<Trends>['ranges'] = {};
   for (const [key, series] of seriesByKey) {
+    if (series.some((point) => point?.range)) ranges[key] = rounds.map((_, index) => series[index]?.range ?? null);
     keys[key] = rounds.map((_, index) => series[index]?.estimate ?? null);
     requests[key] = rounds.map((_, index) => series[index]?.requests ?? null);
   }
@@ -70,6 +74,7 @@ export async function buildTrends(
     keys,
     requests,
     ...(limitedKeys.size > 0 && { limited: [...limitedKeys] }),
+    ...(Object.keys(ranges).length > 0 && { ranges }),
   };
 }
 
@@ -92,20 +97,12 @@ function readPoint(
   const requests = countsOnlySuccesses
     ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
     : entry.total_samples;
-  const scores = measure === 'quality_score' ? served?.details[key]?.quality_samples : undefined;
-  const limitedMean = readLimitedMean(served, key, measure);
-  return {
-    estimate: limitedMean ?? [value, stored.details[key]?.standard_errors[measure] ?? 0],
-    requests: stored.robust ? null : (scores ?? requests),
-    isLimited: limitedMean !== undefined,
-  };
-}
-
-function readLimitedMean(
-  served: PublishedSignal | undefined,
-  key: string,
-  measure: Trends['measure'],
-): Point['estimate'] | undefined {
+  const details = served?.details[key] ?? stored.details[key];
+  const scores = measure === 'quality_score' ? details?.quality_samples : undefined;
   const shown = served && readDisplayedValue(served, key, measure);
-  return shown?.unlimited === undefined ? undefined : [shown.value, shown.error ?? 0];
+  const point = { requests: stored.robust ? null : (scores ?? requests), isLimited: shown?.unlimited !== undefined };
+  if (shown?.is_range) return { ...point, range: [shown.low, shown.high] };
+  // A withheld value is still an unbiased point of the line, and its details have a placeholder for the error.
+  const { standard_errors: errors } = (shown && !shown.isWithheld ? details : stored.details[key]) ?? {};
+  return { ...point, estimate: [shown && !shown.isWithheld ? shown.value : value, errors?.[measure] ?? 0] };
 }

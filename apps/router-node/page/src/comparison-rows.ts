@@ -30,8 +30,11 @@ export interface ComparisonRow {
   readonly badge: { readonly text: string; readonly isWorse: boolean; readonly hint: string | undefined } | undefined;
 }
 
-/** Shows only the decimals that the nearer end of the interval justifies. */
-function formatDifference(column: ColumnName, { value, low, high }: OwnDifference): Cell {
+/**
+ * Shows only the decimals that the nearer end of the interval justifies.
+ * @param isRange whether the other members' value is only a range, which leaves no best estimate
+ */
+function formatDifference(column: ColumnName, { value, low, high }: OwnDifference, isRange = false): Cell {
   const { factor = 1 } = COLUMNS[column];
   const margin = factor * Math.min(value - (low ?? -Infinity), (high ?? Infinity) - value);
   const decimals = Math.min(4, Math.max(0, -Math.floor(Math.log10(margin / 2))));
@@ -45,7 +48,9 @@ function formatDifference(column: ColumnName, { value, low, high }: OwnDifferenc
       .replace('-', '−');
   const withText = (text: string): Cell => ({ text, sortValue: value });
   if (low === null) return withText(high === null ? 'not known yet' : `at most ${format(high)}`);
-  return withText(high === null ? `at least ${format(low)}` : `${format(value)} (${format(low)} to ${format(high)})`);
+  if (high === null) return withText(`at least ${format(low)}`);
+  const ends = `${format(low)} to ${format(high)}`;
+  return withText(isRange ? `from ${ends}` : `${format(value)} (${ends})`);
 }
 
 function describeBadge(column: ColumnName, { value }: OwnDifference): ComparisonRow['badge'] {
@@ -64,7 +69,7 @@ function buildRow(column: ColumnName, source: OwnComparison | OwnTaskComparison)
     task: 'task' in source ? source.task : undefined,
     own: common && toOwnCell(column, common.own),
     others: common && toCell(column, { ...common.others, high: common.others.high ?? Infinity }),
-    difference: difference && formatDifference(column, difference),
+    difference: difference && formatDifference(column, difference, common?.others.is_range),
     badge: difference?.is_clear ? describeBadge(column, difference) : undefined,
   };
 }

@@ -1,6 +1,7 @@
 /** Answers "is it the model, or is it me?" for the selected model on a node's page. */
 import { usePolled } from '@secagg/dashboard/api/request';
-import { explainLimits, type OwnComparison } from '@secagg/schema/internal';
+import { explainLimits } from '@secagg/dashboard/models/rows';
+import { type OwnComparison } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { OWN_POLL_MS, type OwnComparisonProps } from '@secagg/dashboard/models/own-values';
 import { renderCell } from '@secagg/dashboard/models/value-column';
@@ -33,7 +34,10 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
       <p class="note">This node has no record of your requests in the published values of {model} for this period.</p>
     );
   const rows = listComparisonRows(comparison);
-  const limited = rows.filter((row) => row.own?.plainMean ?? row.others?.plainMean).map(({ column }) => column);
+  const limits = explainLimits(
+    rows.flatMap((row) => [row.own, row.others]),
+    own.latency_intervals !== undefined,
+  );
   const uncompared = listUncomparedTasks(comparison);
   return (
     <>
@@ -68,7 +72,7 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
         {uncompared.length > 0
           ? ` These tasks have too little data to compare latency or speed: ${uncompared.join(', ')}.`
           : ''}
-        {limited.length > 0 ? ` ${explainLimits(limited)}` : ''}
+        {limits && ` ${limits}`}
       </p>
     </>
   );

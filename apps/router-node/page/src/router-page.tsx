@@ -15,7 +15,7 @@ import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header'
 import { Details } from '@secagg/dashboard/parts/panel';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
-import { type RegressionReport } from '@secagg/schema/internal';
+import { listPublishedKeys, type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { AdvicePanel } from './features/advice-panel';
 import { EstimatesPanel } from './features/estimates-panel';
@@ -50,7 +50,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   // Rounds that withheld every pair can still support a regression report together.
   const hasReport = report.data?.models.some(({ measures }) => measures.length) === true;
   // A fleet's first round often precedes its traffic, or leaves every pair closed.
-  const isEmpty = signal.data && !signal.data.vector && Object.keys(signal.data.signal.reward_signals).length === 0;
+  const isEmpty = signal.data && !signal.data.vector && listPublishedKeys(signal.data).length === 0;
   const awaitsValues = isMember && !hasReport && (latest === undefined || isEmpty);
   const hasEncrypted = status?.due?.some(({ reason }) => reason === 'requests_encrypted');
   // A node that only compares models or contributes to a fleet has nothing to report about routing.

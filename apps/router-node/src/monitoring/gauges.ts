@@ -3,7 +3,7 @@ import { serveSignal } from '@secagg/coordinator-api';
 import { secondsLeft } from '@secagg/protocol';
 import { measureLifetimes } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
-import { readDisplayedValue } from '@secagg/schema/internal';
+import { listPublishedKeys, readDisplayedValue } from '@secagg/schema/internal';
 import { updateBudgetGauges } from '../rounds/budget';
 import { type RouterParts } from '../rounds/router-parts';
 import { readScheduleFacts } from '../rounds/result-schedule';
@@ -61,9 +61,9 @@ export class Gauges {
     const { config, metrics } = this.router;
     metrics.fleetResult(
       config.cluster,
-      Object.entries(served.signal.reward_signals).map(([key, entry]) => ({
+      listPublishedKeys(served).map((key) => ({
         ...splitSignalKey(key),
-        requests: entry.total_samples,
+        requests: served.details[key].unclamped.total_samples,
         read: (quantity) => readDisplayedValue(served, key, quantity),
       })),
     );

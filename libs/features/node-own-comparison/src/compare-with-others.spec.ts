@@ -312,10 +312,23 @@ describe('when a sixth of the other costs has a wrong unit', () => {
 
   it.each([
     [3e-6, []],
-    [4e-6, ['cost_efficiency']],
-  ])('compares a cost of %d with the limited mean', (cost, expected) => {
+    [30e-6, []],
+    [1.5e-6, ['cost_efficiency']],
+    [200e-6, ['cost_efficiency']],
+  ])('compares a cost of %d with the whole range', (cost, expected) => {
     expect(listClear(createRound(drawRequests(2000, { cost }), drawOthers()))).toEqual(expected);
   });
+});
+
+it('marks no difference if both sides have rare expensive requests', () => {
+  const drawMix = (length: number) => [
+    ...drawRequests(0.8 * length, { cost: 3e-7 }),
+    ...drawRequests(0.2 * length, { cost: 3e-5 }),
+  ];
+  const { differences, common_mix: values } = compare(createRound(drawMix(2000), drawMix(10_000)));
+  expect(differences.cost_efficiency.is_clear).toBe(false);
+  expect(values.cost_efficiency.own.value).toBeCloseTo(7.5e-6, 5.7);
+  expect(values.cost_efficiency.others.is_range).toBe(true);
 });
 
 describe('when a third of the calls is cached and one other member reports cents', () => {

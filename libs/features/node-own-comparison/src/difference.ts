@@ -4,11 +4,11 @@
  */
 import { type FieldSpec } from '@secagg/schema';
 import {
+  clamp,
   computeHistogramDeviation,
   computeMaxDeviation,
   computeQuantileError,
   decodeHistogram,
-  estimateLimitedMean,
   estimateQuantile,
   findHistogram,
   findMeasureBound,
@@ -73,20 +73,14 @@ export const listComparedQuantities = (fields: readonly FieldSpec[]): ComparedQu
   'speed_p50',
 ];
 
-const hasLimitedCost = ({ profile }: Side): boolean => profile.estimates?.cost_efficiency?.unlimited !== undefined;
-
 function readHistogram(side: Side, measure: string) {
   const { fields, sums, noiseVariance } = side;
   const histogram = findHistogram(fields, measure);
   if (!histogram) return undefined;
   const { knots, scale } = histogram;
   const error = Math.sqrt(noiseVariance) / scale;
-  const counts = readKnotCounts(histogram, sums, 0);
-  // The spread of the requests that the compared mean omits would hide every difference.
-  const isLimited = measure === 'cost' && hasLimitedCost(side);
-  const limited = isLimited ? estimateLimitedMean(measure, { counts, error }) : undefined;
-  const estimate = limited ?? decodeHistogram(knots, counts, error);
-  return estimate && { ...estimate, knots, error, limitedError: limited?.comparisonError };
+  const estimate = decodeHistogram(knots, readKnotCounts(histogram, sums, 0), error);
+  return estimate && { ...estimate, knots, error };
 }
 
 /** The rank of a sample's median has a standard error of 0.5 / sqrt(n). */
@@ -156,9 +150,23 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
   }
   if (count < MIN_SKEWED_VALUES) return undefined;
   // This error already allows for one hidden knot next to the visible ones.
-  const random = readHistogram(side, MEANS[quantity])?.limitedError ?? known;
-  const noise = Math.max(random, Math.abs(estimateHiddenShift(side, other, quantity)) / 2);
-  return withError(Math.hypot(noise, Math.max(deviation, otherSpread.deviation) / Math.sqrt(count)));
+  const noise = Math.max(known, Math.abs(estimateHiddenShift(side, other, quantity)) / 2);
+  // A range already allows for the large values that cause it.
+  const minDeviation = other.profile.estimates?.[quantity]?.is_range ? 0 : otherSpread.deviation;
+  return withError(Math.hypot(noise, Math.max(deviation, minDeviation) / Math.sqrt(count)));
+}
+
+/**
+ * Moves the other members' cost to the point of its range that is nearest to the gateway's, and extends its margins to
+ * both ends. A difference then holds for the whole range. The gateway's own cost is always the plain mean that it reported.
+ */
+function coverRange(reading: Reading, { profile }: Side, quantity: ComparedQuantity, ownValue: number): Reading {
+  const range = profile.estimates?.[quantity];
+  if (!range?.is_range) return reading;
+  const high = range.high ?? Infinity;
+  const value = clamp(ownValue, range.low, high);
+  const randomError = (reading.randomError * value) / reading.value;
+  return { value, below: 2 * randomError + value - range.low, above: 2 * randomError + high - value, randomError };
 }
 
 /**
@@ -169,13 +177,12 @@ export function measureDifference(own: Side, others: Side, quantity: ComparedQua
   const read = (side: Side, other: Side): Reading | undefined =>
     isMedian(quantity) ? readMedian(side, quantity) : readMean(side, other, quantity);
   const a = read(own, others);
-  const b = read(others, own);
-  if (!a || !b) return undefined;
+  const reading = read(others, own);
+  if (!a || !reading) return undefined;
+  const b = coverRange(reading, others, quantity, a.value);
   const value = a.value - b.value;
   const below = Math.hypot(a.below, b.above);
-  // If another member reports cents, its cached calls remain below the limit, and raise the mean by an unknown amount.
-  const mayBeInflated = quantity === 'cost_efficiency' && hasLimitedCost(others) && !hasLimitedCost(own);
-  const above = Math.hypot(a.above, mayBeInflated ? Math.max(b.below, b.value) : b.below);
+  const above = Math.hypot(a.above, b.below);
   const score = value === 0 ? 0 : (2 * value) / (value > 0 ? below : above);
   return {
     value,

@@ -5,10 +5,10 @@
  * Adding noisy counts to a Beta distribution would ignore the noise, the delta method fails for small counts, and
  * Markov chain Monte Carlo is slow and non-deterministic.
  */
-import { findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
+import { clamp, findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
 import { fitBeta } from './beta';
 import { type NoisyRatio, type Summary } from './evidence';
-import { type HistogramMeasureName, resolveHistograms } from './histogram-evidence';
+import { type HistogramMeasureName, type RangeEvidence, resolveHistograms } from './histogram-evidence';
 import { combineEvidence } from './likelihood';
 import { type Beta, type Prior } from './prior';
 import { isLatencyWithheld, poolRatios, type WeightedCell } from './round-pooling';
@@ -61,10 +61,10 @@ export function estimatePositiveMean(
   cells: readonly WeightedCell[],
   assumedVariation: number,
 ): Prior['latency_s'] {
-  const resolved = resolveHistograms(cells, measure);
+  const { cells: resolved, ranges } = resolveHistograms(cells, measure);
   const ratios = poolRatios(resolved, measure);
   if (own.count === 0) {
-    if (ratios.length === 0) return null;
+    if (ratios.length + ranges.length === 0) return null;
     if (measure === 'latency' && isLatencyWithheld(resolved)) return null;
   }
 
@@ -75,7 +75,7 @@ export function estimatePositiveMean(
   const logDensity = (logMean: number): number => {
     const mean = Math.exp(logMean);
     const exactTerm = count > 0 ? -(count / dispersion) * (logMean + sum / (count * mean)) : 0;
-    return exactTerm + getNoisyLogLikelihood(mean, dispersion * mean * mean);
+    return exactTerm + getNoisyLogLikelihood(mean, dispersion * mean * mean) + weighRanges(ranges, logMean, dispersion);
   };
 
   // The router's own measurements can exceed the bound used in rounds.
@@ -85,6 +85,17 @@ export function estimatePositiveMean(
   // `shape` and `rate` describe the Gamma distribution with these moments.
   return { mean, standard_deviation: Math.sqrt(variance), shape: (mean * mean) / variance, rate: mean / variance };
 }
+
+/**
+ * Returns the log-density that ranges add. Every mean within a range is equally likely, so that two standard deviations
+ * of the posterior reach both ends. Outside, the density falls with the sampling error of the range's requests.
+ */
+const weighRanges = (ranges: readonly RangeEvidence[], logMean: number, dispersion: number): number =>
+  ranges.reduce((sum, { low, high, requests }) => {
+    const nearest = clamp(logMean, Math.log(low), Math.log(high));
+    // The first term converts the prior, which is flat in log μ, to one that is flat in μ.
+    return sum + nearest / ranges.length - (Math.max(1, requests) * (logMean - nearest) ** 2) / (2 * dispersion);
+  }, 0);
 
 /** Returns φ, the squared coefficient of variation. It approaches the observed value as the own requests grow. */
 function estimateDispersion({ count, sum, squares }: Summary, assumedVariation: number): number {

@@ -12,7 +12,7 @@ import { isExact } from './likelihood';
 import { type RoundWeight } from './round-weights';
 
 /** Caps the weight of other cohorts in a prior, in requests, because one malicious router there can falsify a total. */
-const MAX_COHORT_MASS = 20;
+export const MAX_COHORT_MASS = 20;
 
 export interface WeightedCell {
   readonly cell: CellEvidence;

@@ -58,11 +58,12 @@ it('publishes a pair that every single round withholds', () => {
   });
 });
 
-it('serves a rough estimate of a pooled latency that is still noisy', () => {
+it('serves the upper end of a pooled latency that is still noisy', () => {
   const { signal, details, noisy } = serve(
     numbers.map((round) => createRound(round, ['m:t'], defaultFields({ latencyBoundSeconds: 600 }))),
   );
-  expect(signal.reward_signals['m:t'].avg_latency).toBe(2 * Number(noisy?.['m:t'].standard_errors.avg_latency));
+  const { unclamped, standard_errors: errors } = noisy!['m:t'];
+  expect(signal.reward_signals['m:t'].avg_latency).toBe(unclamped.avg_latency + 2 * errors.avg_latency);
   expect(details['m:t'].latency_withheld).toBe(true);
 });
 

@@ -6,6 +6,9 @@ import { diagnoseEmptySignal, type Diagnosis, type Remedy } from './withheld-dia
 /** The coordinator cannot distinguish misspelt pairs from low traffic, because nodes never send unlisted names. */
 const CHECK_NAMES = "Also check each node's signalReport for pairs that the catalogue lacks";
 
+const NO_LATENCY =
+  'no model-task pair has enough requests with a latency, which a signal requires; `without_latency` has their other values';
+
 const format = (value: number): string => Math.ceil(value).toLocaleString('en-US');
 
 /** If the signal is empty, lists the changes that would produce a result, with the values that they need. */
@@ -14,6 +17,7 @@ export function explainEmptySignal(
   config: RoundConfig,
 ): { reason?: 'all_withheld'; message?: string } {
   if (Object.keys(result.signal.reward_signals).length > 0) return {};
+  if (result.without_latency) return { reason: 'all_withheld', message: NO_LATENCY };
   return {
     reason: 'all_withheld',
     message: `${describeDiagnosis(diagnoseEmptySignal(result, config))}. ${CHECK_NAMES}`,

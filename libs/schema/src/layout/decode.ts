@@ -31,8 +31,8 @@ export interface KeyDetails {
   /** The means that were clamped. */
   readonly clamped: readonly Mean[];
   /**
-   * Present if `avg_latency` was not measured. Its value and standard error are then the latency bound, except that a
-   * served signal contains a rough estimate.
+   * Present if `avg_latency` was not measured. In `signal.json`, its value and standard error are then the latency
+   * bound. A served signal omits the pair, or has a pessimistic substitute.
    */
   readonly latency_withheld?: true;
   /**
@@ -50,14 +50,22 @@ export interface KeyDetails {
    */
   readonly latency_intervals?: Readonly<Record<'mean' | 'p50' | 'p95', { low: number; high: number | null }>>;
   /**
-   * Present if the served `avg_latency` counts slower requests as this many seconds. `unclamped` then has the mean
-   * without that limit. It is not part of `signal.json`.
+   * The cap of a mean latency from a histogram, which is eight times the median. The served mean counts slower requests
+   * as this many seconds, and `unclamped` has the mean without the cap. It is not part of `signal.json`.
    */
   readonly latency_limit_s?: number;
   /**
-   * Present if the served `cost_efficiency` omits requests that cost more than this. `unclamped` then has the mean of
-   * all requests. It is not part of `signal.json`.
+   * Present if only a lower bound of the mean latency is known. It is the mean of the requests that stand out from the
+   * noise, which tends to be too low. It is not part of `signal.json`.
    */
+  readonly visible_latency_s?: number;
+  /**
+   * Replaces the served `cost_efficiency` if the mean depends on requests far above the median, which may be honest or
+   * a mistake. If `high` is null, the noise could hide many such requests instead. `unclamped` has the mean of the visible
+   * requests. It is not part of `signal.json`.
+   */
+  readonly cost_range?: { readonly low: number; readonly high: number | null };
+  /** Present if `cost_range` has two ends. The requests that cost more than this cause the range. */
   readonly cost_limit_usd_per_token?: number;
   /** The estimated median of the output tokens per second. Absent if it is not collected, or hidden by the noise. */
   readonly speed_p50?: number;
@@ -75,15 +83,25 @@ export interface KeyDetails {
  * - `few_groups`: in a robust combination, the count is not usable in a majority of the groups.
  * - `spoiled_groups`: more groups were found to be corrupted than the robust combination tolerates.
  * - `implausible`: honest routers could not have produced a group's sums, and no other groups can outweigh it.
+ * - `lower_bound`: in a served result, the noise could hide so many slow or expensive requests that the mean has no upper bound.
+ * - `range`: in a served result, the cost is known only as the range in the key's details.
  */
 export interface Withheld {
   readonly key: string;
   /**
    * The mean that is withheld, or absent if the whole key is. The format of a signal requires `avg_latency`, so a
-   * withheld latency remains in its entry as a placeholder.
+   * withheld latency remains in `signal.json` as a placeholder.
    */
   readonly measure?: Exclude<Mean, 'success_rate'>;
-  readonly reason: 'no_samples' | 'noise' | 'few_routers' | 'few_groups' | 'spoiled_groups' | 'implausible';
+  readonly reason:
+    | 'no_samples'
+    | 'noise'
+    | 'few_routers'
+    | 'few_groups'
+    | 'spoiled_groups'
+    | 'implausible'
+    | 'lower_bound'
+    | 'range';
 }
 
 /** Returns true if an entry's value for this measure is a placeholder and not an estimate. */

@@ -3,10 +3,11 @@
  * this module, so it must not depend on zod.
  */
 import { clamp } from '../clamp';
+import { type RewardSignal } from '../signal/signal';
 import { splitKey } from '../signal/split-key';
 import { type DecodedSums, type KeyDetails, type Measure } from './decode';
 import { GENERAL_TASK } from './general-task';
-import { type ScreenedResult } from './noisy-values';
+import { type EntryWithoutLatency, type ScreenedResult } from './noisy-values';
 import { type PairMinimum } from './signed-pairs';
 
 /** A value and its 95% interval, in the units of a signal. */
@@ -15,12 +16,14 @@ export interface DisplayedValue {
   readonly low: number;
   /** Infinity if only a lower bound is known. Show `low` in that case, because `value` tends to be too low. */
   readonly high: number;
-  /** One standard error. A percentile has none, because its interval is asymmetric. */
+  /** One standard error. A percentile, a range and a mean latency from a histogram have none, because they are asymmetric. */
   readonly error?: number;
   /** Whether the signal withholds the value as mostly noise. Never show such a value without its interval. */
   readonly isWithheld?: boolean;
-  /** For a limited mean of latency or cost, the plain mean. Show {@link LIMITED_SUFFIX} after the limited value. */
+  /** If the cap lowers a mean latency, the plain mean. Show {@link LIMITED_SUFFIX} after the capped value. */
   readonly unlimited?: number;
+  /** Whether a cost is known only as the range from `low` to `high`. Show both ends, and not `value`, the plain mean. */
+  readonly is_range?: boolean;
 }
 
 type Percentile = 'latency_p50' | 'latency_p95' | 'speed_p50';
@@ -32,25 +35,33 @@ type Percentiles = Pick<KeyDetails, Percentile | 'latency_intervals' | 'speed_in
 export const WEIGHT_NOTE =
   'Values describe the counted requests, so busy routers and busy hours can weigh less than in the traffic.';
 export const COST_NOTE = 'Cost is a mean over requests, not the bill divided by the tokens.';
-export const LOWER_BOUND_NOTE = '"At least" means that slower requests may be hidden.';
+export const LOWER_BOUND_NOTE = '"At least" means that slower or more expensive requests may be hidden.';
 export const LIMITED_SUFFIX = '*';
-const LIMITED_NOTES = {
-  avg_latency: `${LIMITED_SUFFIX} indicates a mean latency that counts slower requests as eight times the median.`,
-  cost_efficiency: `${LIMITED_SUFFIX} indicates a mean cost that omits requests above 24 times the median.`,
-};
+export const CAP_NOTE = 'The mean latency counts each request as at most eight times the median.';
+export const LIMITED_NOTE = `${LIMITED_SUFFIX} indicates that this cap lowers the mean.`;
+export const RANGE_NOTE =
+  'A cost "from … to …" depends on requests above 24 times the median, which may be honest or a mistake such as cents.';
 export const SPEED_NOTE =
   'Speed is the median of output tokens per second of the whole call, for answers of at least 100 tokens.';
 
-/** Explains {@link LIMITED_SUFFIX}. Pass the quantities of which a limited value is shown, in any order. */
-export const explainLimits = (quantities: readonly string[]): string =>
-  Object.entries(LIMITED_NOTES)
-    .flatMap(([quantity, note]) => (quantities.includes(quantity) ? [note] : []))
-    .join(' ');
+type Entries = Pick<PresentedResult, 'without_latency'> & {
+  readonly signal: Pick<DecodedSums['signal'], 'reward_signals'>;
+};
+type Entry = EntryWithoutLatency & Partial<Pick<RewardSignal, 'avg_latency'>>;
 
-/** Returns true if a service has replaced this mean with a limited one. */
-const isLimitedMean = (details: KeyDetails, measure: Measure): boolean =>
-  (measure === 'avg_latency' && details.latency_limit_s !== undefined) ||
-  (measure === 'cost_efficiency' && details.cost_limit_usd_per_token !== undefined);
+/** Returns the values of a published pair, whether or not it has an entry in the signal. */
+export function findEntry({ signal, without_latency: others = {} }: Entries, key: string): Entry | undefined {
+  if (Object.hasOwn(signal.reward_signals, key)) return signal.reward_signals[key];
+  return Object.hasOwn(others, key) ? others[key] : undefined;
+}
+
+/** Lists the published pairs in the order of a catalogue, including those without an entry in the signal. */
+export const listPublishedKeys = ({ signal, without_latency: others = {} }: Entries): string[] =>
+  [...Object.keys(signal.reward_signals), ...Object.keys(others)].sort();
+
+/** Returns true if a result's mean latencies come from histograms, so that {@link CAP_NOTE} applies. */
+export const capsLatency = ({ details }: Pick<DecodedSums, 'details'>): boolean =>
+  Object.values(details).some((pair) => pair.latency_limit_s !== undefined);
 
 /**
  * Returns the standard error of a success rate, combining noise and sampling error. The sampling error is computed
@@ -85,16 +96,36 @@ export function readProfileValue(
   return estimate && { ...estimate, high: estimate.high ?? Infinity };
 }
 
-function readMeasure(result: PresentedResult, key: string, measure: Measure): DisplayedValue | undefined {
-  const entry = result.signal.reward_signals[key];
-  const decoded = result.noisy?.[key] ?? result.details[key];
+/** A result without its sums has no interval, and then only a lower bound. */
+function readHistogramLatency(details: KeyDetails, value: number): DisplayedValue {
+  const { latency_intervals: intervals, standard_errors: errors, clamped, unclamped } = details;
+  const low = intervals?.mean.low ?? Math.max(0, value - 2 * errors.avg_latency);
+  const plainMean = clamped.includes('avg_latency') && { unlimited: unclamped.avg_latency };
+  return { value, low, high: intervals?.mean.high ?? Infinity, isWithheld: false, ...plainMean };
+}
+
+function readCostRange(
+  { low, high }: Required<KeyDetails>['cost_range'],
+  value: number,
+  error?: number,
+): DisplayedValue {
+  if (high !== null) return { value, low, high, isWithheld: false, is_range: true };
+  // A lower bound of 0 would state nothing.
+  return { value, error, low, high: Infinity, isWithheld: low === 0 };
+}
+
+function readMeasure(result: PresentedResult, key: string, entry: Entry, measure: Measure): DisplayedValue | undefined {
+  const details = result.details[key];
+  const decoded = result.noisy?.[key] ?? details;
   const isLatency = measure === 'avg_latency';
+  const published = isLatency && details.latency_withheld ? details.visible_latency_s : entry[measure];
+  if (isLatency && decoded.highest_knots?.avg_latency !== undefined)
+    return published === undefined ? undefined : readHistogramLatency(details, published);
   if (isLatency && decoded.latency_withheld) return undefined;
-  const published = isLatency && result.details[key].latency_withheld ? undefined : entry[measure];
-  const isLimited = isLimitedMean(decoded, measure);
-  if (isLimited && published === undefined) return undefined;
   const estimate = published ?? decoded.unclamped[measure];
   if (estimate === undefined) return undefined;
+  const range = measure === 'cost_efficiency' ? details.cost_range : undefined;
+  if (range) return readCostRange(range, estimate, details.standard_errors.cost_efficiency);
 
   const isRate = measure === 'success_rate' || measure === 'quality_score';
   const max = isRate ? 1 : Infinity;
@@ -105,15 +136,11 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const error = isRate && samples !== undefined && !result.robust ? rateError(value, noise, samples) : noise;
   const low = clamp(value - 2 * error, 0, max);
   const high = clamp(value + 2 * error, 0, max);
-  const plainMean = isLimited && { unlimited: decoded.unclamped[measure] };
-  const symmetric = { value, error, low, high, isWithheld: published === undefined, ...plainMean };
-  if (!isLatency || decoded.highest_knots?.avg_latency === undefined) return symmetric;
-  const interval = decoded.latency_intervals?.mean;
-  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity };
+  return { value, error, low, high, isWithheld: published === undefined };
 }
 
 /**
- * Reads one quantity of a model–task pair. The value is never a placeholder or a rough estimate.
+ * Reads one quantity of a model–task pair. The value is never a placeholder or a substitute.
  * @param result the output of `presentResult`, or the response of a signal route
  * @returns undefined if the whole pair is withheld, or if the quantity was not measured
  */
@@ -122,8 +149,10 @@ export function readDisplayedValue(
   key: string,
   quantity: DisplayedQuantity,
 ): DisplayedValue | undefined {
-  if (!Object.hasOwn(result.signal.reward_signals, key)) return undefined;
-  return isPercentile(quantity) ? readPercentile(result.details[key], quantity) : readMeasure(result, key, quantity);
+  const entry = findEntry(result, key);
+  if (!entry) return undefined;
+  if (isPercentile(quantity)) return readPercentile(result.details[key], quantity);
+  return readMeasure(result, key, entry, quantity);
 }
 
 function formatTwoDigits(value: number, round: (scaled: number) => number): string {
@@ -134,17 +163,18 @@ function formatTwoDigits(value: number, round: (scaled: number) => number): stri
   return String(Number((digits * step).toPrecision(2)));
 }
 
-/** Formats the plain mean that accompanies a limited one. */
+/** Formats the plain mean that accompanies a capped one. */
 export const formatPlainMean = (value: number): string => `plain mean ${formatTwoDigits(value, Math.round)}`;
 
 /** Returns the number that {@link formatRange} shows for a lower bound. */
 export const roundLowerBound = (low: number): number => Number(formatTwoDigits(low, Math.floor));
 
-/** Formats an asymmetric interval as "4.1 (2.8–6)" or "at least 2.8". The bounds are rounded outwards. */
-export function formatRange({ value, low, high }: DisplayedValue): string {
+/** Formats an asymmetric interval as "4.1 (2.8–6)", "at least 2.8" or "from 2.8 to 6". The ends are rounded outwards. */
+export function formatRange({ value, low, high, is_range: isRange }: DisplayedValue): string {
   const from = roundLowerBound(low);
   if (high === Infinity) return `at least ${from}`;
-  return `${formatTwoDigits(value, Math.round)} (${from}–${formatTwoDigits(high, Math.ceil)})`;
+  const to = formatTwoDigits(high, Math.ceil);
+  return isRange ? `from ${from} to ${to}` : `${formatTwoDigits(value, Math.round)} (${from}–${to})`;
 }
 
 const MAX_CLOSED_NAMES = 10;
@@ -154,14 +184,15 @@ export const describePairMinimum = ({ routers, requests }: PairMinimum): string 
   `a pair is decrypted only if about ${routers} routers have ${requests} requests each, or more routers have as many in total`;
 
 /** Returns the models whose pairs all remained encrypted. */
-export function listClosedModels({ signal, withheld }: Pick<DecodedSums, 'signal' | 'withheld'>): string[] {
+export function listClosedModels(result: Entries & Pick<DecodedSums, 'withheld'>): string[] {
+  const { withheld } = result;
   const closed = new Set(withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? splitKey(key).model : [])));
-  for (const key of Object.keys(signal.reward_signals)) closed.delete(splitKey(key).model);
+  for (const key of listPublishedKeys(result)) closed.delete(splitKey(key).model);
   for (const { key, reason } of withheld) if (reason !== 'few_routers') closed.delete(splitKey(key).model);
   return [...closed];
 }
 
-interface ClosedPairs extends Pick<DecodedSums, 'signal' | 'withheld'> {
+interface ClosedPairs extends Entries, Pick<DecodedSums, 'withheld'> {
   readonly pair_minimum?: PairMinimum | undefined;
   readonly pooled?: { readonly rounds: readonly number[]; readonly open_rounds?: Readonly<Record<string, number>> };
 }
@@ -177,10 +208,11 @@ const isGeneral = (key: string): boolean => key.endsWith(`:${GENERAL_TASK}`);
  * Every signed catalogue has the task `general`, even if the routers use only other tasks. Its closed pairs are
  * therefore listed only if the task was decrypted for some model.
  */
-function listClosedKeys({ signal, withheld }: ClosedPairs): string[] {
+function listClosedKeys(result: ClosedPairs): string[] {
+  const { withheld } = result;
   const closed = withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? key : []));
   const usesGeneral =
-    Object.keys(signal.reward_signals).some(isGeneral) ||
+    listPublishedKeys(result).some(isGeneral) ||
     withheld.some(({ key, reason }) => reason !== 'few_routers' && isGeneral(key));
   return usesGeneral ? closed : closed.filter((key) => !isGeneral(key));
 }

@@ -1,6 +1,6 @@
 /**
- * Derives 95% intervals from a noisy histogram. The rules are empirical, because noise can hide an arbitrarily
- * slow tail. docs/design/estimates.md, "Intervals from histograms", states their tested coverage.
+ * Derives the 95% intervals of percentiles from a noisy histogram. The rules are empirical, and
+ * docs/design/estimates.md, "Intervals from histograms", states their tested coverage.
  *
  * The allowance for percentiles is tuned on recorded agent calls, whose p95 was otherwise often above its interval at
  * 1,000 to 1,500 requests.
@@ -13,11 +13,10 @@ import { type KnotTotals } from './pool-rounds';
 type Intervals = NonNullable<KeyDetails['latency_intervals']>;
 type Interval = Intervals['mean'];
 
-/** With fewer requests, the noise hides so much of the tail that the mean has only a lower bound. */
+/** With fewer requests, the noise hides so much of the tails that the median needs the wider allowance. */
 const MIN_REQUESTS = 2000;
 /** The same threshold in standard errors of a knot, for pooled rounds and for fleets with more noise. */
 const MIN_KNOT_ERRORS = 100;
-const LAST_KNOT = Math.max(...KNOTS.latency);
 /** Rounded shares can add up to slightly less than 1. */
 const MAX_RANK = 1 - 1e-9;
 
@@ -32,15 +31,6 @@ const BUSY_MEDIAN: Allowance = { factor: 1.1, rankMargin: 0.06 };
 
 const showsTail = (count: number, error: number): boolean =>
   error === 0 || count >= Math.max(MIN_REQUESTS, MIN_KNOT_ERRORS * error);
-
-function boundMean({ mean, standardError, count, shares, highestKnot }: HistogramEstimate, error: number): Interval {
-  if (showsTail(count, error) && highestKnot < LAST_KNOT)
-    return { low: Math.max(0, mean - 2 * standardError), high: mean + 2 * standardError };
-  // The standard error mostly allows for hidden slow requests. A lower bound allows for hidden fast ones instead.
-  const distances = KNOTS.latency.filter((_, i) => shares[i] > 0).map((knot) => Math.min(knot, highestKnot) - mean);
-  const lowerError = (error / count) * Math.hypot(...distances, 2 * mean);
-  return { low: Math.max(0, mean - 2 * lowerError), high: null };
-}
 
 /** Returns the standard error that the noise of the counts adds to the rank of a percentile. */
 function computeRankError({ count, shares }: HistogramEstimate, error: number, rank: number): number {
@@ -95,19 +85,10 @@ function boundMedian(knots: readonly number[], estimate: HistogramEstimate, erro
   return boundQuantile(knots, estimate, error, 0.5, showsTail(estimate.count, error) ? BUSY_MEDIAN : HALF_KNOT);
 }
 
-/** @param limited the estimate of the mean, if it limits slow requests */
-export function computeLatencyIntervals(
-  { counts, error }: KnotTotals,
-  limited?: HistogramEstimate,
-): Intervals | undefined {
-  const estimate = decodeHistogram(KNOTS.latency, counts, error);
-  if (!estimate) return undefined;
-  return {
-    mean: boundMean(limited ?? estimate, error),
-    p50: boundMedian(KNOTS.latency, estimate, error),
-    p95: boundQuantile(KNOTS.latency, estimate, error, 0.95, HALF_KNOT),
-  };
-}
+export const computePercentileIntervals = (estimate: HistogramEstimate, error: number): Omit<Intervals, 'mean'> => ({
+  p50: boundMedian(KNOTS.latency, estimate, error),
+  p95: boundQuantile(KNOTS.latency, estimate, error, 0.95, HALF_KNOT),
+});
 
 export function computeSpeedInterval({ counts, error }: KnotTotals): Interval | undefined {
   const estimate = decodeHistogram(KNOTS.speed, counts, error);

@@ -2,8 +2,8 @@
  * Removes values that are mostly noise from a result before it is handed to a consumer of the plain signal, which has
  * no field for a standard error. Transcripts and `signal.json` contain the result before this step.
  *
- * An entry with a noisy latency remains, because a router may rank a missing pair first. The unit `router` still
- * removes it, because its released consumers would store a placeholder as a measurement.
+ * An entry with a noisy latency remains, and measured-entries.ts then decides how it is served. The unit `router`
+ * removes it.
  */
 import { MEASURES, type MeasureSpec, OPTIONAL_MEASURES } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';
@@ -26,8 +26,13 @@ const MAX_RATE_ERROR = 0.2;
 
 const [SUCCESS, LATENCY] = MEASURES;
 
+/** The measured values of a model–task pair that cannot have an entry in a signal, because GAP-371 requires a latency. */
+export type EntryWithoutLatency = Omit<RewardSignal, 'avg_latency'>;
+
 /** A result whose signal contains no value that is mostly noise. */
 export type ScreenedResult<Result> = Result & {
+  /** The published pairs that are not in the signal, because their latency was not measured. Absent if there are none. */
+  readonly without_latency?: Readonly<Record<string, EntryWithoutLatency>>;
   /** The estimates and standard errors of each model–task pair from which something was removed. */
   readonly noisy?: Readonly<Record<string, KeyDetails>>;
   /** The bounds to which the round clipped each request. */
@@ -63,7 +68,7 @@ export function countScoresToPublish(fields: RoundLayout['fields'], noiseVarianc
 }
 
 /** Returns a latency that no entry exceeds. A result that an earlier release stored does not state its bound. */
-const findPlaceholder = ({ signal, bounds }: ScreenedResult<DecodedSums>): number =>
+export const findLatencyBound = ({ signal, bounds }: ScreenedResult<DecodedSums>): number =>
   Object.values(signal.reward_signals).reduce(
     (max, entry) => Math.max(max, entry.avg_latency),
     bounds?.latency_s ?? LATENCY.bound.default,
@@ -90,7 +95,7 @@ export function withholdNoisyValues<Result extends DecodedSums & { readonly priv
 ): ScreenedResult<Result> {
   const entries = { ...result.signal.reward_signals };
   const details = { ...result.details };
-  const placeholder = findPlaceholder(result);
+  const placeholder = findLatencyBound(result);
   const noisy: Record<string, KeyDetails> = {};
   const added: Withheld[] = [];
   for (const [key, entry] of Object.entries(entries)) {

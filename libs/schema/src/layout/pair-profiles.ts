@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { MEASURES, type MeasureSpec } from '../signal/measures';
 import { type DecodedSums, type DecodeOptions, type Mean } from './decode';
-import { readDisplayedValue } from './displayed-values';
+import { findEntry, readDisplayedValue } from './displayed-values';
 import { getDenominator } from './fields';
 import { decodeDistribution, modelProfileSchema } from './model-profiles';
 import { addRounds, decodeTotals, type PoolableRound, readKnotTotals } from './pool-rounds';
@@ -63,7 +63,7 @@ export function profilePairs(
       );
       return found ? [[measure.mean, found.round.round] as const] : [];
     });
-    const isPublished = Object.hasOwn(result.signal.reward_signals, key);
+    const isPublished = findEntry(result, key) !== undefined;
     if (!isPublished && singles.length === 0) continue;
     const distribution = isPublished && decodeDistribution(histograms.get(key));
     const included = new Set(open.map(({ round }) => round));

@@ -5,7 +5,7 @@
  */
 import { isWatchKey } from '../signal/watch-keys';
 import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
-import { type FieldSpec } from './fields';
+import { type FieldSpec, omitsFailedLatencies } from './fields';
 import { findHistogram, readKnotCounts } from './histogram';
 import { type RoundLayout } from './layout';
 import { isClosed } from './presence';
@@ -160,4 +160,24 @@ export function readKnotTotals(
       { counts: readKnotCounts(histogram, sums, 0), error: Math.sqrt(noiseVariance) / histogram.scale },
     ]),
   );
+}
+
+export interface NoisyCount {
+  readonly value: number;
+  /** One standard error. */
+  readonly error: number;
+}
+
+/** Returns the number of requests in a pair's histogram of latency, according to the fields outside that histogram. */
+export function countTimedRequests({ fields }: PoolableRound['layout'], total: PooledSums): NoisyCount {
+  const read = (name: FieldSpec['name']): NoisyCount & { readonly centre: number } => {
+    const offset = fields.findIndex((field) => field.name === name);
+    const { scale, centre_units: centre } = fields[offset];
+    const variance = total.fieldVariances?.[offset] ?? total.noiseVariance;
+    return { value: total.sums[offset] / scale, error: Math.sqrt(variance) / scale, centre: centre / scale };
+  };
+  const samples = read('samples');
+  if (!omitsFailedLatencies(fields)) return samples;
+  const { value, error, centre } = read('successes');
+  return { value: value + centre * samples.value, error: Math.hypot(error, centre * samples.error) };
 }

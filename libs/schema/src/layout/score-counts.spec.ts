@@ -40,7 +40,10 @@ describe('the interval of quality', () => {
     const served = presentResult(decoded, [round]);
     const { standard_errors: errors } = decoded.details[KEY];
     const expected = Math.hypot(errors.quality_score ?? NaN, samplingError);
-    expect(served.details[KEY]).toMatchObject({ quality_samples: 400, standard_errors: errors });
+    expect(served.details[KEY]).toMatchObject({
+      quality_samples: 400,
+      standard_errors: { quality_score: errors.quality_score },
+    });
     expect(readDisplayedValue(served, KEY, 'quality_score')?.high).toBeCloseTo(0.5 + 2 * expected, 6);
   });
 

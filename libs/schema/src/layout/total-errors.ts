@@ -4,12 +4,12 @@
  */
 import { splitSignalKey } from '../signal/key';
 import { MEASURES } from '../signal/measures';
+import { estimateCappedLatency } from './capped-latency';
 import { type DecodedSums } from './decode';
-import { type DisplayedQuantity, readDisplayedValue } from './displayed-values';
-import { type FieldSpec, findMeasureBound, getDenominator, hasVersion2Fields } from './fields';
+import { type DisplayedQuantity, type DisplayedValue, listPublishedKeys, readDisplayedValue } from './displayed-values';
+import { type FieldSpec, findMeasureBound, getDenominator } from './fields';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
 import { computeQuantileError } from './histogram-intervals';
-import { estimateLimitedMean } from './limited-mean';
 import { type KnotTotals, type NoisySums, type PoolableRound, readKnotTotals } from './pool-rounds';
 import { computeHistogramDeviation, computeMaxDeviation, MIN_SKEWED_VALUES } from './sampling-error';
 
@@ -45,14 +45,17 @@ export function computeTotalErrors(
   layout: PoolableRound['layout'],
   totals: ReadonlyMap<string, NoisySums>,
 ): Map<string, TotalErrors> {
-  const errors = new Map<string, TotalErrors>(Object.keys(result.signal.reward_signals).map((key) => [key, {}]));
+  const errors = new Map<string, TotalErrors>(listPublishedKeys(result).map((key) => [key, {}]));
   const fill = (
     quantity: DisplayedQuantity,
     compute: (key: string, value: number, known: number) => number | undefined,
   ): void => {
     for (const [key, pairErrors] of errors) {
       const shown = readDisplayedValue(result, key, quantity);
-      const error = shown && !shown.isWithheld ? compute(key, shown.value, shown.error ?? 0) : undefined;
+      const error =
+        shown && !shown.isWithheld
+          ? compute(key, shown.value, readKnownError(result, key, quantity, shown))
+          : undefined;
       if (error !== undefined) pairErrors[quantity] = error;
     }
   };
@@ -66,7 +69,6 @@ export function computeTotalErrors(
         return count < MIN_SKEWED_VALUES ? undefined : Math.hypot(known, deviation / Math.sqrt(count));
       });
   }
-  const hasLimit = hasVersion2Fields(layout.fields);
   for (const statistic of STATISTICS) {
     const histograms = decodeAll(statistic, readKnotTotals(layout, totals, statistic.measure));
     const references = findReferences(histograms);
@@ -74,13 +76,17 @@ export function computeTotalErrors(
       const histogram = histograms.get(key);
       const reference = references.get(splitSignalKey(key).task);
       if (!histogram || !reference) return undefined;
-      const hidden = estimateHiddenShift(statistic, value, histogram, reference, hasLimit);
+      const hidden = estimateHiddenShift(statistic, value, histogram, reference);
       // `known` already allows for one hidden knot. An allowance counts as two standard errors.
-      return Math.hypot(Math.max(known, hidden / 2), computeRandomError(statistic, histogram, hasLimit));
+      return Math.hypot(Math.max(known, hidden / 2), computeRandomError(statistic, histogram));
     });
   }
   return errors;
 }
+
+/** The interval of a mean latency from a histogram is asymmetric, so only its details state a standard error. */
+const readKnownError = (result: DecodedSums, key: string, quantity: DisplayedQuantity, shown: DisplayedValue): number =>
+  shown.error ?? (quantity === 'avg_latency' ? result.details[key].standard_errors.avg_latency : 0);
 
 function readCount(fields: readonly FieldSpec[], total: NoisySums | undefined, measure: 'latency' | 'cost'): number {
   const offset = fields.findIndex(({ name }) => name === getDenominator(measure, fields));
@@ -113,45 +119,37 @@ function findReferences(histograms: ReadonlyMap<string, Histogram>): Map<string,
 function findServedMean(
   { measure }: Statistic,
   histogram: Histogram,
-  hasLimit: boolean,
-): HistogramEstimate & { readonly knots: readonly number[]; readonly comparisonError?: number } {
-  const limited = hasLimit && measure !== 'speed' ? estimateLimitedMean(measure, histogram) : undefined;
-  return limited ?? { ...histogram, knots: KNOTS[measure] };
+): HistogramEstimate & { readonly knots: readonly number[] } {
+  const capped = measure === 'latency' ? estimateCappedLatency(histogram) : undefined;
+  return capped ?? { ...histogram, knots: KNOTS[measure] };
 }
 
-function evaluate(statistic: Statistic, histogram: Histogram, hasLimit: boolean): number {
+function evaluate(statistic: Statistic, histogram: Histogram): number {
   const { measure, rank } = statistic;
   if (rank !== undefined) return estimateQuantile(KNOTS[measure], histogram.shares, rank);
-  return findServedMean(statistic, histogram, hasLimit).mean;
+  return findServedMean(statistic, histogram).mean;
 }
 
 /**
  * Returns the amount by which the reference's value would change if it had this histogram's noise. Otherwise, rare slow
  * or expensive requests would count against a busy model, and not against an equal but quiet one.
  */
-function estimateHiddenShift(
-  statistic: Statistic,
-  value: number,
-  histogram: Histogram,
-  reference: Histogram,
-  hasLimit: boolean,
-): number {
+function estimateHiddenShift(statistic: Statistic, value: number, histogram: Histogram, reference: Histogram): number {
   if (histogram === reference) return 0;
   const error = THRESHOLD_FACTOR * getRelativeNoise(histogram) * reference.count;
   const coarse = decodeHistogram(KNOTS[statistic.measure], reference.counts, error);
   // If nothing of the reference remains, the value may be wrong by its own size.
   if (!coarse) return value;
-  const visible = evaluate(statistic, { ...coarse, counts: reference.counts, error }, hasLimit);
-  const shift = Math.abs(evaluate(statistic, reference, hasLimit) - visible);
+  const visible = evaluate(statistic, { ...coarse, counts: reference.counts, error });
+  const shift = Math.abs(evaluate(statistic, reference) - visible);
   // The shift shrinks with a smaller value. It never grows, because a nearly free reference would multiply it without limit.
   return value < visible ? (shift * value) / visible : shift;
 }
 
-/** Returns the sampling error of a mean. The error of a percentile or of a limited cost also includes the noise. */
-function computeRandomError(statistic: Statistic, histogram: Histogram, hasLimit: boolean): number {
+/** Returns the sampling error of a mean. The error of a percentile also includes the noise. */
+function computeRandomError(statistic: Statistic, histogram: Histogram): number {
   const { measure, rank } = statistic;
   if (rank !== undefined) return computeQuantileError(KNOTS[measure], histogram, histogram.error, rank);
-  const served = findServedMean(statistic, histogram, hasLimit);
-  const samplingError = computeHistogramDeviation(served.knots, served) / Math.sqrt(served.count);
-  return measure === 'cost' ? Math.max(samplingError, served.comparisonError ?? 0) : samplingError;
+  const served = findServedMean(statistic, histogram);
+  return computeHistogramDeviation(served.knots, served) / Math.sqrt(served.count);
 }

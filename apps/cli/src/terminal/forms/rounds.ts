@@ -1,4 +1,5 @@
 /** The terminal forms of the commands that run and verify rounds. */
+import { countPublished } from '@secagg/coordinator-api';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { getExecutable } from '../../base/own-command';
 import { formatLocalUrl, isLocalFleet, planLayout } from '../../local-fleet/options';
@@ -46,8 +47,7 @@ function listEvidence(invocation: Invocation): Step {
   return [purpose, suggestForService(coordinator, 'evidence list', ...repeatOptions(invocation, 'authority'))];
 }
 
-const isEmpty = ({ vector, signal }: ShownResult): boolean =>
-  vector === undefined && Object.keys(signal.reward_signals).length === 0;
+const isEmpty = (result: ShownResult): boolean => countPublished(result) === 0;
 
 /** Only a local fleet's directory knows the address of a node. */
 function checkNames({ target: { fleet }, args }: Invocation): Step {

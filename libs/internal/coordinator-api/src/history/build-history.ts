@@ -108,7 +108,7 @@ const hasSameSettings = (a: HistorySource, b: HistorySource): boolean =>
 
 function isPrecise(quantity: HistoryQuantity, { shown, error = Infinity }: Measurement): boolean {
   const limit = isRate(quantity) ? PRECISE_RATE_MARGIN : PRECISE_RELATIVE_MARGIN * shown.value;
-  return shown.high < Infinity && 2 * error <= limit;
+  return shown.high < Infinity && !shown.is_range && 2 * error <= limit;
 }
 
 const isUsable = (quantity: HistoryQuantity, { shown, error = 0 }: Measurement): boolean =>
@@ -169,6 +169,7 @@ function buildMeasure(groups: Groups, quantity: HistoryQuantity, afterMs: number
       ...(shown.error !== undefined && { error: shown.error / divisor }),
       ...(error !== undefined && { total_error: error / divisor }),
       ...(shown.unlimited !== undefined && { unlimited: shown.unlimited }),
+      ...(shown.is_range && { is_range: true }),
     };
     return { ...point, estimate };
   });

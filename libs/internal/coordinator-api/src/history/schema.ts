@@ -29,7 +29,11 @@ const pointSchema = z.object({
         .number()
         .optional()
         .describe("One standard error from noise and sampling, without a percentile's allowance for the knots."),
-      unlimited: z.number().optional().describe('If a mean latency or cost is limited, the plain mean.'),
+      unlimited: z.number().optional().describe('The plain mean latency, if the cap of eight medians lowers `value`.'),
+      is_range: z
+        .boolean()
+        .optional()
+        .describe('Present if a cost is known only as the range from `low` to `high`. `value` is then the plain mean.'),
     })
     .optional()
     .describe('The value and its 95% interval, in the units of a signal. Absent if the point is a gap.'),

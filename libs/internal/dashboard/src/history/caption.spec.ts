@@ -104,12 +104,24 @@ it('does not test a lower bound', () =>
     /^About 5.0, .* ignores the lower bounds\.$/,
   ));
 
-it('marks the level of a limited mean', () => {
-  const series = createSeries('cost_efficiency', repeat([4, 9], [2, 9]));
-  const points = series.points.map((point, i) =>
-    i === 12 ? { ...point, shown: { ...point.shown!, unlimited: 30 } } : point,
-  );
-  expect(write({ ...series, points })).toBe('Fell from 4.0 to 2.0* around 10 Jan.');
+describe('if a cost is only a range from some day on', () => {
+  const writeFrom = (day: number, values = repeat([2, 18])): string => {
+    const series = createSeries('cost_efficiency', values);
+    const shown = { value: 30, low: 1.9, high: 36, is_range: true };
+    return write({ ...series, points: series.points.map((point, i) => (i + 1 >= day ? { ...point, shown } : point)) });
+  };
+  const caveat = 'Some points are only ranges, which can hide a change. The latest is from 1.9 to 36 on 18 Jan.';
+
+  it('claims neither a change nor its absence', () =>
+    expect(writeFrom(10)).toBe(`About 2.0 if it has a value. ${caveat}`));
+
+  it('still states a change between measured values', () =>
+    expect(writeFrom(18, repeat([4, 9], [2, 9]))).toBe(`Fell from 4.0 to 2.0 around 10 Jan. ${caveat}`));
+
+  it('claims no level if every point is a range', () =>
+    expect(writeFrom(1)).toBe(
+      'The cost is only a range, most recently from 1.9 to 36 on 18 Jan, so this chart cannot show a change.',
+    ));
 });
 
 it("treats one day's rounds as one piece of evidence", () =>

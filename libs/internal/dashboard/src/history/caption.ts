@@ -2,7 +2,7 @@
 import { describeMemberChange, findNearbyChange } from '@secagg/regressions';
 import {
   DAY_MS,
-  LIMITED_SUFFIX,
+  formatRange,
   type MemberHistory,
   type Regression,
   type RegressionReport,
@@ -70,6 +70,9 @@ export const selectAlarms = (column: ColumnName, alarms: readonly Alarm[] = []):
 export const findChanges = (series: MeasureSeries): ReturnType<typeof findLevels> =>
   findLevels(listSamples(series), SCALES[series.column] ?? RELATIVE);
 
+const listChanges = (levels: readonly Level[]): Change[] =>
+  levels.slice(1).map((after, i) => ({ before: levels[i], after }));
+
 const formatDay = (ms: number | string): string => formatDate(ms, 'short');
 
 function formatValue({ column, factor }: MeasureSeries, value: number): string {
@@ -79,20 +82,12 @@ function formatValue({ column, factor }: MeasureSeries, value: number): string {
   return shown.toLocaleString('en', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
 }
 
-/** Marks a level that includes limited means. */
-function formatLevel(series: MeasureSeries, { value, first, last }: Level): string {
-  const isLimited = series.points.some(
-    ({ fromMs, toMs, shown }) => shown?.unlimited !== undefined && fromMs >= first.fromMs && toMs <= last.toMs,
-  );
-  return formatValue(series, value) + (isLimited ? LIMITED_SUFFIX : '');
-}
-
 function describeChange(series: MeasureSeries, { before, after }: Change): string {
   const [fromMs, toMs] = [before.last.toMs, after.first.fromMs];
   const when =
     toMs - fromMs > SAME_EVENT_MS ? `between ${formatDay(fromMs)} and ${formatDay(toMs)}` : `around ${formatDay(toMs)}`;
   const verb = after.value < before.value ? 'Fell' : 'Rose';
-  return `${verb} from ${formatLevel(series, before)} to ${formatLevel(series, after)} ${when}.`;
+  return `${verb} from ${formatValue(series, before.value)} to ${formatValue(series, after.value)} ${when}.`;
 }
 
 function describeAlarm(series: MeasureSeries, alarm: Alarm, isGrouped: boolean): string {
@@ -126,11 +121,11 @@ function describeEndedLevel(series: MeasureSeries, level: Level): string | undef
     bound === undefined
       ? 'Later rounds have too little data to find one.'
       : `Later values are only lower bounds, and the latest is at least ${roundLowerBound(series.factor * bound)}.`;
-  return `About ${formatLevel(series, level)} until ${formatDay(level.last.toMs)}, with no clear change. ${reason}`;
+  return `About ${formatValue(series, level.value)} until ${formatDay(level.last.toMs)}, with no clear change. ${reason}`;
 }
 
 function describeSteadyLevel(series: MeasureSeries, level: Level, detectable: number | undefined): string {
-  const value = `About ${formatLevel(series, level)}`;
+  const value = `About ${formatValue(series, level.value)}`;
   if (detectable === undefined) return `${value}. The history is too short to find a change.`;
   const round = (amount: number): number => Number(amount.toPrecision(2));
   let size = `of about ${round(100 * Math.expm1(detectable))}%`;
@@ -196,13 +191,35 @@ function explainMissingAlarm(
   return !isOpen && 'No alarm is open, because alarms apply another test to recent rounds.';
 }
 
+/**
+ * A cost can be anywhere in a range, so a caption claims no level for those points, and no absence of a change.
+ * Returns undefined if the series has no range.
+ */
+function describeRanges(series: MeasureSeries, context: CaptionContext): string | undefined {
+  const ranges = series.points.filter(({ shown }) => shown?.is_range);
+  const { shown, toMs = 0 } = ranges.at(-1) ?? {};
+  if (!shown) return undefined;
+  const { factor } = series;
+  const latest = `${formatRange({ ...shown, low: factor * shown.low, high: factor * shown.high })} on ${formatDay(toMs)}`;
+  if (listSamples(series).length === 0)
+    return `The cost is only a range, most recently ${latest}, so this chart cannot show a change.`;
+  const { levels } = findChanges(series);
+  const changes = listFindings(series, listChanges(levels), context).map(({ text }) => text);
+  return [
+    ...(changes.length > 0 ? changes : [`About ${formatValue(series, levels[0].value)} if it has a value.`]),
+    `Some points are only ranges, which can hide a change. The latest is ${latest}.`,
+  ].join(' ');
+}
+
 /** Returns the conclusion of a chart. The number of requests has none, because it does not describe the model. */
 export function writeCaption(series: MeasureSeries, context: CaptionContext): string {
   if (series.column === 'total_samples') return series.step === 'day' ? "The mean of each day's rounds." : '';
+  const ranges = describeRanges(series, context);
+  if (ranges) return ranges;
   const bounds = series.points.flatMap(({ shown }) => (shown?.high === Infinity ? shown.low : []));
   const isMostlyBounds = bounds.length > listSamples(series).length;
   const { levels, detectable } = isMostlyBounds ? { levels: [], detectable: undefined } : findChanges(series);
-  const changes = levels.slice(1).map((after, i) => ({ before: levels[i], after }));
+  const changes = listChanges(levels);
   const findings = listFindings(series, changes, context);
   const ended = findings.length === 0 && !isMostlyBounds && describeEndedLevel(series, levels[0]);
   if (ended) return ended;
@@ -212,7 +229,8 @@ export function writeCaption(series: MeasureSeries, context: CaptionContext): st
     sentences.push(`At least ${latest}. Most values are only lower bounds, so this chart cannot show a change.`);
   } else if (findings.length === 0) sentences.push(describeSteadyLevel(series, levels[0], detectable));
   return [
-    changes.length > MAX_CHANGES && `Began at ${formatLevel(series, levels[0])}, and changed ${changes.length} times.`,
+    changes.length > MAX_CHANGES &&
+      `Began at ${formatValue(series, levels[0].value)}, and changed ${changes.length} times.`,
     ...new Set(sentences),
     explainMissingAlarm(series, changes.at(-1), context),
     !isMostlyBounds && bounds.length > 0 && 'This ignores the lower bounds.',

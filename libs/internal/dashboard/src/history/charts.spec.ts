@@ -107,3 +107,12 @@ it('prefers a series of the report, which combines robust rounds', () => {
     expect.stringMatching(/^Around .*: 50% \(45 to 55\)$/),
   ]);
 });
+
+it('draws a range as a band without a line, and explains it', () => {
+  const points = [createPoint(1, { value: 30e-6, low: 2e-6, high: 36e-6, is_range: true })];
+  const ranged = listSeries({ ...history, measures: { cost_efficiency: { step: 'day', points } } }, []);
+  const { lines, tips } = buildChart(ranged[0], []);
+  expect(lines).toEqual([{ values: [null], band: { lows: [2e-6], highs: [36e-6] } }]);
+  expect(tips[0].text).toContain('from 2 to 36');
+  expect(describeReach(history, ranged)).toContain('A band without a line is a range.');
+});

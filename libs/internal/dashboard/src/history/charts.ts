@@ -1,13 +1,13 @@
 /** Lays out the charts of a row's details, and writes the texts that explain their points and marks. */
 import { type PairHistory } from '@secagg/coordinator-api';
 import { describeMemberChange } from '@secagg/regressions';
-import { explainLimits, type MemberChange, type MemberHistory } from '@secagg/schema/internal';
-import { COLUMNS, describeCell, toCell } from '../models/rows';
+import { type MemberChange, type MemberHistory } from '@secagg/schema/internal';
+import { COLUMNS, describeCell, explainLimits, toCell } from '../models/rows';
 import { formatInterval } from '../models/wording';
 import { type ChartLine } from '../parts/chart';
 import { type ChartTip } from '../parts/chart-tips';
 import { formatCount, formatDate, formatHour } from '../parts/format';
-import { type MeasureSeries, type Point } from './series';
+import { hasValue, type MeasureSeries, type Point } from './series';
 
 export interface HistoryChart {
   /** Unix times in seconds. */
@@ -74,9 +74,10 @@ function listTips(series: MeasureSeries, changes: readonly MemberChange[]): Char
 
 export function buildChart(series: MeasureSeries, changes: readonly MemberChange[]): HistoryChart {
   const placed = listPositions(series);
-  const read = (edge: 'value' | 'low' | 'high'): (number | null)[] =>
+  const read = (edge: 'low' | 'high'): (number | null)[] =>
     placed.map(({ point: { shown } }) => (shown && shown.high < Infinity ? shown[edge] : null));
-  const line = { values: read('value'), band: { lows: read('low'), highs: read('high') } };
+  const values = placed.map(({ point: { shown } }) => (hasValue(shown) ? shown.value : null));
+  const line = { values, band: { lows: read('low'), highs: read('high') } };
   const bounds = placed.map(({ point: { shown } }) => (shown?.high === Infinity ? shown.low : null));
   return {
     positions: placed.map(({ position }) => position),
@@ -111,7 +112,7 @@ export function describeReach(history: PairHistory, series: readonly MeasureSeri
   const damage = unreadable && `It omits ${countRounds(unreadable)} that the service cannot read.`;
   if (!retained || series.length === 0)
     return ['No retained round has enough data for a history.', damage].filter(Boolean).join(' ');
-  const limited = series.filter(({ points }) => points.some(({ shown }) => shown?.unlimited !== undefined));
+  const cells = series.flatMap(({ column, points }) => points.map(({ shown }) => toCell(column, shown)));
   return [
     `The history reaches back to ${formatDate(retained.from)}, and covers ${countRounds(retained.rounds)}.`,
     damage,
@@ -119,7 +120,9 @@ export function describeReach(history: PairHistory, series: readonly MeasureSeri
     'Values also change if the model receives other prompts.',
     series.some(({ points }) => points.some(({ shown }) => shown?.high === Infinity)) &&
       'Dashed lines and hollow points mean "at least".',
-    explainLimits(limited.map(({ column }) => column)),
+    cells.some((cell) => cell?.isRange) && 'A band without a line is a range.',
+    // A history with medians omits the capped mean.
+    explainLimits(cells, false),
     changed && `The fleet had other settings until ${formatDate(changed)}, which can change the values.`,
   ]
     .filter(Boolean)

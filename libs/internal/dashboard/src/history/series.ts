@@ -74,10 +74,12 @@ export function listSeries(history: PairHistory | undefined, reported: readonly 
   return all.filter(({ column }) => !hasMedian || column !== 'avg_latency');
 }
 
-/** Returns the points that have an interval, which are those that can show a change. */
+/** Returns true if a point has a value within a two-sided interval, rather than only a lower bound or a range. */
+export const hasValue = (shown: Point['shown']): shown is DisplayedValue =>
+  shown !== undefined && shown.high < Infinity && !shown.is_range;
+
+/** Returns the points that can show a change. */
 export const listSamples = ({ points }: MeasureSeries): Sample[] =>
   points.flatMap(({ fromMs, toMs, shown, error }) =>
-    shown && shown.high < Infinity
-      ? { fromMs, toMs, value: shown.value, error: error ?? (shown.high - shown.low) / 4 }
-      : [],
+    hasValue(shown) ? { fromMs, toMs, value: shown.value, error: error ?? (shown.high - shown.low) / 4 } : [],
   );

@@ -4,6 +4,7 @@ import { type PairSeries, toPairSeries } from '@secagg/regressions';
 import {
   type DisplayedValue,
   GENERAL_TASK,
+  listPublishedKeys,
   type ModelProfile,
   type OwnSuccess,
   readDisplayedValue,
@@ -95,7 +96,8 @@ function listPairRows({ report, result }: Sources): TaskRow[] {
   const pooled = result?.pooled?.pairs;
   const regressed = report.regressions.flatMap(({ model, task }) => (task === null ? [] : `${model}:${task}`));
   const reported = pooled ? [] : (report.pairs ?? []).map(({ model, task }) => `${model}:${task}`);
-  const published = Object.keys(pooled ?? result?.signal.reward_signals ?? {}).filter((key) => !WATCH_KEY.test(key));
+  const keys = pooled ? Object.keys(pooled) : result && listPublishedKeys(result);
+  const published = (keys ?? []).filter((key) => !WATCH_KEY.test(key));
   return [...new Set([...reported, ...published, ...regressed])].flatMap((key) => {
     const { model, task } = splitKey(key);
     const series = pooled ? [] : findPairSeries(report, model, task);
@@ -118,7 +120,7 @@ function listTotalRows({ report, result }: Sources, pairs: readonly TaskRow[]): 
     });
 }
 
-/** Lists the tasks of a model that have no entry in the signal. */
+/** Lists the tasks of a model that are withheld entirely. */
 const listWithheldTasks = ({ withheld }: PublishedSignal, model: string): string[] =>
   withheld
     .filter(({ key, measure }) => measure === undefined && splitKey(key).model === model)
@@ -130,7 +132,7 @@ const listWithheldTasks = ({ withheld }: PublishedSignal, model: string): string
  */
 export function listMissingTasks(result: PublishedSignal, model: string): string[] {
   const decrypted = result.pair_minimum ? result.withheld.filter(({ reason }) => reason !== 'few_routers') : [];
-  const keys = [...Object.keys(result.signal.reward_signals), ...decrypted.map(({ key }) => key)];
+  const keys = [...listPublishedKeys(result), ...decrypted.map(({ key }) => key)];
   const usesGeneral = keys.some((key) => splitKey(key).task === GENERAL_TASK);
   return listWithheldTasks(result, model).filter((task) => usesGeneral || task !== GENERAL_TASK);
 }

@@ -76,3 +76,26 @@ describe('with values of 3 and 10', () => {
     expect(markLowest(create('a', 10.6, 0.5), createBound('b', 10.9, 11), create('c', 40, 0.5))).toEqual({});
   });
 });
+
+describe('if a cost is only a range', () => {
+  const createRange = (key: string, low: number, high: number): Contender => ({
+    key,
+    shown: { value: 0.9 * high, low, high, is_range: true },
+    error: 0.01,
+  });
+
+  it('marks no value that lies within the range', () =>
+    expect(markLowest(createRange('a', 1, 30), create('b', 5, 0.01), create('c', 50, 0.01))).toEqual({}));
+
+  it('marks a value below the whole range', () =>
+    expect(markLowest(createRange('a', 1, 30), create('b', 0.5, 0.01))).toEqual({ b: 'lowest' }));
+
+  it('marks the range if its upper end leads', () =>
+    expect(markLowest(createRange('a', 1, 30), create('b', 50, 0.01))).toEqual({ a: 'lowest' }));
+
+  it('marks neither of two overlapping ranges', () =>
+    expect(markLowest(createRange('a', 1, 30), createRange('b', 5, 200))).toEqual({}));
+
+  it('marks no value that shares the lead with only the lower end', () =>
+    expect(markLowest(createRange('a', 1, 30), create('b', 1, 0.01), create('c', 50, 0.01))).toEqual({}));
+});

@@ -30,7 +30,7 @@ const MARKED_QUANTITIES: readonly DisplayedQuantity[] = [
 /** One displayed value in the column of a task. */
 export interface Contender {
   readonly key: string;
-  readonly shown: Pick<DisplayedValue, 'value' | 'low' | 'high'>;
+  readonly shown: Pick<DisplayedValue, 'value' | 'low' | 'high' | 'is_range'>;
   /** The standard error, including sampling error. A value with too few requests has none. */
   readonly error: number | undefined;
 }
@@ -61,7 +61,7 @@ export function addMarks(rows: readonly TaskRow[], profiles: PairProfiles): Task
   return marked;
 }
 
-/** A mean from a histogram is limited to a multiple of a noisy median, and its error does not cover that limit. */
+/** A mean from a histogram is capped, and the noise can hide any number of seconds of the plain mean that a mark would imply. */
 function listMarkedQuantities(rows: readonly TaskRow[]): DisplayedQuantity[] {
   const hasMedians = rows.some(({ cells }) => cells.latency_p50?.interval);
   return MARKED_QUANTITIES.filter((quantity) => quantity !== 'avg_latency' || !hasMedians);
@@ -72,8 +72,32 @@ const isLowerBound = ({ shown }: Contender): boolean => shown.high === Infinity;
 const getDisplayedNumber = (contender: Contender): number =>
   isLowerBound(contender) ? roundLowerBound(contender.shown.low) : contender.shown.value;
 
-/** Maps the key of each value that may lead to a mark such as "highest" or "≈ lowest", or to {@link NOT_RULED_OUT}. */
+/**
+ * Maps the key of each value that may lead to a mark such as "highest" or "≈ lowest", or to {@link NOT_RULED_OUT}. A mark
+ * must hold for the whole of every range, so each value is tested at its worse end against its rivals' better ends.
+ */
 export function markColumn(contenders: readonly Contender[], isLowest: boolean): Map<string, string> {
+  const markAgainstRivals = (tested?: Contender): Map<string, string> => {
+    const placed = contenders.map((contender) => placeAtEnd(contender, (contender === tested) === isLowest));
+    return markValues(placed, isLowest);
+  };
+  const common = markAgainstRivals();
+  const marks = new Map<string, string>();
+  for (const contender of contenders) {
+    const mark = (contender.shown.is_range ? markAgainstRivals(contender) : common).get(contender.key);
+    if (mark) marks.set(contender.key, mark);
+  }
+  // If a range leads only at its better end, a mark on any other value would imply that the range is behind.
+  return [...common.keys()].every((key) => marks.has(key)) ? marks : new Map();
+}
+
+function placeAtEnd(contender: Contender, isUpper: boolean): Contender {
+  const { low, high, is_range: isRange } = contender.shown;
+  const end = isUpper ? high : low;
+  return isRange ? { ...contender, shown: { value: end, low: end, high: end } } : contender;
+}
+
+function markValues(contenders: readonly Contender[], isLowest: boolean): Map<string, string> {
   const leaders = selectLeaders(contenders.filter(isTested), isLowest);
   // The test can retain a value that the reader sees far behind, because its errors exceed the displayed margins.
   const isWithinReach = ({ shown }: Contender): boolean =>

@@ -1,5 +1,5 @@
 /** Selects the values for the plot of a task: each model's cost, and its quality or success rate. */
-import { type DisplayedValue, LIMITED_SUFFIX } from '@secagg/schema/internal';
+import { type DisplayedValue } from '@secagg/schema/internal';
 import { type FleetRow } from './fleet-rows';
 import { COLUMNS, describeCell } from './rows';
 
@@ -13,9 +13,10 @@ type Outcome = 'quality_score' | 'success_rate';
 /** The values have the units of the table. */
 export interface PlotPoint {
   readonly model: string;
-  /** The model's name, with a mark if its cost is limited. */
-  readonly label: string;
+  /** The value of a range is only the position of its label, in the middle of the logarithmic axis. */
   readonly cost: Interval;
+  /** Whether only the two ends of the cost are known. */
+  readonly isRange: boolean;
   readonly outcome: Interval;
   /** Whether the pair lacks some rounds of the period. */
   readonly isPartial: boolean;
@@ -34,8 +35,8 @@ export interface TaskPlot {
 
 function readInterval({ cells }: FleetRow, column: Outcome | 'cost_efficiency'): Interval {
   const { factor = 1 } = COLUMNS[column];
-  const { value, low, high } = cells[column]?.interval as Interval;
-  return { value: factor * value, low: factor * low, high: factor * high };
+  const { value, low, high, is_range: isRange } = cells[column]?.interval as DisplayedValue;
+  return { value: factor * (isRange ? Math.sqrt(low * high) : value), low: factor * low, high: factor * high };
 }
 
 /**
@@ -53,6 +54,7 @@ export function buildTaskPlot(rows: readonly FleetRow[]): TaskPlot | undefined {
     remaining = remaining.filter(test);
   };
   retain(({ cells }) => cells.cost_efficiency?.interval, 'the cost in this task is unknown');
+  retain((row) => readInterval(row, 'cost_efficiency').high < Infinity, 'the cost has only a lower bound');
   retain((row) => readInterval(row, 'cost_efficiency').low > 0, 'the cost may be 0, which the axis cannot show');
   const scored = remaining.filter(({ cells }) => cells.quality_score?.interval).length;
   const outcome = scored >= Math.max(MIN_POINTS, remaining.length / 2) ? 'quality_score' : 'success_rate';
@@ -65,7 +67,7 @@ export function buildTaskPlot(rows: readonly FleetRow[]): TaskPlot | undefined {
 
   const points = remaining.map((row) => ({
     model: row.name,
-    label: row.name + (row.cells.cost_efficiency?.plainMean ? LIMITED_SUFFIX : ''),
+    isRange: row.cells.cost_efficiency?.isRange === true,
     cost: readInterval(row, 'cost_efficiency'),
     outcome: readInterval(row, outcome),
     isPartial: row.coverage !== undefined,

@@ -5,7 +5,10 @@ import {
   type DisplayedValue,
   formatPlainMean,
   formatRange,
+  LIMITED_NOTE,
   LIMITED_SUFFIX,
+  CAP_NOTE,
+  RANGE_NOTE,
   type ModelProfile,
   readProfileValue,
 } from '@secagg/schema/internal';
@@ -44,8 +47,10 @@ const NAMES = Object.keys(COLUMNS) as ColumnName[];
 export interface Cell {
   readonly text: string;
   readonly detail?: string;
-  /** Accompanies a limited mean. */
+  /** Accompanies a mean latency that the cap lowers. */
   readonly plainMean?: string;
+  /** Whether the text has only the two ends of a cost. */
+  readonly isRange?: boolean;
   /** Absent if the cell only explains why it has no value. */
   readonly sortValue?: number;
   /** The value and its interval, in the units of a signal. Only pooled values have it. */
@@ -71,11 +76,12 @@ export interface Order {
 export function toCell(column: ColumnName, shown: DisplayedValue | undefined): Cell | undefined {
   if (!shown || shown.isWithheld) return undefined;
   const { value, error, low, high } = shown;
-  if (high === Infinity) return markLimit(column, { text: formatRange(shown), sortValue: low }, shown.unlimited);
-  if (error === undefined) return { text: formatRange(shown), sortValue: value };
   const { factor = 1, max } = COLUMNS[column];
-  const text = formatEstimate({ value: factor * value, error: factor * error }, Infinity, max);
-  return markLimit(column, { text, sortValue: value }, shown.unlimited);
+  const text = formatRange({ ...shown, value: factor * value, low: factor * low, high: factor * high });
+  if (shown.is_range) return { text, sortValue: value, isRange: true };
+  if (high === Infinity || error === undefined)
+    return markLimit(column, { text, sortValue: high === Infinity ? low : value }, shown.unlimited);
+  return { text: formatEstimate({ value: factor * value, error: factor * error }, Infinity, max), sortValue: value };
 }
 
 function markLimit(column: ColumnName, cell: Cell, plainMean: number | undefined): Cell {
@@ -84,7 +90,20 @@ function markLimit(column: ColumnName, cell: Cell, plainMean: number | undefined
   return { ...cell, text: cell.text + LIMITED_SUFFIX, plainMean: formatPlainMean(factor * plainMean) };
 }
 
-/** Writes a cell on one line, with the plain mean after a limited one. */
+/**
+ * Explains the capped latencies and the ranges among these cells. The text is empty if there are none.
+ * @param isCapped whether a mean latency from a histogram is shown
+ */
+export const explainLimits = (cells: readonly (Cell | undefined)[], isCapped: boolean): string =>
+  [
+    isCapped && CAP_NOTE,
+    cells.some((cell) => cell?.plainMean) && LIMITED_NOTE,
+    cells.some((cell) => cell?.isRange) && RANGE_NOTE,
+  ]
+    .filter(Boolean)
+    .join(' ');
+
+/** Writes a cell on one line, with the plain mean after a capped one. */
 export const describeCell = (cell: Cell | undefined): string =>
   [cell?.text, cell?.plainMean].filter(Boolean).join(', ');
 

@@ -3,7 +3,6 @@ import { type PublishedSignal } from '@secagg/coordinator-api';
 import {
   COST_NOTE,
   describeClosedPairs,
-  explainLimits,
   listClosedModels,
   LOWER_BOUND_NOTE,
   type RegressionReport,
@@ -14,7 +13,7 @@ import {
 import { formatCount } from '../parts/format';
 import { type FleetRow } from './fleet-rows';
 import { NOT_RULED_OUT } from './leaders';
-import { type ColumnName, hasMark, listColumns } from './rows';
+import { type ColumnName, explainLimits, hasMark, listColumns } from './rows';
 import { getRowKey } from './task-groups';
 import { describeSparseModels } from './wording';
 
@@ -69,11 +68,11 @@ export const explainComparison = (rows: readonly FleetRow[], hasPlot: boolean): 
     .join(' ');
 
 export function explainValues(rows: readonly FleetRow[], result: PublishedSignal | undefined): string {
-  const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests. ' : '';
+  const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests.' : '';
   const notes: Partial<Record<ColumnName, string>> = {
     own_success:
       "Your success covers your part of these requests, without noise. Your busy hours can differ from the fleet's.",
-    avg_latency: scope + LOWER_BOUND_NOTE,
+    avg_latency: scope,
     cost_efficiency: COST_NOTE,
     speed_p50: SPEED_NOTE,
     comparison:
@@ -92,7 +91,11 @@ export function explainValues(rows: readonly FleetRow[], result: PublishedSignal
       `Values without a number of rounds are from round ${result.signal.aggregation_round}.`,
     result?.robust && 'Intervals include the variation between groups.',
     ...listColumns(rows).map((column) => notes[column]),
-    explainLimits(listColumns(rows).filter((column) => rows.some(({ cells }) => cells[column]?.plainMean))),
+    rows.some(({ cells }) => cells.avg_latency ?? cells.cost_efficiency) && LOWER_BOUND_NOTE,
+    explainLimits(
+      rows.flatMap(({ cells }) => Object.values(cells)),
+      rows.some(({ cells }) => cells.avg_latency && cells.latency_p50),
+    ),
   ]
     .filter(Boolean)
     .join(' ');

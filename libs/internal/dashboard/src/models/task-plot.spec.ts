@@ -29,13 +29,15 @@ describe('when it selects the points', () => {
       omissions: [],
     }));
 
-  it('marks a limited cost, and describes its plain mean', () => {
+  it('describes both ends of a range', () => {
     const row = createRow('c', undefined, 0.7);
-    const interval = { ...around(2e-6), error: 1e-7, unlimited: 34e-6 };
+    const interval = { value: 34e-6, low: 1e-6, high: 36e-6, is_range: true };
     const cost = { ...formatCell('cost_efficiency', interval)!, interval };
     const { points } = buildTaskPlot([...SCORED, { ...row, cells: { ...row.cells, cost_efficiency: cost } }])!;
-    expect(points[1].description).toContain('USD/1M tokens: 2.0 ± 0.2*, plain mean 34');
-    expect(points.map(({ label }) => label)).toEqual(['b', 'c*', 'a']);
+    expect(points.find(({ isRange }) => isRange)).toMatchObject({
+      cost: { low: 1, value: expect.closeTo(6), high: 36 },
+      description: expect.stringContaining('USD/1M tokens: from 1 to 36\n'),
+    });
   });
 
   it('names each omitted model with the reason', () =>

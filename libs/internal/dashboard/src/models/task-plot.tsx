@@ -1,5 +1,5 @@
 /** Plots the cost of a task's models against their quality or success rate. */
-import { explainLimits } from '@secagg/schema/internal';
+import { RANGE_NOTE } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Select } from '../parts/select';
@@ -51,7 +51,7 @@ function computeLayout({ points, outcome }: TaskPlot, width: number, fontFamily:
       maxDistance,
     );
   const names = place(
-    points.map(({ label }) => label),
+    points.map(({ model }) => model),
     MAX_NAME_DISTANCE,
   );
   const isNumbered = names.includes(undefined);
@@ -102,9 +102,9 @@ export function TaskPlots({ plots, isGrouped }: { plots: readonly TaskPlot[]; is
       ) : null}
       {layout?.isNumbered ? (
         <ol class="plot-key" aria-label="The models of the plot, by cost">
-          {plot.points.map(({ model, label }, i) => (
+          {plot.points.map(({ model }, i) => (
             <li key={model}>
-              <b>{i + 1}</b> {label}
+              <b>{i + 1}</b> {model}
             </li>
           ))}
         </ol>
@@ -112,7 +112,7 @@ export function TaskPlots({ plots, isGrouped }: { plots: readonly TaskPlot[]; is
       <p class="note">
         The bars are the table's 95% intervals. The cost is the price of a token, so a model that writes more can cost
         more per request.
-        {plot.points.some(({ model, label }) => label !== model) ? ` ${explainLimits(['cost_efficiency'])}` : ''}
+        {plot.points.some(({ isRange }) => isRange) ? ` A bar without a point is a range. ${RANGE_NOTE}` : ''}
         {plot.points.some(({ isPartial }) => isPartial) ? ' A hollow point lacks some rounds of the period.' : ''}{' '}
         {plot.omissions.join(' ')}
       </p>
@@ -165,17 +165,17 @@ function Points({ layout, plot: { points } }: { layout: Layout; plot: TaskPlot }
           d={`M${x.locate(cost.low)} ${positions[i].y}H${x.locate(cost.high)}M${positions[i].x} ${y.locate(outcome.low)}V${y.locate(outcome.high)}`}
         />
       ))}
-      {points.map(({ model, label, isPartial, description }, i) => {
+      {points.map(({ model, isRange, isPartial, description }, i) => {
         const [position, box] = [positions[i], labels[i]];
         const end = box ? findNearest(box, position) : position;
         return (
           <g key={model} class={isPartial ? 'point partial' : 'point'}>
             <title>{description}</title>
             <path d={`M${position.x} ${position.y}L${end.x} ${end.y}`} />
-            <circle cx={position.x} cy={position.y} r={4} />
+            {isRange ? null : <circle cx={position.x} cy={position.y} r={4} />}
             {box ? (
               <text x={box.x} y={box.y + FONT_SIZE - 1}>
-                {isNumbered ? i + 1 : label}
+                {isNumbered ? i + 1 : model}
               </text>
             ) : null}
           </g>

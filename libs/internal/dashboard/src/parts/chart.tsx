@@ -6,9 +6,7 @@ import { type ChartTip, ChartTips } from './chart-tips';
 export interface ChartLine {
   /** One value per position, or null for a gap. */
   readonly values: readonly (number | null)[];
-  /** Standard errors. The band extends two standard errors to each side of the line. */
-  readonly errors?: readonly (number | null)[];
-  /** The edges of an asymmetric band, instead of `errors`. */
+  /** The edges of each value's interval. A band can also cover a gap. */
   readonly band?: { readonly lows: readonly (number | null)[]; readonly highs: readonly (number | null)[] };
   /** One-based index into the style sheet's series colours. */
   readonly colour: number;
@@ -25,7 +23,7 @@ interface Props {
   readonly to?: number;
   /** The smallest possible value. The default is 0. */
   readonly min?: number;
-  /** The largest possible value, such as 1 for a rate. Error bands and the axis end there. */
+  /** The largest possible value, such as 1 for a rate. The axis ends there. */
   readonly max?: number;
   /** The ends of the x axis, if they differ from the first and the last position. */
   readonly xRange?: readonly [number, number];
@@ -74,16 +72,11 @@ export function Chart(props: Props) {
 }
 
 /** Converts each line to three uPlot series: the values, and the upper and lower edges of the error band. */
-const buildData = ({ positions, lines, max = Infinity }: Props): UPlot.AlignedData => [
+const buildData = ({ positions, lines }: Props): UPlot.AlignedData => [
   [...positions],
-  ...lines.flatMap(({ values, errors, band }) => {
-    if (band) return [[...values], [...band.highs], [...band.lows]];
-    const side = (sign: number) =>
-      values.map((value, i) =>
-        value === null || !errors ? null : Math.min(max, Math.max(0, value + 2 * sign * (errors[i] ?? 0))),
-      );
-    return [[...values], side(1), side(-1)];
-  }),
+  ...lines.flatMap(({ values, band }) =>
+    [values, band?.highs, band?.lows].map((part) => values.map((_, i) => part?.[i] ?? null)),
+  ),
 ];
 
 function buildOptions(props: Props, element: HTMLElement): UPlot.Options {
@@ -159,13 +152,13 @@ function buildOptions(props: Props, element: HTMLElement): UPlot.Options {
 const listIsolated = (values: readonly (number | null)[]): number[] =>
   values.flatMap((value, i) => (value !== null && (values[i - 1] ?? values[i + 1] ?? null) === null ? i : []));
 
-/** Draws the interval of each isolated value as a bar, because its band has no width. */
+/** Draws each isolated interval as a bar, because its band has no width. */
 function drawBars(plot: UPlot, line: number, colour: string): void {
-  const [values, highs, lows] = plot.data.slice(3 * line + 1) as (number | null)[][];
+  const [, highs, lows] = plot.data.slice(3 * line + 1) as (number | null)[][];
   const width = 3 * devicePixelRatio;
   plot.ctx.save();
   plot.ctx.fillStyle = colour;
-  for (const i of listIsolated(values)) {
+  for (const i of listIsolated(highs)) {
     const [high, low] = [highs[i], lows[i]];
     if (high === null || low === null) continue;
     const [top, bottom] = [high, low].map((edge) => plot.valToPos(edge, 'y', true));

@@ -25,11 +25,13 @@ export interface Estimate {
   readonly value: number;
   /** One standard error. */
   readonly error: number;
-  /** Present for a mean latency of which only this lower bound is known. */
+  /** Present for a mean of which only this lower bound is known. */
   readonly atLeast?: number;
-  /** Whether a mean limits the effect of slow or expensive requests. */
+  /** Present for a cost of which only these two ends are known. */
+  readonly range?: { readonly low: number; readonly high: number };
+  /** Whether the cap lowers a mean latency. */
   readonly isLimited?: boolean;
-  /** The mean without that limit, if it is known. */
+  /** The mean without that cap, if it is known. */
   readonly plainMean?: number;
 }
 
@@ -48,7 +50,8 @@ export const isKnown = ({ error }: Estimate, limit: number): boolean => 2 * erro
  * and follows the value as a range.
  */
 export function formatEstimate(estimate: Estimate, limit: number, max = Infinity): string {
-  const { value, atLeast, isLimited, plainMean } = estimate;
+  const { value, atLeast, range, isLimited, plainMean } = estimate;
+  if (range) return formatRange({ value, ...range, is_range: true });
   const suffix =
     (isLimited ? LIMITED_SUFFIX : '') + (plainMean === undefined ? '' : ` (${formatPlainMean(plainMean)})`);
   if (atLeast !== undefined) return formatRange({ value, low: atLeast, high: Infinity }) + suffix;

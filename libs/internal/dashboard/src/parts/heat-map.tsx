@@ -1,6 +1,6 @@
 /** A table of one measure by model and task. Each cell shows its value, so colour is never the only cue. */
 import { type PublishedSignal, type TrendMeasure } from '@secagg/coordinator-api';
-import { COST_NOTE, explainLimits, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
+import { CAP_NOTE, capsLatency, COST_NOTE, LIMITED_NOTE, LOWER_BOUND_NOTE, RANGE_NOTE } from '@secagg/schema/internal';
 import { type Estimate, formatCount, formatEstimate, isKnown } from './format';
 import { getBounds, isRate, MEASURE_LABELS } from './measures';
 import { Empty } from './panel';
@@ -41,7 +41,9 @@ export function HeatMap({ measure, cells, result }: Props) {
   const closedPairs = new Set(result?.withheld.filter(({ reason }) => reason === 'few_routers').map(({ key }) => key));
   const describeGap = (key: string): string => (closedPairs.has(key) ? 'not decrypted' : 'no data');
   const { limit, max } = getBounds(measure, [...byPair.values()]);
-  const isComparable = (estimate: Estimate): boolean => isKnown(estimate, limit) && estimate.atLeast === undefined;
+  // A shade must also hold for the plain mean, and for the whole of a range.
+  const isComparable = (estimate: Estimate): boolean =>
+    isKnown(estimate, limit) && estimate.atLeast === undefined && !estimate.isLimited && !estimate.range;
   const known = cells.filter(({ estimate }) => isComparable(estimate));
   const shaders = new Map(tasks.slice(0, MAX_TASKS).map((task) => [task, createShader(known, task, measure)]));
   return (
@@ -81,7 +83,9 @@ export function HeatMap({ measure, cells, result }: Props) {
         {ownPairs.size > 0 ? ' "Yours" indicates a value from only your requests, which contradict the fleet\'s.' : ''}
         {measure === 'cost_efficiency' ? ` ${COST_NOTE}` : ''}
         {cells.some(({ estimate }) => estimate.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
-        {cells.some(({ estimate }) => estimate.isLimited) ? ` ${explainLimits([measure])}` : ''}
+        {measure === 'avg_latency' && result && capsLatency(result) ? ` ${CAP_NOTE}` : ''}
+        {cells.some(({ estimate }) => estimate.isLimited) ? ` ${LIMITED_NOTE}` : ''}
+        {cells.some(({ estimate }) => estimate.range) ? ` ${RANGE_NOTE}` : ''}
         {models.length > MAX_MODELS || tasks.length > MAX_TASKS
           ? ` The table shows at most ${MAX_MODELS} of ${formatCount(models.length)} models ` +
             `and ${MAX_TASKS} of ${formatCount(tasks.length)} tasks.`

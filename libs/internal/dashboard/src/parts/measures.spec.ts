@@ -64,6 +64,7 @@ it('shows only the lower bound of a mean with a hidden tail', () => {
     unclamped: { avg_latency: 3 },
     standard_errors: { avg_latency: 2 },
     highest_knots: { avg_latency: 8 },
+    clamped: [],
     latency_intervals: { mean: { low: 2.18, high: null } },
   };
   const published = { signal: { reward_signals: { 'm:t': details.unclamped } }, details: { 'm:t': details } };
@@ -71,20 +72,19 @@ it('shows only the lower bound of a mean with a hidden tail', () => {
   expect(estimate && formatEstimate(estimate, 0)).toBe('at least 2.1');
 });
 
-describe.each([
-  ['avg_latency', 'latency_limit_s', 1],
-  ['cost_efficiency', 'cost_limit_usd_per_token', 1e-6],
-] as const)('when %s is limited', (measure, limitName, unit) => {
+describe('when the cap lowers a mean latency', () => {
+  const measure = 'avg_latency';
   const details = {
-    unclamped: { [measure]: 90 * unit },
-    standard_errors: { [measure]: 0.12 * unit },
-    highest_knots: { [measure]: 512 * unit },
-    [limitName]: 16 * unit,
+    unclamped: { [measure]: 90 },
+    standard_errors: { [measure]: 0.12 },
+    highest_knots: { [measure]: 512 },
+    latency_limit_s: 16,
+    clamped: [measure],
     latency_intervals: { mean: { low: 2.8, high: 3.2 } },
   };
-  const signal = { reward_signals: { 'm:t': { [measure]: 3 * unit } } };
+  const signal = { reward_signals: { 'm:t': { [measure]: 3 } } };
   const published = { signal, details: { 'm:t': details } } as unknown as PublishedSignal;
-  const trends = { measure, keys: { 'm:t': [[3 * unit, 0.12 * unit]] }, limited: ['m:t'] } as unknown as Trends;
+  const trends = { measure, keys: { 'm:t': [[3, 0.12]] }, limited: ['m:t'] } as unknown as Trends;
 
   it.each([
     ['a result', () => readEstimate(published, 'm:t', measure), '3.0 ± 0.2* (plain mean 90)'],
@@ -94,4 +94,20 @@ describe.each([
     const estimate = read();
     expect(estimate && formatEstimate(estimate, 1)).toBe(expected);
   });
+});
+
+describe('when a cost is only a range', () => {
+  const measure = 'cost_efficiency';
+  const details = { unclamped: { [measure]: 30e-6 }, standard_errors: {}, cost_range: { low: 2.05e-6, high: 35.5e-6 } };
+  const published = {
+    signal: { reward_signals: { 'm:t': {} } },
+    details: { 'm:t': details },
+  } as unknown as PublishedSignal;
+  const trends = { measure, keys: { 'm:t': [null] }, ranges: { 'm:t': [[2.05e-6, 35.5e-6]] } } as unknown as Trends;
+
+  it.each([
+    ['a result', () => readEstimate(published, 'm:t', measure)],
+    ['a prior', () => qualifyMean({ value: 19, error: 8.5 }, published, 'm:t', measure)],
+    ['a trend', () => listSeries(trends)[0].series[0]],
+  ])('shows both ends for %s', (_, read) => expect(formatEstimate(read()!, 0)).toBe('from 2 to 36'));
 });

@@ -30,14 +30,22 @@ export function getBounds(measure: Quantity, estimates: readonly (Estimate | nul
 }
 
 /** Lists each model–task pair with its estimate in every round, or null if the round has none. */
-export const listSeries = ({ measure, keys, requests, limited }: Trends) =>
+export const listSeries = ({ measure, keys, requests, limited, ranges }: Trends) =>
   Object.entries(keys).map(([key, points]) => {
     const limitFlag = limited?.includes(key) && { isLimited: true };
-    const series = points.map(
-      (point, i): Estimate | null => point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...limitFlag },
-    );
+    const series = points.map((point, i): Estimate | null => {
+      const range = ranges?.[key]?.[i];
+      if (range) return toRange(...range);
+      return point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...limitFlag };
+    });
     return { ...splitKey(key), series };
   });
+
+/** Converts the ends of a cost to an estimate whose margins reach exactly those ends. */
+function toRange(low: number, high: number): Estimate {
+  const { value, error } = toEstimate('cost_efficiency', [(low + high) / 2, (high - low) / 4]);
+  return { value, error, range: { low: Math.max(0, value - 2 * error), high: value + 2 * error } };
+}
 
 /** Converts a value and its error to the displayed unit. With `requests`, a rate includes sampling error. */
 export function toEstimate(
@@ -60,14 +68,17 @@ const getLimitFlag = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimi
 export function readEstimate(published: PublishedSignal, key: string, measure: Quantity): Estimate | undefined {
   const shown = readDisplayedValue(published, key, measure);
   if (!shown) return undefined;
+  if (shown.is_range) return toRange(shown.low, shown.high);
+  const error = shown.error ?? published.details[key].standard_errors[measure] ?? 0;
   const plain = shown.unlimited !== undefined && { plainMean: toEstimate(measure, [shown.unlimited, 0]).value };
-  const estimate = { ...toEstimate(measure, [shown.value, shown.error ?? 0]), ...getLimitFlag(shown), ...plain };
-  return shown.high === Infinity ? { ...estimate, atLeast: shown.low } : estimate;
+  const estimate = { ...toEstimate(measure, [shown.value, error]), ...getLimitFlag(shown), ...plain };
+  return shown.high === Infinity ? { ...estimate, atLeast: toEstimate(measure, [shown.low, 0]).value } : estimate;
 }
 
 /**
  * Qualifies a mean that was derived from single rounds, such as a prior, by the pair's value in the latest round. It
- * sets `isLimited` if that value is limited, and reduces a latency to its lower bound unless that value has an upper one.
+ * sets `isLimited` if the cap lowers that value. It reduces a cost to the ends of its interval if that value is a range,
+ * and a latency to its lower bound unless that value has an upper one.
  */
 export function qualifyMean(
   mean: Estimate,
@@ -76,6 +87,8 @@ export function qualifyMean(
   measure: TrendMeasure,
 ): Estimate {
   const shown = latest && readDisplayedValue(latest, key, measure);
+  if (shown?.is_range)
+    return { ...mean, range: { low: Math.max(0, mean.value - 2 * mean.error), high: mean.value + 2 * mean.error } };
   const flagged = { ...mean, ...getLimitFlag(shown) };
   if (measure !== 'avg_latency' || (shown && shown.high < Infinity)) return flagged;
   return { ...flagged, atLeast: Math.max(0, mean.value - 2 * mean.error) };

@@ -1,12 +1,6 @@
 /** Publishes a pair to which one router contributes false costs. */
 import { type RewardObservation } from '@secagg/schema';
-import {
-  decodeHistogram,
-  estimateLimitedMean,
-  findHistogram,
-  type Histogram,
-  readKnotCounts,
-} from '@secagg/schema/internal';
+import { estimateCost, findHistogram, type Histogram, readKnotCounts } from '@secagg/schema/internal';
 import { type RecommendedRound } from './recommended-round';
 
 type Vector = readonly number[];
@@ -16,28 +10,27 @@ export const convertToCents = (profile: readonly RewardObservation[]): RewardObs
   profile.map((row) => ({ ...row, cost_usd: row.cost_usd && 100 * row.cost_usd }));
 
 /**
- * Selects the attacks that raise and lower the served cost most. The attacker knows the other routers' exact sums, but
- * not their noise.
+ * Selects the attacks that raise and lower the cost in the signal most, and the one that causes the widest range. The
+ * attacker knows the other routers' exact sums, but not their noise.
  * @param round a round whose layout has only this pair
  */
 export function chooseCostAttacks(
   { layout, routers, shareVariance }: RecommendedRound,
   others: Float64Array,
   attacks: readonly Vector[],
-): Record<'raisedCost' | 'loweredCost', Vector> {
+): Record<'raisedCost' | 'loweredCost' | 'rangedCost', Vector> {
   const histogram = findHistogram(layout.fields, 'cost') as Histogram;
   const error = Math.sqrt(routers * shareVariance) / histogram.scale;
-  const means = attacks.map((attack) => {
-    const counts = readKnotCounts(
-      histogram,
-      others.map((units, f) => units + attack[f]),
-      0,
-    );
-    return (estimateLimitedMean('cost', { counts, error }) ?? decodeHistogram(histogram.knots, counts, error))?.mean;
+  const costs = attacks.map((attack) => {
+    const sums = others.map((units, f) => units + attack[f]);
+    return estimateCost({ counts: readKnotCounts(histogram, sums, 0), error });
   });
+  const means = costs.map((cost) => (cost?.range || cost?.isLowerBound ? undefined : cost?.plain.mean));
   const served = means.filter((mean) => mean !== undefined);
+  const widths = costs.map((cost) => (cost?.range ? cost.range.high / cost.range.low : 0));
   return {
-    raisedCost: attacks[means.indexOf(Math.max(...served))],
-    loweredCost: attacks[means.indexOf(Math.min(...served))],
+    raisedCost: attacks[Math.max(0, means.indexOf(Math.max(...served)))],
+    loweredCost: attacks[Math.max(0, means.indexOf(Math.min(...served)))],
+    rangedCost: attacks[widths.indexOf(Math.max(...widths))],
   };
 }

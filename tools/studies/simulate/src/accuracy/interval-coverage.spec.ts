@@ -23,13 +23,14 @@ function generatePairs(requests: number): number[][] {
 function runRepetitions(latencies: number[], rounds: number) {
   const sorted = Float64Array.from(latencies).sort();
   const [latency_p50, latency_p95] = [0.5, 0.95].map((rank) => sorted[Math.floor(rank * sorted.length)]);
-  const truth = { avg_latency: getMean(latencies), latency_p50, latency_p95 };
+  const capped = latencies.map((latency) => Math.min(latency, 8 * latency_p50));
+  const truth = { avg_latency: getMean(capped), latency_p50, latency_p95 };
   const { vector } = accumulate(
     layout,
     latencies.map((latency_s) => ({ model: 'm', task: 't', success: true, latency_s })),
   );
   const noiseVariance = rounds * 6 * planShareVariance(layout, MIN_PARTICIPANTS);
-  const random = unsafeSeededRandom(`noise/${truth.avg_latency}`);
+  const random = unsafeSeededRandom(`noise/${getMean(latencies)}`);
   return Array.from({ length: REPETITIONS }, () => {
     const sums = sumRows(layout, [], noiseVariance, random).sums.map((noise, i) => noise + vector[i]);
     const decoded = { ...decodeSums(layout, sums, { noiseVariance, header }), privacy: { unit: 'request' } };

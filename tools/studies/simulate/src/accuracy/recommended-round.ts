@@ -5,15 +5,18 @@ import { getPresenceThreshold, type Owners, recommendTerms } from '@secagg/proto
 import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
 import { planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { sum } from '@secagg/sandbox/statistics';
-import { decodeSums, type RandomBytes, type RoundLayout } from '@secagg/schema';
+import { type RandomBytes, type RoundLayout } from '@secagg/schema';
 import {
+  addRounds,
   createSignedLayout,
+  decodeTotals,
   type DisplayedQuantity,
   type DisplayedValue,
   findPairQuota,
   findPresence,
   listSignedKeys,
   type PairQuota,
+  type PoolableRound,
   presentResult,
   readDisplayedValue,
   type SignedPairs,
@@ -84,21 +87,39 @@ function isOpen(
   return !minimum || sums[offset] > getPresenceThreshold(minimum, fields[offset].scale, variance, routers);
 }
 
-/**
- * @param round a round whose layout has only this pair
- * @param forged the contribution of one of the routers, which then adds no noise
- */
-export function publishPair(round: RecommendedRound, exact: Float64Array, forged?: readonly number[]): Display {
+/** Returns undefined if the pair remains encrypted. */
+function drawRound(
+  round: RecommendedRound,
+  exact: Float64Array,
+  forged?: readonly number[],
+): PoolableRound | undefined {
   const { layout, routers, shareVariance } = round;
   const noiseVariance = routers * shareVariance;
   const noise = sumRows(layout, [], noiseVariance - (forged ? shareVariance : 0), round.noise).sums;
   const sums = exact.map((value, f) => value + noise[f] + (forged?.[f] ?? 0));
-  if (!isOpen(round, sums)) return () => undefined;
-  const decoded = { ...decodeSums(layout, sums, { noiseVariance, header: HEADER }), privacy: { unit: 'request' } };
   const source = { kind: 'sums', sums, noiseVariance } as const;
-  const result = presentResult(decoded, [{ round: 1, timeMs: 0, participants: routers, layout, source }]);
+  return isOpen(round, sums) ? { round: 1, timeMs: 0, participants: routers, layout, source } : undefined;
+}
+
+function display(drawn: readonly (PoolableRound | undefined)[]): Display {
+  const rounds = drawn.filter((round) => round !== undefined);
+  if (rounds.length === 0) return () => undefined;
+  const [{ layout }] = rounds;
+  const decoded = { ...decodeTotals(layout, addRounds(rounds), HEADER), privacy: { unit: 'request' } };
+  const result = presentResult(decoded, rounds);
   return (quantity) => {
     const shown = readDisplayedValue(result, layout.keys[0], quantity);
     return shown?.isWithheld ? undefined : shown;
   };
 }
+
+/**
+ * @param round a round whose layout has only this pair
+ * @param forged the contribution of one of the routers, which then adds no noise
+ */
+export const publishPair = (round: RecommendedRound, exact: Float64Array, forged?: readonly number[]): Display =>
+  display([drawRound(round, exact, forged)]);
+
+/** Like {@link publishPair}, but pools several rounds that differ only in their noise. */
+export const publishRounds = (round: RecommendedRound, exact: Float64Array, count: number): Display =>
+  display(Array.from({ length: count }, () => drawRound(round, exact)));

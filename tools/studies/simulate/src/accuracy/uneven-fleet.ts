@@ -16,7 +16,7 @@ import {
   measureMixedWorkloads,
   type SourceErrors,
 } from './own-errors';
-import { type Display, planRound, publishPair, sumPair } from './recommended-round';
+import { type Display, planRound, publishPair, publishRounds, sumPair } from './recommended-round';
 import { addRouterScores, drawScoredShare, type ScoreOptions } from './uneven-scores';
 import { createSelector, drawRequests, GOOD_SHARE, SUCCESS_RATE, type TrafficSource } from './uneven-traffic';
 
@@ -24,7 +24,8 @@ const MODELS = Array.from({ length: 12 }, (_, m) => `model-${m}`);
 /** A pair is dominated if one router has more than this share of its counted requests or scores. */
 const DOMINANT_SHARE = { requests: 0.9, scores: 0.75 };
 const NOISE_DRAWS = 20;
-/** A limited mean claims to count each latency as at most this many medians. */
+const WEEK_ROUNDS = 28;
+/** A mean latency claims to count each latency as at most this many medians. */
 const MAX_MEDIANS = 8;
 
 interface StudyOptions extends ScoreOptions {
@@ -48,6 +49,8 @@ interface PairSample {
 }
 
 interface HonestPairSample extends PairSample {
+  /** A week of rounds with the same requests, pooled. */
+  readonly week: Display;
   readonly isDominated: boolean;
   readonly isQualityDominated: boolean;
   /** The values from which the requests were drawn. */
@@ -136,13 +139,33 @@ function getShare(
 const selectPublished = (samples: readonly PairSample[], quantity: DisplayedQuantity): PairSample[] =>
   samples.map(({ truth, displays }) => ({ truth, displays: displays.filter((display) => display(quantity)) }));
 
+const getNamedTruth = (quantity: DisplayedQuantity): keyof Statistics =>
+  quantity === 'avg_latency' ? 'limited_latency' : quantity;
+const covers = ({ low, high }: DisplayedValue, truth: number): boolean => low <= truth && truth <= high;
+/** Almost every request of this study succeeds, so a pair has an entry exactly if its latency has an upper bound. */
+const getEntryShare = (samples: readonly PairSample[]): number =>
+  getShare(samples, 'avg_latency', ({ high }) => high < Infinity) / getShare(samples, 'success_rate');
+
+/** Returns the share of the published costs that are ranges, and the share of those that contain the true cost. */
+function measureRanges(all: readonly PairSample[]): { share: number | null; coverage: number | null } {
+  const samples = all.filter(({ truth }) => truth.cost_efficiency > 0);
+  const ranges = getShare(samples, 'cost_efficiency', (shown) => shown.is_range === true);
+  const covering = getShare(
+    samples,
+    'cost_efficiency',
+    (shown, truth) => shown.is_range === true && covers(shown, truth.cost_efficiency),
+  );
+  return {
+    share: findQuantile([ranges / getShare(samples, 'cost_efficiency')]),
+    coverage: findQuantile([covering / ranges]),
+  };
+}
+
 function summariseHonest(samples: readonly HonestPairSample[]): Figures {
-  /** @param ifLimited the true value with which a limited mean is compared */
-  const getCoverage = (quantity: DisplayedQuantity, ifLimited: keyof Statistics = 'limited_latency'): number =>
-    getShare(samples, quantity, ({ low, high, unlimited }, truth) => {
-      const value = truth[unlimited === undefined ? quantity : ifLimited];
-      return low <= value && value <= high;
-    }) / getShare(samples, quantity);
+  const getCoverage = (quantity: DisplayedQuantity, named = getNamedTruth(quantity)): number =>
+    getShare(samples, quantity, (shown, truth) => covers(shown, truth[named])) / getShare(samples, quantity);
+  const priced = samples.filter(({ truth }) => truth.cost_efficiency > 0);
+  const weeks = samples.map(({ truth, week }) => ({ truth, displays: [week] }));
   const countPublished = (some: readonly PairSample[], quantity: DisplayedQuantity): number =>
     sum(selectPublished(some, quantity).map(({ displays }) => displays.length));
   const getPublishedShare = (quantity: DisplayedQuantity, test: (sample: HonestPairSample) => boolean): number =>
@@ -153,6 +176,8 @@ function summariseHonest(samples: readonly HonestPairSample[]): Figures {
   return {
     median_pair_requests: findQuantile(samples.map(({ truth }) => truth.total_samples)),
     pairs_published: getShare(samples, 'success_rate'),
+    pairs_with_entry: findQuantile([getEntryShare(samples)]),
+    pairs_with_entry_in_a_week: findQuantile([getEntryShare(weeks)]),
     pairs_dominated: getPublishedShare('success_rate', ({ isDominated }) => isDominated),
     success_error_points: findQuantile(listErrors(samples, 'success_rate')),
     success_error_points_p90: findQuantile(listErrors(samples, 'success_rate'), 0.9),
@@ -162,7 +187,14 @@ function summariseHonest(samples: readonly HonestPairSample[]): Figures {
     median_latency_error: findQuantile(listErrors(samples, 'latency_p50')),
     cost_error: findQuantile(listErrors(samples, 'cost_efficiency')),
     cost_error_p90: findQuantile(listErrors(samples, 'cost_efficiency'), 0.9),
-    cost_means_limited: getShare(samples, 'cost_efficiency', ({ unlimited }) => unlimited !== undefined),
+    cost_ranges: measureRanges(samples).share,
+    cost_lower_bounds: findQuantile([
+      getShare(priced, 'cost_efficiency', ({ high }) => high === Infinity) / getShare(priced, 'cost_efficiency'),
+    ]),
+    cost_interval_coverage: findQuantile([
+      getShare(priced, 'cost_efficiency', (shown, truth) => covers(shown, truth.cost_efficiency)) /
+        getShare(priced, 'cost_efficiency'),
+    ]),
     speed_published: getShare(samples, 'speed_p50'),
     published_speed_error: findQuantile(listPublishedErrors('speed_p50')),
     quality_published: getShare(samples, 'quality_score'),
@@ -191,14 +223,17 @@ function compareSources(samples: readonly HonestPairSample[], profiles: TrafficS
   };
 }
 
-/** Lists each published cost as a multiple of the true one. */
+/** Lists each cost in the signal as a multiple of the true one. */
 const listCostFactors = (samples: readonly PairSample[]): number[] =>
   samples.flatMap(({ truth, displays }) =>
-    displays.map((display) => (display('cost_efficiency')?.value ?? NaN) / truth.cost_efficiency),
+    displays.map((display) => {
+      const shown = display('cost_efficiency');
+      return shown && !shown.is_range && shown.high < Infinity ? shown.value / truth.cost_efficiency : NaN;
+    }),
   );
 
 function summariseAttacks(attacked: Record<string, readonly PairSample[]>): Figures {
-  const { failures, slowness, erasure, raisedCost, loweredCost, cents } = attacked;
+  const { failures, slowness, erasure, raisedCost, loweredCost, rangedCost, cents } = attacked;
   return {
     attacked_success_error_points: findQuantile(listErrors(failures, 'success_rate')),
     attacked_quality_error_points: findQuantile(listErrors(failures, 'quality_score')),
@@ -209,6 +244,10 @@ function summariseAttacks(attacked: Record<string, readonly PairSample[]>): Figu
     lowered_cost_factor_p10: findQuantile(listCostFactors(loweredCost), 0.1),
     cents_cost_factor: findQuantile(listCostFactors(cents)),
     cents_cost_factor_p90: findQuantile(listCostFactors(cents), 0.9),
+    cents_cost_ranges: measureRanges(cents).share,
+    cents_range_coverage: measureRanges(cents).coverage,
+    attacked_cost_ranges: measureRanges(rangedCost).share,
+    attacked_range_coverage: measureRanges(rangedCost).coverage,
     attacked_latency_error: findQuantile(listErrors(slowness, 'avg_latency')),
     attacked_latency_error_p90: findQuantile(listErrors(slowness, 'avg_latency'), 0.9),
     attacked_published_latency_error: findQuantile(listErrors(selectPublished(slowness, 'avg_latency'), 'avg_latency')),
@@ -229,6 +268,7 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
   const shareRandom = uniform(hashSeed(`${seed}/shares`));
   const centsRandom = uniform(hashSeed(`${seed}/cents`));
   const noise = unsafeSeededRandom(seed);
+  const furtherNoise = unsafeSeededRandom(`${seed}/further`);
   const planned = planRound(MODELS, owners, routers, noise, options.maxScoresPerPair);
   const { layout, shareVariance } = planned;
   const { vectors, costs, allowanceRequests } = buildAttacks(layout, shareVariance);
@@ -262,8 +302,12 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
         isQualityDominated: hasDominant(all.allScores, DOMINANT_SHARE.scores),
         expected: { success_rate: SUCCESS_RATE, avg_latency: getMeanLatency(profile) },
         displays: Array.from({ length: NOISE_DRAWS }, () => publishPair(round, all.sums)),
+        week: publishRounds({ ...round, noise: furtherNoise }, all.sums, WEEK_ROUNDS),
       });
-      for (const [name, vector] of Object.entries({ ...vectors, ...chooseCostAttacks(round, others.sums, costs) }))
+      const { rangedCost, ...costAttacks } = chooseCostAttacks(round, others.sums, costs);
+      const ranged = publishPair({ ...round, noise: furtherNoise }, others.sums, rangedCost);
+      (attacked.rangedCost ??= []).push({ truth: others.truth, displays: [ranged] });
+      for (const [name, vector] of Object.entries({ ...vectors, ...costAttacks }))
         (attacked[name] ??= []).push({ truth: others.truth, displays: [publishPair(round, others.sums, vector)] });
       const [{ counted: mistaken }] = requests;
       const cents = sumPair(round, drawRequests(key, convertToCents(profile), mistaken, centsRandom), [mistaken]);

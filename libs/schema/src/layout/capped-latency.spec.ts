@@ -26,11 +26,18 @@ function computeLimitedMean(latencies: readonly number[]): number {
   return getMean(latencies.map((latency) => Math.min(latency, 8 * median)));
 }
 
-function present(name: keyof typeof LAYOUTS, latencies: readonly number[]) {
+function encode(name: keyof typeof LAYOUTS, latencies: readonly number[], failures = 0) {
   const layout = { keys: [KEY], fields: buildSignedFields(LAYOUTS[name]), max_requests_per_router: 1e5 } as RoundLayout;
   const rows = latencies.map((latency_s) => ({ model: 'm', task: 'general', success: true, latency_s }));
+  const failed = Array.from({ length: failures }, () => ({ ...rows[0], success: false }));
+  return { layout, vector: accumulate(layout, [...rows, ...failed]).vector };
+}
+
+const present = (name: keyof typeof LAYOUTS, latencies: readonly number[]) => addNoise(encode(name, latencies));
+
+function addNoise({ layout, vector }: ReturnType<typeof encode>) {
   const deviation = 30 * layout.fields[0].scale;
-  const sums = accumulate(layout, rows).vector.map((sum) => sum + Math.round(deviation * normal()));
+  const sums = vector.map((sum) => sum + Math.round(deviation * normal()));
   const source = { kind: 'sums', sums, noiseVariance: deviation ** 2 } as const;
   const stored = { ...decodeSums(layout, sums, { ...source, header }), privacy: { unit: 'request' } };
   const round = { round: 1, timeMs: 0, participants: 6, layout, source };
@@ -42,7 +49,7 @@ describe('when one of six routers reports milliseconds', () => {
   const latencies = drawLatencies(2, 0.4).map((latency, i) => (i % 6 === 0 ? 1000 * latency : latency));
   const expected = computeLimitedMean(latencies);
 
-  it.each(['speed', 'minimum'] as const)('limits and marks the mean of a layout with %s', (name) => {
+  it.each(['earlier', 'speed', 'minimum'] as const)('caps and marks the mean of the layout "%s"', (name) => {
     const { stored, served, shown } = present(name, latencies);
     const signed = stored.signal.reward_signals[KEY].avg_latency;
     expect(signed).toBeGreaterThan(300);
@@ -62,18 +69,13 @@ describe('when one of six routers reports milliseconds', () => {
     expect(Math.abs(value / expected - 1)).toBeLessThan(0.15);
     expect(unlimited).toBeGreaterThan(300);
   });
-
-  it('retains the mean of an earlier layout', () => {
-    const { stored, served, shown } = present('earlier', latencies);
-    expect(served.signal).toEqual(stored.signal);
-    expect(shown.unlimited).toBeUndefined();
-  });
 });
 
 it.each([0.002, 2])('neither changes nor marks similar latencies around %d s', (median) => {
   const { stored, served, shown } = present('speed', drawLatencies(median, 0.3));
   expect(served.signal).toEqual(stored.signal);
   expect(shown.unlimited).toBeUndefined();
+  expect(served.details[KEY].latency_limit_s).toBeGreaterThan(7 * median);
 });
 
 it('covers the limited mean of heavy tails', () => {
@@ -83,4 +85,48 @@ it('covers the limited mean of heavy tails', () => {
     return Number(low <= truth && truth <= high && high < Infinity);
   });
   expect(getMean(isCovered)).toBeGreaterThanOrEqual(0.9);
+});
+
+const mix = (length: number, slowShare: number): number[] =>
+  Array.from({ length }, (_, i) => (i < length * slowShare ? 200 : 1));
+
+describe.each([
+  { name: 'speed', requests: 2000, slowShare: 0.01, failures: 0 },
+  { name: 'speed', requests: 6000, slowShare: 0.01, failures: 0 },
+  { name: 'speed', requests: 6000, slowShare: 0.01, failures: 3000 },
+  { name: 'earlier', requests: 6000, slowShare: 0.01, failures: 3000 },
+  { name: 'speed', requests: 3000, slowShare: 0.03, failures: 0 },
+  { name: 'speed', requests: 15_000, slowShare: 0.004, failures: 0 },
+] as const)('if the noise hides a tail (%j)', ({ name, requests, slowShare, failures }) => {
+  const encoded = encode(name, mix(requests, slowShare), failures);
+  // Without signed pairs for successes, the failures have the latency of the first request, which is slow.
+  const timed = encoded.layout.fields.some((field) => field.successes_only) ? 0 : failures;
+  const truth = 1 + (7 * (requests * slowShare + timed)) / (requests + timed);
+  const runs = Array.from({ length: 300 }, () => addNoise(encoded));
+
+  it('covers the capped mean in 93 of 100 rounds', () => {
+    const isCovered = runs.map(({ shown: { low, high } }) => Number(low <= truth && truth <= high && high < Infinity));
+    expect(getMean(isCovered)).toBeGreaterThanOrEqual(0.93);
+  });
+
+  it('is no wider than the noise requires', () =>
+    expect(getMean(runs.map(({ shown }) => Math.min(shown.high, 3) - truth))).toBeLessThan(900 / requests));
+
+  it('states a standard error that reaches both ends', () => {
+    const { served, shown } = runs.find((run) => run.shown.high < Infinity)!;
+    const margin = 2 * served.details[KEY].standard_errors.avg_latency;
+    expect(margin).toBeCloseTo(Math.max(shown.high - shown.value, shown.value - shown.low), 9);
+  });
+});
+
+it.each([
+  ['a steady model with 1,200 requests', mix(1200, 0), 0.85, 1],
+  ['a very fast model with 600 requests', drawLatencies(0.01, 0, 600), 0.9, 1],
+  ['a steady model with 500 requests', mix(500, 0), 0, 0.02],
+  ['a model whose hidden tail doubles its mean', [...mix(800, 0), ...drawLatencies(300, 2.5, 200)], 0, 0.1],
+])('bounds the mean of %s in the expected share of rounds', (_, latencies, min, max) => {
+  const encoded = encode('speed', latencies);
+  const share = getMean(Array.from({ length: 300 }, () => Number(addNoise(encoded).shown?.high < Infinity)));
+  expect(share).toBeGreaterThanOrEqual(min);
+  expect(share).toBeLessThanOrEqual(max);
 });
