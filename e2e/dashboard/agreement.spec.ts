@@ -23,9 +23,13 @@ const COLUMNS = [
   { csv: 'speed_p50_tokens_per_s', field: 'speed_p50', gauge: 'speed_median_tokens_per_second', factor: 1 },
 ] as const;
 const MEAN_LATENCY = 5;
+const COST = 6;
 const OWN_SUCCESS = '[data-title="Your success (%)"]';
 
-/** The requests of each router. The second model has too few for an upper bound on its mean latency. */
+/**
+ * The requests of each router. A sixth of the first model's costs are in cents. The second model reaches the last knot,
+ * so its mean latency has no upper bound.
+ */
 const REQUESTS = { 'atlas-pro': 3000, 'atlas-mini': 400 };
 const MODELS = Object.keys(REQUESTS);
 const TRAFFIC: RewardObservation[] = Object.entries(REQUESTS).flatMap(([model, length]) =>
@@ -34,8 +38,8 @@ const TRAFFIC: RewardObservation[] = Object.entries(REQUESTS).flatMap(([model, l
     task: 'general',
     success: i % 5 > 0,
     quality: 0.7,
-    latency_s: 2 + (i % 7),
-    cost_usd: 0.006,
+    latency_s: (model === MODELS[0] ? 2 : 3000) + (i % 7),
+    cost_usd: model === MODELS[0] && i % 6 === 0 ? 0.2 : 0.002,
     tokens: 1000,
     output_tokens: 200,
   })),
@@ -45,14 +49,17 @@ type Interval = Partial<Record<'value' | 'low' | 'high', number>>;
 
 /** Checks that a cell has the form of the interval, and that each number is correct to its last digit. */
 function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): void {
-  expect(text.startsWith('at least')).toBe(value === undefined);
-  let expected = [low];
+  const isRange = value === undefined && !Number.isNaN(high);
+  expect([text.startsWith('at least'), text.startsWith('from')]).toEqual([value === undefined && !isRange, isRange]);
+  let expected = isRange ? [low, high] : [low];
   if (value !== undefined) expected = text.includes('±') ? [value, high - value] : [value, low, high];
   const numbers = text.replaceAll(',', '').match(/[\d.]+/g) ?? [];
   expect(numbers).toHaveLength(expected.length);
   numbers.forEach((number, i) => {
     const [, decimals = ''] = number.split('.');
-    expect(Math.abs(Number(number) - expected[i])).toBeLessThan(1.001 * 10 ** -decimals.length);
+    // An interval without a margin has two significant digits.
+    const exponent = decimals || text.includes('±') ? -decimals.length : Math.max(0, number.length - 2);
+    expect(Math.abs(Number(number) - expected[i])).toBeLessThan(1.001 * 10 ** exponent);
   });
 }
 
@@ -121,9 +128,10 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await fleet?.close();
   });
 
-  it('has both a full interval and a lower bound in the CSV', () => {
+  it('has a full interval, a lower bound and a range in the CSV', () => {
     expect(readCsv('atlas-pro')[MEAN_LATENCY].value).toBeCloseTo(5, 0);
     expect(readCsv('atlas-mini')[MEAN_LATENCY]).toEqual({ low: expect.any(Number) });
+    expect(readCsv('atlas-pro')[COST]).toEqual({ low: expect.closeTo(2, 0), high: expect.closeTo(40, -1.3) });
   });
 
   it('prints the same values in the table', async () => {
@@ -133,13 +141,16 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 
   it('serves the same values in both signals', async () => {
     for (const url of [`${urls.node}/v1/signal`, `${urls.coordinator}/v1/clusters/${fleet.cluster}/signal`]) {
-      const { signal, details } = (await (await get(url)).json()) as PublishedSignal;
+      const { signal, details, without_latency: others } = (await (await get(url)).json()) as PublishedSignal;
+      expect(Object.keys(signal.reward_signals)).toEqual(['atlas-pro:general']);
       for (const model of MODELS) {
-        const served = { ...details[`${model}:general`], ...signal.reward_signals[`${model}:general`] };
+        const key = `${model}:general`;
+        const served = { ...details[key], ...others?.[key], ...signal.reward_signals[key] };
         readCsv(model).forEach(({ value, low }, i) => {
-          const actual = Number(served[COLUMNS[i].field]) * COLUMNS[i].factor;
-          if (value === undefined) expect(actual).toBeGreaterThan(Number(low));
-          else expect(actual).toBeCloseTo(value, 5);
+          const { field, factor } = COLUMNS[i];
+          if (value !== undefined) expect(Number(served[field]) * factor).toBeCloseTo(value, 5);
+          else if (field.includes('_p')) expect(served[field]).toBeGreaterThan(Number(low));
+          else expect(served).not.toHaveProperty(field);
         });
       }
     }
@@ -172,6 +183,9 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await page.getByRole('img', { name: 'Cost and quality of 2 models' }).waitFor();
     // This fleet has only one task.
     expect(await page.locator('.models .group, .heat-map').count()).toBe(0);
+    await page.getByRole('button', { name: MODELS[0] }).click();
+    await expectText(page, 'The cost is only a range', 'at most eight times the median');
+    expect(await findPageProblems(page, `${service}-range`)).toEqual([]);
     await page.close();
   });
 

@@ -21,7 +21,6 @@ import {
 import { screenResult } from '@secagg/protocol/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
-import { RegressionReports } from '../../apps/coordinator/src/results/regression-reports';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { secagg } from '../../apps/cli/test/support/secagg';
@@ -129,11 +128,6 @@ export function testRecommendedRound(input: 'requests' | 'signals'): () => Publi
     const served = [ofClasses as unknown as PublishedSignal, await fleet.client.signal(fleet.cluster)];
     for (const id of HONEST)
       served.push((await (await fleet.fetch(`${fleet.node(id).url}/v1/signal`)).json()) as PublishedSignal);
-    // The coordinator does not store the sums of a very large catalogue.
-    const findRound = jest.spyOn(RegressionReports.prototype, 'findRound').mockResolvedValue(undefined);
-    served.push(await fleet.client.signal(fleet.cluster));
-    expect(findRound).toHaveBeenCalled();
-    findRound.mockRestore();
     expect(served.map(select)).toEqual(served.map(() => select(result)));
   });
 

@@ -1,5 +1,10 @@
+import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
 import { createTasks } from '@secagg/fixtures/tasks';
+import { auditTranscript, LocalFleet, type OpenedRound, publishedResult, runCommittee } from '@secagg/protocol';
 import { RegressionFollower } from '@secagg/regressions';
+import { accumulate, transcriptMessage } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { findUsualInterval, RegressionReports } from './regression-reports';
 
@@ -49,4 +54,45 @@ it('adds a replacement of a member to an alarm', async () => {
   expect(report.regressions).toEqual([
     { ...regressions[0], members_changed: { time: toTime(3), began: 1, stopped: 1 } },
   ]);
+});
+
+describe("if a round's summary lacks its sums", () => {
+  const nowMs = Date.UTC(2026, 0, 1);
+  const fleet = new LocalFleet({
+    routers: 3,
+    committee: { size: 1, threshold: 1 },
+    random,
+    nowMs,
+    policy: { protocol_versions: [1, 3] },
+    cluster: { privacy_units: ['request'], layout: createSignedLayout() },
+  });
+  fleet.startEpoch(nowMs);
+  const privacy = { unit: 'request', rho: 1, deltaInverse: 1_000_000 } as const;
+  const sizes = { maxRequestsPerRouter: 1000, minParticipantsPerGroup: 3, maxParticipants: 3, groups: 1 };
+  const { key, config } = fleet.announce({ keys: ['m:t'], ...sizes, privacy, sendDelayMs: 0, durationMs: 1000 }, nowMs);
+  const { vector } = accumulate(
+    config.layout,
+    Array(1000).fill({ model: 'm', task: 't', success: true, latency_s: 2 }),
+  );
+  for (const router of fleet.routers)
+    router.send(fleet.coordinator, key, router.contribution(fleet.coordinator, key, vector, nowMs));
+  runCommittee(fleet.coordinator, fleet.members, nowMs + 1000);
+  const transcript = fleet.coordinator.transcript(key);
+  const stored = publishedResult(
+    auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound,
+  ) as PublishedSignal;
+
+  it('recomputes them once, and again after a failed read', async () => {
+    const read = jest
+      .fn()
+      .mockRejectedValueOnce(new Error('locked'))
+      .mockResolvedValue(transcriptMessage.encode(transcript));
+    const store = { summaries: { read: async () => '{}' }, transcripts: { read } };
+    const reports = new RegressionReports({ store, journal: fleet.coordinator } as never, { warn: jest.fn() });
+    const serve = async () => serveSignal(stored, undefined, await reports.findServedRound(config.cluster, stored));
+    await expect(serve()).rejects.toThrow('locked');
+    for (const { signal } of [await serve(), await serve()])
+      expect(signal.reward_signals['m:t'].avg_latency).toBeCloseTo(2, 1);
+    expect(read).toHaveBeenCalledTimes(2);
+  });
 });

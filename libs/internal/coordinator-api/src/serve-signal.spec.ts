@@ -107,8 +107,9 @@ it("describes each model's cost and latency distribution over all tasks", () => 
     { latency_s: 16, share: 0.75 },
     { latency_s: 32, share: 0.25 },
   ]);
-  // The standard error exceeds a quarter of this value, which would withhold a linear field.
-  expect(profile.cost?.value).toBeCloseTo(2e-6, 9);
+  // The noise could hide many expensive requests.
+  expect(profile.estimates?.cost_efficiency).toMatchObject({ value: expect.closeTo(2e-6, 9), high: null });
+  expect(profile.cost).toBeUndefined();
 });
 
 it('omits watched pairs', () => {

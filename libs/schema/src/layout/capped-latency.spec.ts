@@ -130,3 +130,9 @@ it.each([
   expect(share).toBeGreaterThanOrEqual(min);
   expect(share).toBeLessThanOrEqual(max);
 });
+
+it('covers requests just below the cap, which are divided with a knot above it', () => {
+  const latencies = [...drawLatencies(2.5, 0, 90_000), ...drawLatencies(19, 0, 10_000)];
+  const { value, high } = present('speed', latencies).shown;
+  expect([value < 0.97 * getMean(latencies), getMean(latencies) < high]).toEqual([true, true]);
+});

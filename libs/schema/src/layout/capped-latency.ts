@@ -66,6 +66,16 @@ function estimateHiddenExcess(
 }
 
 /**
+ * A request just below the cap is divided between two knots, and the upper part then counts as only the cap. Returns the
+ * most that the mean can lose in this way.
+ */
+function boundDivisionLoss({ cap, shares }: CappedLatency): number {
+  const above = KNOTS.latency.findIndex((knot) => knot > cap);
+  if (above < 0) return 0;
+  return Math.min(shares[above] * (KNOTS.latency[above] - cap), shares[above - 1] * (cap - KNOTS.latency[above - 1]));
+}
+
+/**
  * Returns the 95% interval of the capped mean, where `high` is null if only a lower bound is known.
  * @param timed the number of requests in the histogram, according to the round's other fields
  */
@@ -83,7 +93,7 @@ export function boundCappedLatency(
   const low = Math.max(0, mean - 2 * Math.hypot(lowerError, capError));
 
   const hidden = estimateHiddenExcess(capped, totals, timed);
-  const margin = Math.max(0, hidden.value) + 2 * Math.hypot(hidden.error, capError);
+  const margin = Math.max(0, hidden.value) + Math.hypot(2 * hidden.error, 2 * capError, boundDivisionLoss(capped));
   const size = Math.max(mean, NEGLIGIBLE_MEAN);
   const isBounded =
     highestKnot < LAST_KNOT && 2 * hidden.error <= MAX_NOISE_SHARE * size && margin <= (MAX_UPPER_FACTOR - 1) * size;

@@ -135,7 +135,7 @@ describe('when rare requests exceed the limit', () => {
 
 it.each([
   ['free', 0],
-  ['below half of the first knot', 0.007],
+  ['below half of the first knot', 0.005],
 ])('applies no limit if the median is %s', (_, cheap) => {
   const { served, shown } = present([...drawCosts(cheap, 0, 9000), ...drawCosts(100, 0.2, 1000)]);
   expect(contains(shown, 10)).toBe(true);
