@@ -2,6 +2,7 @@
 import { SignalAccumulator } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
+  type AggregationOutcome,
   createSecureAggregationKeys,
   parseRouterKeys,
   type SecureAggregationOptions,
@@ -26,6 +27,9 @@ function start(routers: number, options: Partial<SecureAggregationOptions> = {},
   return { keys, coordinator, nodes, run };
 }
 
+const readWithoutLatency = (outcome: AggregationOutcome) =>
+  outcome.signal ? outcome.without_latency?.[KEY] : undefined;
+
 const summary = (total_samples: number) => ({
   reward_signals: { [KEY]: { success_rate: 0.9, avg_latency: 1.5, total_samples, quality_score: 0.5 } },
 });
@@ -35,7 +39,7 @@ describe('when signals have no declarations', () => {
     [3, 2, 5000],
     [6, 6, 1_000_000],
   ])('publishes the success rate of %i routers, %i with %i requests', (routers, contributors, requests) => {
-    const entry = start(routers).run(summary(requests), contributors).signal?.reward_signals[KEY];
+    const entry = readWithoutLatency(start(routers).run(summary(requests), contributors));
     expect(Math.abs(Number(entry?.success_rate) - 0.9)).toBeLessThan(0.02);
     expect(Number(entry?.total_samples) / (contributors * requests)).toBeCloseTo(1, 1);
   });
@@ -43,7 +47,8 @@ describe('when signals have no declarations', () => {
   it('withholds latency and quality, and reports that on both sides', () => {
     const { nodes, run } = start(3);
     expect(run(summary(5000))).toMatchObject({
-      signal: { reward_signals: { [KEY]: { avg_latency: expect.closeTo(60, 1) } } },
+      reason: 'all_withheld',
+      message: expect.stringContaining('`without_latency` has their other values'),
       details: { [KEY]: { latency_withheld: true } },
       withheld: expect.arrayContaining(
         ['avg_latency', 'quality_score'].map((measure) => expect.objectContaining({ measure })),
@@ -99,8 +104,8 @@ it('publishes the rounded rates of declared GAP-371 routers in consecutive round
   const { run } = start(6, { minParticipants: 6 }, declarations);
   const entry = { success_rate: 0.95, avg_latency: 1, total_samples: 150, region: 'eu' };
   for (const aggregation_round of [1, 2, 3]) {
-    const { signal } = run({ aggregation_round, cluster_hash, reward_signals: { [KEY]: entry } });
-    expect(signal?.reward_signals[KEY].success_rate).toBeCloseTo(0.95, 1);
+    const outcome = run({ aggregation_round, cluster_hash, reward_signals: { [KEY]: entry } });
+    expect(readWithoutLatency(outcome)?.success_rate).toBeCloseTo(0.95, 1);
   }
 });
 
@@ -159,7 +164,7 @@ describe('when everything is withheld', () => {
 
   it('names a number of requests that is enough', () => {
     const needed = readNumber(start(3).run(summary(10)), /report at least ([\d,]+) requests/);
-    expect(start(3).run(summary(10 * Math.ceil(needed / 30))).signal?.reward_signals).toHaveProperty([KEY]);
+    expect(readWithoutLatency(start(3).run(summary(10 * Math.ceil(needed / 30))))).toBeDefined();
   });
 
   it('advises the unit request instead of more requests', () => {
