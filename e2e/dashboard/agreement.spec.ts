@@ -184,7 +184,8 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     // This fleet has only one task.
     expect(await page.locator('.models .group, .heat-map').count()).toBe(0);
     await page.getByRole('button', { name: MODELS[0] }).click();
-    await expectText(page, 'The cost is only a range', 'at most eight times the median');
+    await expectText(page, 'The cost is only a range');
+    await page.getByRole('columnheader', { name: 'Capped mean (s)' }).waitFor();
     expect(await findPageProblems(page, `${service}-range`)).toEqual([]);
     await page.close();
   });

@@ -47,8 +47,8 @@ const chromium = findChromium();
   });
 
   it('does not mark the mean latency if there are medians', async () => {
-    expect(await page.locator('[data-title="Mean latency (s)"]').count()).toBeGreaterThan(0);
-    expect(await page.locator('[data-title="Mean latency (s)"] .mark').count()).toBe(0);
+    expect(await page.locator('[data-title="Capped mean (s)"]').count()).toBeGreaterThan(0);
+    expect(await page.locator('[data-title="Capped mean (s)"] .mark').count()).toBe(0);
   });
 
   it('explains that the plot shows the price of a token', async () =>

@@ -11,7 +11,7 @@ export interface Request {
 const MODELS = {
   busy: { counts: [5000, 2000, 900, 400, 100, 50], latencyS: 1 },
   slow: { counts: [300, 200, 1500, 600, 2200, 100], latencyS: 12 },
-  rare: { counts: [700, 200, 0, 600, 0, 800], latencyS: 4 },
+  rare: { counts: [1400, 200, 0, 1200, 0, 1600], latencyS: 4 },
   lone: { counts: [0, 0, 2000, 0, 0, 0], latencyS: 7 },
 };
 export const MODEL_NAMES = Object.keys(MODELS);

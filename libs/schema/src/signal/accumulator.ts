@@ -9,7 +9,10 @@ import { BOUNDED_MEASURES, readMeasure, toRecord } from './measures';
 import { parseObservation, type RewardObservation } from './observation';
 import { type RequestSignal } from './request-signal';
 
-/** Options for {@link SignalAccumulator}. A bound must not exceed the fleet's, or its field is withheld. */
+/**
+ * Options for {@link SignalAccumulator}. If a bound exceeds the fleet's, a node rejects the signal (latency) or withholds
+ * the value (cost).
+ */
 export interface SignalAccumulatorOptions {
   /** A longer latency counts as this many seconds. Defaults to 60. */
   readonly latencyBoundSeconds?: number;

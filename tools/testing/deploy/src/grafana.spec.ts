@@ -121,6 +121,9 @@ const series: Readonly<Record<string, string>> = {
   // These values are withheld for the other task.
   [result('quality', 'code')]: always(0.75),
   [result('cost_usd_per_token', 'code')]: always(0.5),
+  [result('cost_usd_per_token', 'code', 'low')]: always(0.25),
+  [result('cost_usd_per_token', 'chat', 'low')]: always(0.125),
+  [result('cost_usd_per_token', 'chat', 'high')]: always(2),
   [result('latency_median_seconds', 'code')]: always(1.5),
   [result('speed_median_tokens_per_second', 'code')]: always(50),
   [result('speed_median_tokens_per_second', 'code', 'low')]: always(44),
@@ -181,7 +184,11 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
     ],
   ],
   'Fleet quality by model and task': [[['{cluster="x", model="small", task="code"}', 0.75]]],
-  'Cost of 1M tokens by model and task': [[['{cluster="x", model="small", task="code"}', 500_000]]],
+  'Cost of 1M tokens by model and task': [
+    [['{cluster="x", model="small", task="code"}', 500_000]],
+    [['{cluster="x", model="small", task="chat"}', 125_000]],
+    [['{cluster="x", model="small", task="chat"}', 2_000_000]],
+  ],
   'Median latency by model and task': [[['{cluster="x", model="small", task="code"}', 1.5]]],
   'Median speed by model and task': [
     [['{cluster="x", model="small", task="code"}', 50]],

@@ -15,7 +15,16 @@ import { ModelDetails } from './model-details';
 import { type LowerModel, OWN_POLL_MS, type OwnValuesView, type SlowerPair } from './own-values';
 import { countRounds } from './periods';
 import { buildTaskPlot } from './plot-points';
-import { COLUMNS, type ColumnName, findLatency, findPrimary, listColumns, type Order, type Row } from './rows';
+import {
+  COLUMNS,
+  type ColumnName,
+  findLatency,
+  findPrimary,
+  getTitle,
+  listColumns,
+  type Order,
+  type Row,
+} from './rows';
 import { TableControls } from './table-controls';
 import { describeGaps, explainComparison, explainValues, SLOWER_NOTE } from './table-notes';
 import { BUSIEST_FIRST, getGroupTitle, getRowKey, groupByTask, needsGroups } from './task-groups';
@@ -162,7 +171,7 @@ function Rows({
   const prefersLatency = chosen === BUSIEST_FIRST && columns.includes('own_success');
   const primary = (prefersLatency && findLatency(columns)) || findPrimary(columns, order);
   const comparisonNote = explainComparison(matching, plots.length > 0);
-  const titles = Object.fromEntries(columns.map((column) => [column, COLUMNS[column].title]));
+  const titles = Object.fromEntries(columns.map((column) => [column, getTitle(column, columns)]));
   return (
     <>
       {plots.length > 0 && shown.length > SCREEN_ROWS ? (

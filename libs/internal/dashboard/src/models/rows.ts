@@ -44,6 +44,10 @@ export const COLUMNS: Readonly<Record<ColumnName, Definition>> = {
 };
 const NAMES = Object.keys(COLUMNS) as ColumnName[];
 
+/** A mean latency is capped if it comes from a histogram, which also provides a median. */
+export const getTitle = (column: ColumnName, columns: readonly ColumnName[]): string =>
+  column === 'avg_latency' && columns.includes('latency_p50') ? 'Capped mean (s)' : COLUMNS[column].title;
+
 export interface Cell {
   readonly text: string;
   readonly detail?: string;

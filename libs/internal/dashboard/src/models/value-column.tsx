@@ -2,7 +2,7 @@
 import { type ComponentChildren } from 'preact';
 import { type Column } from '../parts/table';
 import { TIE_PREFIX } from './leaders';
-import { type Cell, COLUMNS, type ColumnName, listPhoneColumns, type Row } from './rows';
+import { type Cell, type ColumnName, getTitle, listPhoneColumns, type Row } from './rows';
 
 export function renderCell(cell: Cell | undefined): ComponentChildren {
   if (!cell) return '–';
@@ -38,7 +38,7 @@ export function buildValueColumns(
   const onPhone = listPhoneColumns(columns, chosen);
   return columns.map((name) => ({
     name,
-    title: COLUMNS[name].title,
+    title: getTitle(name, columns),
     kind: onPhone.includes(name) ? 'number' : 'number secondary',
     cell: ({ cells }) => renderCell(cells[name]),
   }));
