@@ -2,7 +2,7 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { SecaggError } from '@secagg/schema';
-import { jsonReader, type JsonRowsOptions, type ParsedRow } from './json-rows';
+import { jsonReader, readJsonRows, type JsonRowsOptions, type ParsedRow } from './json-rows';
 import { MAX_VALUES } from './value-limit';
 import * as fc from 'fast-check';
 
@@ -58,9 +58,31 @@ it.each<[string, string, unknown[]]>([
 
 it('parses each line independently in line mode', async () => {
   const lines = { lines: true };
-  expect(await read('{"a":1}\n{"b":\n{"c":3}\n[4]\n', lines)).toEqual([{ a: 1 }, 'malformed', { c: 3 }, [4]]);
+  expect(await read('{"a":1}\n{"b":\n{"c":3}\n[4]\n', lines)).toEqual([{ a: 1 }, 'malformed', { c: 3 }, 'malformed']);
   expect(await read('', lines)).toEqual([]);
   expect(await read('x', lines)).toEqual(['malformed']);
+});
+
+describe('when other JSON is sent as JSON lines', () => {
+  const rows = [{ a: 1 }, { a: 2 }];
+
+  it.each([
+    ['an indented array', JSON.stringify(rows, null, 2), 'the body is a JSON array'],
+    ['an array with one row per line', '\uFEFF\n[{"a":1},\r\n{"a":2}\r\n]', 'the body is a JSON array'],
+    ['an array on one line', JSON.stringify(rows), 'this line is a JSON array'],
+    ['an indented object', JSON.stringify(rows[0], null, 2), 'an object that spans several lines'],
+  ])('gives %s one error that names the cause', async (_, body, cause) => {
+    for (const size of [1, 1000]) expect(await read(body, { lines: true }, size)).toHaveLength(1);
+    const readFirst = (): void => {
+      const [row] = [...readJsonRows(Buffer.from(body), { lines: true })].flat();
+      if ('problem' in row) throw row.problem;
+    };
+    expect(readFirst).toThrow(`${cause}; send the body as application/json`);
+  });
+
+  it.each(['{"a":[', '{"a":{', '[INFO] started'])('still rejects only the first line %s', async (line) => {
+    expect(await read(`${line}\n{"b":1}`, { lines: true })).toEqual(['malformed', { b: 1 }]);
+  });
 });
 
 it('finds rows inside a document', async () => {

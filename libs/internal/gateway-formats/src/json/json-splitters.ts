@@ -37,6 +37,12 @@ const MAX_JOINED_LINES = 16;
 export const brokenAt = (index: number): SecaggError =>
   new SecaggError('malformed', `the body is not valid JSON at row ${index} (counting from 0)`, { index });
 
+const notOnePerLine = (actual: string): SecaggError =>
+  new SecaggError(
+    'malformed',
+    `application/x-ndjson needs one object on each line, but ${actual}; send the body as application/json`,
+  );
+
 /** @throws SecaggError `malformed` for a syntax error, after which the boundaries of elements cannot be trusted */
 export function parseElement(row: RowScanner, index: number, scope?: string): ParsedRow {
   const result = row.parse();
@@ -123,6 +129,7 @@ export class LineSplitter implements Splitter {
   private held: Buffer | undefined;
   private hasReadableRow = false;
   private firstProblem: SecaggError | undefined;
+  private firstByte: number | undefined;
 
   /** @param isOnePerLine whether every line break ends a row */
   constructor(
@@ -139,6 +146,7 @@ export class LineSplitter implements Splitter {
       if (this.isAtLineStart) {
         at = this.skipLinePrefix(bytes, at);
         if (at === bytes.length) return;
+        this.firstByte ??= bytes[at];
         if (!this.row.isBlank) this.continueOrEndRow(bytes[at], rows);
       }
       const newline = findByte(bytes, NEWLINE, at);
@@ -192,12 +200,22 @@ export class LineSplitter implements Splitter {
     this.row = new RowScanner(this.rules);
     this.joinedLines = [];
     if (row.isBlank) return;
+    if (this.isOnePerLine && this.count === 0) this.checkFirstLine(row);
     this.addRow(row, rows);
     if (row.depth > 0) for (const line of joinedLines) this.addRow(line, rows);
   }
 
+  /** @throws SecaggError `malformed` if the line opens an indented value, all of whose lines would be rejected */
+  private checkFirstLine(row: RowScanner): void {
+    if (this.firstByte === LEFT_BRACKET && row.depth > 0) throw notOnePerLine('the body is a JSON array');
+    if (row.depth === 1 && row.lastByte === LEFT_BRACE && this.firstByte === LEFT_BRACE)
+      throw notOnePerLine('the body starts with an object that spans several lines');
+  }
+
   private addRow(row: RowScanner, rows: ParsedRow[]): void {
-    const result = row.parse();
+    let result = row.parse();
+    if (this.isOnePerLine && 'value' in result && Array.isArray(result.value))
+      result = { problem: notOnePerLine('this line is a JSON array') };
     if ('problem' in result && result.problem.code !== 'invalid') this.firstProblem ??= result.problem;
     else this.hasReadableRow = true;
     rows.push({ index: this.count++, ...result });
