@@ -10,6 +10,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from .attempt import current_attempt, find_attempt
 from .diagnostics import never_fail
+from .finish_reasons import follow_streams, record_forwarded_reasons, record_translated_reasons
 from .internals import check_internals, find_internal, replace_internal
 from .original_answer import record_hidden_answer, record_translated_refusal
 from .redaction import RequestRedaction, current_request, requests_redaction
@@ -126,21 +127,6 @@ def _watch_for_cut_streams() -> None:
     replace_internal("finish_stream", finish_and_record)
 
 
-def _record_native_finish_reasons() -> None:
-    """LiteLLM replaces a reason such as `error` with `stop` when it parses a chunk, and discards the original."""
-    build = find_internal("build_choice")
-
-    def build_and_record(choice: Any, finish_reason: Any = None, *args: Any, **options: Any) -> None:
-        build(choice, finish_reason, *args, **options)
-        if finish_reason:
-            with never_fail("inspect a stream"):
-                attempt = current_attempt.get()
-                if attempt and choice.finish_reason != finish_reason:
-                    attempt.native_finish_reasons.setdefault(attempt.deployment_id, str(finish_reason))
-
-    replace_internal("build_choice", build_and_record)
-
-
 def _record_own_key_usage() -> None:
     """When LiteLLM sums the usage of a stream, it retains OpenRouter's fee and discards the provider's bill."""
     build = find_internal("build_usage")
@@ -202,7 +188,9 @@ def attach_to_proxy(has_judge: bool) -> None:
         _detect_redaction_early,
         _flush_at_shutdown,
         _watch_for_cut_streams,
-        _record_native_finish_reasons,
+        record_translated_reasons,
+        record_forwarded_reasons,
+        follow_streams,
         _record_own_key_usage,
         _mark_routed_calls,
         _record_original_answers,

@@ -104,7 +104,7 @@ class Attempt(ResponseObserver):
         self._routed_metadata: Json = {}
         self.routed_at = self.started_at
         self.lacks_finish_reason = False
-        # The finish reasons that LiteLLM has replaced in a stream. They are stored by deployment because of fallbacks.
+        # The finish reasons that LiteLLM has replaced. They are stored by deployment because of fallbacks.
         self.native_finish_reasons: dict[Any, str] = {}
         # OpenRouter's usage objects with `is_byok`, by their token counts, because guardrails can make calls too.
         self.own_key_usage: dict[tuple[Any, Any], Json] = {}
@@ -169,7 +169,7 @@ class Attempt(ResponseObserver):
             # The router stores one object in both places, which the JSON of a caller cannot imitate.
             if isinstance(info, dict) and as_object(request.get(name)).get("model_info") is info:
                 self._routed_metadata, self.routed_at = request[name], time.time()
-                # A retry on the same deployment starts a new stream.
+                # A retry on the same deployment starts a new answer.
                 self.native_finish_reasons.pop(self.deployment_id, None)
 
     @property

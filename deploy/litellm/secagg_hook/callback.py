@@ -16,6 +16,7 @@ from .authentication import Authenticator
 from .denials import Denials
 from .diagnostics import never_fail, report_problem, warn_once
 from .exchange import handle_request
+from .finish_reasons import parsed_attempt
 from .internals import PROXY_MODULE
 from .judge import Judge
 from .judge_call import JUDGE_MARK
@@ -95,7 +96,9 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
         with never_fail("record a call's deployment"):
             attempt = find_attempt(getattr(kwargs.get("litellm_logging_obj"), "model_call_details", {}))
             # Without the link, the calls of tools and guardrails would look like fallbacks.
-            if attempt and attempt.is_linked:
+            attempt = attempt if attempt and attempt.is_linked else None
+            parsed_attempt.set(attempt)
+            if attempt:
                 attempt.record_deployment(kwargs)
 
     async def async_post_call_failure_deployment_hook(

@@ -51,7 +51,11 @@ INTERNALS = {
         "apply policies, so it rejects routed calls if the proxy has any",
     ),
     "finish_stream": Internal("litellm", "CustomStreamWrapper.finish_reason_handler", "detect cut chat streams"),
-    "build_choice": Internal("litellm.types.utils", "StreamingChoices.__init__", "read the finish reasons of streams"),
+    "finish_reasons": Internal(
+        "litellm.litellm_core_utils.core_helpers", "_FINISH_REASON_MAP", "read the providers' own finish reasons"
+    ),
+    "read_stream": Internal("litellm", "CustomStreamWrapper.__anext__", "read the finish reasons of streams"),
+    "build_choice": Internal("litellm.types.utils", "StreamingChoices.__init__", "read OpenRouter's finish reasons"),
     "build_usage": Internal("litellm.types.utils", "Usage.__init__", "read OpenRouter's whole bill for a stream"),
     "build_payload": Internal(
         "litellm.litellm_core_utils.litellm_logging",

@@ -141,11 +141,15 @@ def add_stream_times(row: Json, attempt: Attempt) -> None:
 
 
 def restore_finish_reasons(row: Json, attempt: Attempt) -> None:
-    """Adds the finish reasons of a stream that LiteLLM's log event has lost."""
+    """Adds the finish reasons that LiteLLM's log event has lost."""
+    choices = as_object(row["response"]).get("choices", [])
     # The log of a stream merges its choices, and one failed choice does not fail the call.
-    has_one_choice = row["model_parameters"].get("n", 1) == 1
-    native = attempt.native_finish_reasons.get(row["model_id"]) if row["stream"] and has_one_choice else None
-    for choice in as_object(row["response"]).get("choices", []):
+    has_one_choice = row["model_parameters"].get("n", 1) == 1 and len(choices) <= 1
+    native = attempt.native_finish_reasons.get(row["model_id"]) if has_one_choice else None
+    if native and "output" in as_object(row["response"]):
+        # LiteLLM has translated a chat completion to the Responses API, which has no field for the reason.
+        row["response"]["stop_reason"] = native
+    for choice in choices:
         # LiteLLM logs the finish reason `stop` for an Anthropic stream that reached its limit without any text.
         choice["finish_reason"] = attempt.find_stop_reason() or choice["finish_reason"]
         choice["native_finish_reason"] = choice["native_finish_reason"] or native

@@ -116,6 +116,7 @@ def _build_output(ending: Json, verdict: str) -> Json:
     text = {"type": "message", "content": [{"type": "output_text", "text": STAND_IN_TEXTS[verdict]}]}
     return {
         "status": _keep_identifier(ending["status"]),
+        "stop_reason": _keep_identifier(ending.get("stop_reason")),
         "incomplete_details": {"reason": _keep_identifier(as_object(ending["incomplete_details"]).get("reason"))},
         "error": {"code": _keep_identifier(ending["error"]["code"])},
         "output": [{"type": "function_call", **BAD_CALL} if verdict == "bad_call" else text],

@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import json
+import re
 import secrets
 from types import SimpleNamespace
 
@@ -58,7 +59,8 @@ def test_missing_name_is_logged_and_keeps_guardrails_and_reports(rig, key, monke
     from secagg_hook.attachment import attach_to_proxy
 
     # Attaching the hook again wraps these functions, so they have to be restored.
-    for name in ("shut_down", "finish_stream", "build_choice", "build_payload", "prepare_call"):
+    wrapped = ("shut_down", "finish_stream", "finish_reasons", "read_stream", "build_choice", "build_payload")
+    for name in (*wrapped, "prepare_call"):
         monkeypatch.setattr(*internals._locate(name), internals.find_internal(name))
     monkeypatch.setitem(internals.INTERNALS, key, internals.INTERNALS[key]._replace(attribute="renamed"))
     monkeypatch.setattr(rig.proxy.app, "middleware_stack", rig.proxy.app.build_middleware_stack())
@@ -536,6 +538,74 @@ def test_reports_the_finish_reason_that_litellm_replaces_in_a_stream(rig, model)
     [row] = rig.wait_for_rows(f"ending-{model}")
     # Earlier versions of LiteLLM raise an error instead.
     assert row["status"] == "failure" or row["response"]["choices"][0]["native_finish_reason"] == "error"
+
+
+def end_with(ending):
+    """Returns a script whose answer has this text in place of its normal finish reason."""
+
+    def respond(path, body):
+        content, *rest = answer_with("Hello")(path, body)
+        text = content if isinstance(content, str) else json.dumps(content)
+        return re.sub(r'("(?:finish|stop)_reason": )"\w+"', lambda match: match[1] + ending, text), *rest
+
+    return respond
+
+
+@pytest.mark.parametrize("stream", [False, True])
+class TestWhenAProviderBreaksOffItsAnswer:
+    @pytest.fixture
+    def report_reason(self, rig, stream):
+        def report(model, ending, path="/v1/chat/completions"):
+            rig.script, tag = end_with(ending), secrets.token_hex(8)
+            response = rig.call(model, path=path, headers={"x-litellm-tags": f"default,{tag}"}, stream=stream)
+            assert response.status_code == 200
+            [row] = rig.wait_for_rows(tag)
+            logged = row["response"]
+            return logged["choices"][0]["native_finish_reason"] if "choices" in logged else logged.get("stop_reason")
+
+        return report
+
+    @pytest.mark.parametrize("model", ["gpt", "large", "claude"])
+    def test_reports_the_original_finish_reason(self, report_reason, model):
+        assert report_reason(model, '"network_error"') == "network_error"
+
+    @pytest.mark.parametrize(("model", "path"), [("reseller", "/v1/messages"), ("claude", "/v1/responses")])
+    def test_reports_it_after_a_translation_to_another_api(self, report_reason, model, path):
+        assert report_reason(model, '"network_error"', path) == "network_error"
+
+    @pytest.mark.parametrize("path", ["/v1/chat/completions", "/v1/responses"])
+    def test_reports_it_despite_redaction(self, report_reason, monkeypatch, path):
+        monkeypatch.setattr("litellm.turn_off_message_logging", True)
+        assert report_reason("claude", '"network_error"', path) == "network_error"
+
+    def test_reports_the_reason_that_openrouter_forwards(self, report_reason):
+        assert report_reason("reseller", '"stop", "native_finish_reason": "network_error"') == "network_error"
+
+
+@pytest.mark.parametrize("stream", [False, True])
+def test_ignores_the_finish_reason_of_a_call_by_a_guardrail(rig, monkeypatch, stream):
+    import litellm
+    from litellm.integrations.custom_logger import CustomLogger
+
+    class Guardrail(CustomLogger):
+        async def async_pre_call_hook(self, user_api_key_dict, cache, data, call_type):
+            await self.call_model()
+
+        async def async_post_call_success_hook(self, data, user_api_key_dict, response):
+            await self.call_model()
+
+        async def call_model(self):
+            options = {"api_base": f"{rig.url}/provider", "api_key": "none", "stream": stream}
+            response = await litellm.acompletion("openai/guard", [{"role": "user", "content": "Hi"}], **options)
+            if stream:
+                _ = [chunk async for chunk in response]
+
+    monkeypatch.setattr(litellm, "callbacks", [*litellm.callbacks, Guardrail()])
+    rig.script = lambda path, body: end_with('"network_error"' if body["model"] == "guard" else '"stop"')(path, body)
+    rig.call("large", stream=stream, metadata={"tags": ["default", f"guarded-{stream}"]})
+    [row] = rig.wait_for_rows(f"guarded-{stream}")
+    assert "guard" in [call["model"] for call in rig.calls]
+    assert row["response"]["choices"][0]["native_finish_reason"] is None
 
 
 @pytest.mark.parametrize("path", ["/v1/chat/completions", "/v1/messages"])

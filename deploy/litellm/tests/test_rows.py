@@ -29,9 +29,15 @@ def test_reports_whether_litellm_logs_successful_interactions():
 
 @pytest.mark.parametrize(
     ("fields", "expected"),
-    [({}, "error"), ({"model_id": "fallback"}, None), ({"model_parameters": {"n": 2}}, None), ({"stream": None}, None)],
+    [
+        ({}, "error"),
+        ({"stream": None}, "error"),
+        ({"model_id": "fallback"}, None),
+        ({"model_parameters": {"n": 2}}, None),
+        ({"response": {"choices": [{}, {}]}}, None),
+    ],
 )
-def test_restores_a_finish_reason_only_for_its_own_stream(fields, expected):
+def test_restores_a_finish_reason_only_for_its_own_answer(fields, expected):
     attempt = Attempt("/v1/chat/completions")
     attempt.native_finish_reasons["first"] = "error"
     row = build_row({"model_id": "first", "stream": True, "response": {"choices": [{}]}, **fields}, "call", None)
