@@ -65,6 +65,7 @@ const logs: Route = {
   create: (kind) => ({
     eventName: 'gen_ai.evaluation.result',
     attributes: [
+      { key: 'gen_ai.evaluation.name', value: { stringValue: 'quality' } },
       { key: 'gen_ai.evaluation.score.value', value: { doubleValue: 1 } },
       ...(kind === 'invalid' ? [] : [{ key: 'gen_ai.response.id', value: { stringValue: createId() } }]),
     ],
@@ -90,7 +91,7 @@ beforeAll(async () => {
   await fleet.enrol();
   // The fleet's clients read the token from each node's directory.
   for (const id of fleet.ids) writeFileSync(fleet.at(id, 'token.key'), TOKEN, { mode: 0o600 });
-  await fleet.startNodes();
+  await fleet.startNodes({ SECAGG_EVALUATION_SCALE: '0..1' });
 });
 afterAll(() => fleet.close());
 

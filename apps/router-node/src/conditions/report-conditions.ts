@@ -16,7 +16,7 @@ const CORRECT_REPORTS: Remedy = {
 /** Every other cause is the code of a rejection. */
 const LOSS_REMEDIES = new Map<string, Remedy>([
   ['stale', { actor: 'gateway_owner', text: "check the sender's clock and its export queue" }],
-  ['no_scale', { actor: 'node_owner', text: 'set evaluationScale, because scores lie outside 0..1' }],
+  ['no_scale', { actor: 'node_owner', text: 'set evaluationScale to the worst and the best score, such as 1..5' }],
   ['reserved_name', { actor: 'gateway_owner', text: 'rename the task that is reserved for shared comparisons' }],
   ['too_large', { actor: 'gateway_owner', text: 'send smaller reports or batches' }],
   ['duplicate', { actor: 'gateway_owner', text: 'give each batch its own Idempotency-Key' }],
@@ -121,7 +121,7 @@ export const unknownOperations = defineCondition<NameCounts>({
     'The node skipped calls with [an operation that it does not ' + 'know](outcomes.md#what-the-node-cannot-classify).',
   severity: 'note',
   detail: (calls) =>
-    'the node skipped calls with these unknown operations, although they have a model and output tokens: ' +
+    'the node skipped calls with these unknown or missing operations, although they have a model and output tokens: ' +
     formatBusiest(calls),
   remedies: () => [
     {
@@ -131,13 +131,29 @@ export const unknownOperations = defineCondition<NameCounts>({
   ],
 });
 
+export const skippedEvaluations = defineCondition<NameCounts>({
+  reason: 'skipped_evaluations',
+  summary:
+    'The node skipped [evaluations](connect-your-router.md#evaluations) that are not configured to count as quality.',
+  severity: 'note',
+  detail: (scores) => `the scores of these evaluations do not count as quality: ${formatBusiest(scores)}`,
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text:
+        'if one of them measures quality, set evaluation to its name, and evaluationScale to its worst and best ' +
+        'score, such as 1..5',
+    },
+  ],
+});
+
 export const hookOutdated = defineCondition<{ release: string }>({
   reason: 'hook_outdated',
   summary: "LiteLLM's hook [lacks a fix for counting or privacy](../features/litellm.md#upgrade-the-hook).",
   severity: 'due',
   detail: ({ release }) =>
-    `a LiteLLM proxy uses a hook from before Secagg ${release}, which can count calls wrongly and send the text of ` +
-    'redacted calls to the node',
+    `a LiteLLM proxy uses a hook from before Secagg ${release}, which can count calls wrongly; a hook from before ` +
+    '0.18.0 can also send the text of redacted calls to the node',
   remedies: () => [
     {
       actor: 'gateway_owner',

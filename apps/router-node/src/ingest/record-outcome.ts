@@ -44,7 +44,6 @@ export function recordOutcome(
     reports.add(source, isReplay ? countAsDuplicates(answer) : answer);
     const [rejection] = answer.rejected;
     if (rejection && answer.accepted === 0 && source !== 'scores') rejectedBatches.record(rejection.code);
-    values.addDroppedScores(answer.skipped.no_scale ?? 0);
   }
   return latestWarnings;
 }

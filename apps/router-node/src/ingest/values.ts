@@ -29,7 +29,7 @@ const HARMLESS_SHARE = 0.5;
 
 const droppedScoresWarning = (count: number): string =>
   `quality: dropped ${count} evaluation ${count === 1 ? 'score' : 'scores'} outside the scale since the node started; ` +
-  'set evaluationScale to the worst and the best score, such as 1..5 (default: 0..1)';
+  'set evaluationScale to the worst and the best score, such as 1..5';
 
 interface Recent {
   seen: number;
@@ -100,7 +100,7 @@ export class ValueLog {
   }
 
   /** Counts evaluation scores that were dropped because they are outside the scale. */
-  addDroppedScores(count: number): void {
+  private addDroppedScores(count: number): void {
     if (count > 0 && this.droppedScores === 0) this.log.warn({ field: 'quality' }, droppedScoresWarning(count));
     this.droppedScores += count;
   }

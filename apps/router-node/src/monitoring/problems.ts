@@ -22,6 +22,7 @@ import {
   laterAttempts,
   reportsLost,
   scoresUnmatched,
+  skippedEvaluations,
   unknownErrorTypes,
   unknownFinishReasons,
   unknownOperations,
@@ -156,6 +157,7 @@ function checkReports({ reports }: Status): Condition[] {
   if (hasNames(reports?.unknown_finish_reasons)) conditions.push(unknownFinishReasons(reports.unknown_finish_reasons));
   if (hasNames(reports?.unknown_error_types)) conditions.push(unknownErrorTypes(reports.unknown_error_types));
   if (hasNames(reports?.unknown_operations)) conditions.push(unknownOperations(reports.unknown_operations));
+  if (hasNames(reports?.skipped_evaluations)) conditions.push(skippedEvaluations(reports.skipped_evaluations));
   return conditions;
 }
 

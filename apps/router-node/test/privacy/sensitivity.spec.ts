@@ -48,7 +48,9 @@ async function report(node: TestNode, history: readonly Request[], task: string)
 
 beforeAll(async () => {
   await coordinator.listen();
-  for (const { id } of fleet.routers) nodes.push(await TestNode.start(fleet.environment(id, coordinator.port)));
+  const settings = { SECAGG_EVALUATION_SCALE: '0..1' };
+  for (const { id } of fleet.routers)
+    nodes.push(await TestNode.start(fleet.environment(id, coordinator.port, settings)));
   coordinator.startEpoch();
   for (const { common, extra, tasks } of pairs)
     await Promise.all([report(nodes[0], common, tasks[0]), report(nodes[1], [extra, ...common], tasks[1])]);

@@ -1,6 +1,6 @@
 /** Covers the batches and settings of spans that outcome-table.spec.ts and the recordings do not produce. */
 import { useTestNode } from '../support/use-test-node';
-import { readWaitingOutcomes } from '../support/waiting-outcomes';
+import { readWaitingObservations, readWaitingOutcomes } from '../support/waiting-outcomes';
 
 const node = useTestNode();
 beforeEach(() => node.start());
@@ -92,7 +92,7 @@ it("counts each call of an application's own tracer named gen_ai", async () => {
 
 it('notes missing costs until a successful call has one', async () => {
   const readStatus = async (): Promise<string> => (await node.call('GET', '/v1/status')).text;
-  const usage = { 'gen_ai.usage.output_tokens': '10' };
+  const usage = { 'gen_ai.usage.input_tokens': '20', 'gen_ai.usage.output_tokens': '10' };
   const priced = { ...usage, 'gen_ai.usage.cost': '0.0001' };
   const successes = Array.from({ length: 20 }, (_, i) => createSpan(i, undefined, usage));
   await send('other', [[...successes, createSpan(20, 'Overloaded', priced)]]);
@@ -103,7 +103,7 @@ it('notes missing costs until a successful call has one', async () => {
 
 it('names a model without costs, although other models have them', async () => {
   const readStatus = async (): Promise<string> => (await node.call('GET', '/v1/status')).text;
-  const usage = { 'gen_ai.usage.output_tokens': '10' };
+  const usage = { 'gen_ai.usage.input_tokens': '20', 'gen_ai.usage.output_tokens': '10' };
   const priced = { ...usage, 'gen_ai.usage.cost': '0.0001' };
   const latest = { 'gen_ai.request.model': 'claude-opus-9' };
   const unpriced = Array.from({ length: 20 }, (_, i) => createSpan(i, undefined, { ...usage, ...latest }));
@@ -163,6 +163,33 @@ describe.each([
     expect((await node.call('GET', '/metrics')).text).not.toContain('new_name');
     expect(node.logged()).not.toContain('new_name');
     expect(await readOutcomes()).toEqual(outcomes);
+  });
+});
+
+describe('an evaluation under the default settings', () => {
+  const createScore = (name: string) => ({
+    name: 'gen_ai.evaluation.result',
+    attributes: [
+      { key: 'gen_ai.evaluation.name', value: { stringValue: name } },
+      { key: 'gen_ai.evaluation.score.value', value: { doubleValue: 1 } },
+    ],
+  });
+
+  it('does not count, and is named only in the status', async () => {
+    const call = { ...createSpan(0, undefined), events: ['quality', 'toxicity'].map(createScore) };
+    const judge = { ...createSpan(1, undefined, { 'gen_ai.operation.name': 'evaluate' }), events: [call.events[1]] };
+    await send('other', [[call, judge], [call]]);
+    const { json: status } = await node.call('GET', '/v1/status');
+    expect(status).toHaveProperty('reports.skipped_evaluations', { quality: 1, toxicity: 2 });
+    expect(status?.due).toContainEqual(
+      expect.objectContaining({
+        reason: 'skipped_evaluations',
+        detail: expect.stringMatching(/toxicity.+quality/) as string,
+        remedies: [expect.objectContaining({ text: expect.stringMatching(/evaluation .+ evaluationScale/) as string })],
+      }),
+    );
+    expect((await node.call('GET', '/metrics')).text + node.logged()).not.toContain('toxicity');
+    expect((await readWaitingObservations(node)).map(({ quality }) => quality)).toEqual([undefined]);
   });
 });
 

@@ -15,7 +15,8 @@ let fleet: NodeFleet;
 let node: TestNode;
 beforeEach(async () => {
   fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  node = await TestNode.start(fleet.environment('router-0', await freePort()));
+  const settings = { SECAGG_EVALUATION: 'relevance', SECAGG_EVALUATION_SCALE: '0..1' };
+  node = await TestNode.start(fleet.environment('router-0', await freePort(), settings));
 });
 afterEach(async () => {
   await node.stop();
@@ -165,8 +166,10 @@ it('joins later log record scores by span or response id', async () => {
   });
 });
 
-it('warns in the status about scores outside the default scale', async () => {
-  const evaluation = (value: number) => ({ attributes: [attribute('gen_ai.evaluation.score.value', value)] });
+it('warns in the status about scores outside the scale', async () => {
+  const evaluation = (value: number) => ({
+    attributes: [attribute('gen_ai.evaluation.name', 'relevance'), attribute('gen_ai.evaluation.score.value', value)],
+  });
   const events = [{ name: 'gen_ai.evaluation.result', ...evaluation(4) }];
   await post('/v1/traces', JSON.stringify(traces(span({ events }))), asJson);
   const { traceId, spanId } = span();
@@ -177,8 +180,11 @@ it('warns in the status about scores outside the default scale', async () => {
     ...evaluation(value),
   }));
   const reply = await post('/v1/logs', JSON.stringify({ resourceLogs: [{ scopeLogs: [{ logRecords }] }] }), asJson);
-  expect(JSON.parse(reply.bytes.toString())).toMatchObject({ accepted: 1, skipped: { no_scale: 1 } });
+  expect(JSON.parse(reply.bytes.toString())).toMatchObject({
+    accepted: 1,
+    rejected: [{ path: 'gen_ai.evaluation.score.value' }],
+  });
   expect((await node.client.status()).values?.warnings).toEqual([
-    expect.stringMatching(/dropped 2 evaluation scores .* set evaluationScale/),
+    expect.stringMatching(/dropped 1 evaluation score .* set evaluationScale/),
   ]);
 });

@@ -133,7 +133,7 @@ function buildReports(request: Request, task: string): Report[] {
     score === undefined
       ? undefined
       : attributes({
-          'gen_ai.evaluation.name': task,
+          'gen_ai.evaluation.name': 'quality',
           'gen_ai.evaluation.score.value': score,
           'gen_ai.response.id': id,
         });
@@ -169,7 +169,8 @@ function buildReports(request: Request, task: string): Report[] {
     attributes: attributes({
       'gen_ai.operation.name': 'chat',
       'gen_ai.request.model': model,
-      'gen_ai.usage.output_tokens': 100,
+      'gen_ai.usage.input_tokens': 50,
+      'gen_ai.usage.output_tokens': 50,
       'gen_ai.usage.cost': cost,
       'secagg.task': task,
       ...(level === 0 ? { 'gen_ai.response.id': id } : {}),

@@ -3,7 +3,14 @@
  * both its answers and its errors (docs/reference/sources.md, "Routes of LiteLLM").
  */
 import { asObject, asText, isTrue, type JsonObject } from './fields';
-import { isCallType, isInteraction, isPassThrough, isRoutedPassThrough, isTextCompletion } from './operations';
+import {
+  isCallType,
+  isInteraction,
+  isPassThrough,
+  isRoutedPassThrough,
+  isTextCompletion,
+  namesOtherWork,
+} from './operations';
 
 export type RouteVerdict = 'counts' | 'call_type' | 'unsupported_route';
 
@@ -32,8 +39,8 @@ export function judgeSpanRoute(type: string, isStream: boolean): RouteVerdict {
 const hidesErrors = (type: string, isStream: boolean): boolean => isStream && isTextCompletion(type);
 
 function judgePassThrough(type: string, payload: JsonObject): RouteVerdict {
-  // An operator can also pass through services that have no models.
-  if (payload.model === 'unknown') return 'call_type';
+  // An operator can also pass through services that have no models, and calls to models that generate no text.
+  if (payload.model === 'unknown' || namesOtherWork(payload.model)) return 'call_type';
   const hasDeployment = isRoutedPassThrough(type) && asText(payload.model_id) !== undefined;
   // Earlier hooks report the provider only as the operator has configured it, usually as the prefix of the model.
   const provider = asText(payload.custom_llm_provider) ?? asText(payload.deployment_model)?.split('/', 1)[0];

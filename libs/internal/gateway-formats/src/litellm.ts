@@ -33,7 +33,7 @@ import { type CallTimes, idsOfLitellm, isCallId, type Row } from './rows';
 import { type FormatSettings } from './settings';
 import { followsToolResult, isEndOfClaudeTurn, namesClaude } from './silent-turns';
 import { epochSeconds } from './timestamps';
-import { hasMediaTokens, paysOnlyFee, readCount, readPayloadCost } from './token-usage';
+import { countPayloadTokens, hasMediaTokens, paysOnlyFee, readCount, readPayloadCost } from './token-usage';
 import { listUnknownReasons } from './unknown-names';
 
 interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'> {
@@ -65,7 +65,7 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }
   if (errorKind?.skip) return { kind: 'skip', reason: errorKind.skip };
   const success =
     !error && !FAILED_OUTCOMES.has(hook?.outcome) && !isUseless(payload.response, readExpectations(payload));
-  const tokens = readTokens(payload);
+  const tokens = countPayloadTokens(payload);
   const callId = toRequestId(payload.litellm_call_id) ?? toRequestId(payload.call_id);
   const id = toRequestId(payload.id) ?? callId;
   const times = readTimes(payload);
@@ -225,17 +225,9 @@ function isUnlimited({ secagg, call_type: type, model_parameters: logged }: Json
 /** LiteLLM also reports 0 if it knows no price. */
 function readCost(payload: JsonObject, tokens: number | undefined): number | undefined {
   const cost = readPayloadCost(payload) || (paysOnlyFee(payload) ? undefined : asNumber(payload.response_cost));
-  if (cost !== 0 || (!tokens && !readPriceEntry(payload))) return cost;
+  const hasTokens = Boolean(tokens) || readCount(payload.completion_tokens) > 0;
+  if (cost !== 0 || (!hasTokens && !readPriceEntry(payload))) return cost;
   return isFree(payload) ? 0 : undefined;
-}
-
-function readTokens(payload: JsonObject): number | undefined {
-  const total = asNumber(payload.total_tokens);
-  if (total !== undefined) return total;
-  const parts = [asNumber(payload.prompt_tokens), asNumber(payload.completion_tokens)];
-  return parts.every((part) => part === undefined)
-    ? undefined
-    : parts.reduce((sum: number, part) => sum + (part ?? 0), 0);
 }
 
 const TASK_TAG = 'task:';

@@ -34,6 +34,10 @@ export const isPassThrough = isOneOf(PASS_THROUGH_CALLS);
 /** Returns true for the pass-through calls that LiteLLM's router can send to a deployment. */
 export const isRoutedPassThrough = isOneOf(new Set(['llm_passthrough_route']));
 
+/** Returns true if the name of a model or a span shows that its call generates no text. */
+export const namesOtherWork = (name: unknown): boolean =>
+  typeof name === 'string' && /embed|rerank|moderation|whisper|dall-e|\btts\b/i.test(name);
+
 /** Returns the name under which the status shows a skipped operation, or undefined if the node knows the operation. */
 export const nameUnknownOperation = (operation: string): string | undefined =>
   OTHER_OPERATIONS.some((pattern) => pattern.test(operation)) ? undefined : toIdentifier(operation);

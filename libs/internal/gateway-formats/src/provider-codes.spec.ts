@@ -61,6 +61,15 @@ describe.each<[string, (reason: string, content: string) => Row]>([
     ['FinishReason.UNEXPECTED_TOOL_CALL', 'failure', 'failure'],
     ['malformed_tool_use', 'failure', 'failure'],
     ['schema_enforcement_failed', 'failure', 'failure'],
+    ...['network_error', 'insufficient_system_resource', 'aborted', 'abort', 'repetition', 'TIMEOUT', 'time_limit'].map(
+      (reason) => [reason, 'failure', 'failure'],
+    ),
+    ...['sensitive', 'ERROR_TOXIC', 'ERROR_LIMIT', 'model_length', 'token_limit', 'blacklist'].map((reason) => [
+      reason,
+      'success',
+      'success',
+    ]),
+    ['USER_CANCEL', 'client_gone', 'client_gone'],
     ['SAFETY', 'success', 'success'],
     ['guardrail_intervened', 'success', 'success'],
     ['content-filter', 'success', 'success'],
@@ -92,6 +101,26 @@ describe('a span that stops without output tokens', () => {
     ["is a failure with Bedrock's reason and a count of 0", { [REASONS]: 'end_turn', [OUTPUT]: 0 }, 'failure'],
   ])('%s', (_, values, expected) => {
     expect(describeRow(toSpanRow({ [REASONS]: 'stop', [OUTPUT]: undefined, ...values }))).toBe(expected);
+  });
+});
+
+describe('a span that omits its answer and has no output tokens', () => {
+  it.each([
+    ['new_reason', 'failure'],
+    ['other', 'failure'],
+    ['unknown', 'failure'],
+    ['eos', 'failure'],
+    [undefined, 'failure'],
+    ['content_filter', 'success'],
+    ['length', 'success'],
+    ['tool_calls', 'success'],
+  ])('counts the finish reason %s as %s', (reason, expected) => {
+    expect(describeRow(toSpanRow({ [REASONS]: reason, [OUTPUT]: 0 }))).toBe(expected);
+  });
+
+  it('fails at an output limit that the caller did not set', () => {
+    const row = toSpanRow({ [REASONS]: 'length', [OUTPUT]: 0, 'llm.invocation_parameters': '{}' });
+    expect(describeRow(row)).toBe('failure');
   });
 });
 

@@ -1,6 +1,7 @@
 /**
- * The finish reasons and error types of OpenAI, Anthropic, Gemini and Bedrock, each with its verdict. The node applies
- * this table to every source. `npm test -- outcome-table` checks it against the enumerations of the official SDKs.
+ * The providers' finish reasons and error types, each with its verdict. The node applies this table to every source.
+ * `npm test -- outcome-table` checks it against the official SDKs of OpenAI, Anthropic, Gemini and Bedrock, and
+ * `npm test -- litellm-finish-reasons` against the reasons that LiteLLM translates.
  *
  * A call is a success unless the node recognises its failure, so every missing code raises a model's success rate. An
  * unknown reason still does not make a call fail, because a provider's new name for a normal ending would then fail all
@@ -16,8 +17,8 @@
  * - `failed`: the provider could not complete the answer.
  * - `cut`: a filter, the context window or the protocol ended the answer, so an empty answer is not the model's fault.
  * - `limit`: the answer reached an output limit, which excuses it unless the caller set none.
- * - `stop`: the model ended its answer, so an answer without output tokens is empty.
- * - `neutral`: only the content shows whether the answer is usable.
+ * - `stop`: the model ended its answer.
+ * - `neutral`: the reason shows nothing about the answer.
  */
 const ANSWER_VERDICTS = ['failed', 'cut', 'limit', 'stop', 'neutral'] as const;
 
@@ -28,7 +29,7 @@ interface ProviderCodes {
   /** In lower case, because some instrumentations change the case. */
   readonly finishReasons: Readonly<Record<string, FinishVerdict>>;
   /** The HTTP status as which each error counts. */
-  readonly errors: Readonly<Record<string, number>>;
+  readonly errors?: Readonly<Record<string, number>>;
 }
 
 const PROVIDER_CODES: Readonly<Record<string, ProviderCodes>> = {
@@ -183,6 +184,9 @@ const PROVIDER_CODES: Readonly<Record<string, ProviderCodes>> = {
       content_filtered: 'cut',
       malformed_model_output: 'failed',
       malformed_tool_use: 'failed',
+      // The reasons of Titan models.
+      finish: 'stop',
+      stop_criteria_met: 'stop',
     },
     errors: {
       ValidationException: 400,
@@ -208,21 +212,39 @@ const PROVIDER_CODES: Readonly<Record<string, ProviderCodes>> = {
       ParamValidationError: 400,
     },
   },
+  // Oracle's service uses the same reasons.
+  cohere: {
+    finishReasons: {
+      complete: 'stop',
+      error_toxic: 'cut',
+      // The answer has filled the context window.
+      error_limit: 'cut',
+      timeout: 'failed',
+      user_cancel: 499,
+    },
+  },
+  deepseek: { finishReasons: { insufficient_system_resource: 'failed', aborted: 'failed' } },
+  gigachat: { finishReasons: { blacklist: 'cut' } },
+  // Together AI uses the same reasons.
+  huggingface: { finishReasons: { eos: 'stop', eos_token: 'stop' } },
+  mistral: { finishReasons: { model_length: 'cut' } },
+  // A caller that has cancelled its request never receives `abort`, so the server has ended such an answer.
+  vllm: { finishReasons: { abort: 'failed', repetition: 'failed' } },
+  watsonx: { finishReasons: { not_finished: 'neutral', token_limit: 'limit', time_limit: 'failed' } },
+  zai: { finishReasons: { network_error: 'failed', sensitive: 'cut' } },
   // OpenTelemetry's conventions and the Vercel AI SDK translate the providers' reasons, and add these.
   conventions: {
     finishReasons: { tool_call: 'neutral', unknown: 'neutral', error: 'failed', interrupted: 'failed' },
-    errors: {},
   },
   // The SDKs for .NET export the names of their enumerations, and Semantic Kernel has a placeholder.
   dotnet: {
     finishReasons: { toolcalls: 'neutral', functioncall: 'neutral', contentfilter: 'cut', 'n/a': 'neutral' },
-    errors: {},
   },
 };
 
 const PROVIDERS = Object.values(PROVIDER_CODES);
 const FINISH_REASONS = new Map(PROVIDERS.flatMap(({ finishReasons }) => Object.entries(finishReasons)));
-const ERRORS = new Map(PROVIDERS.flatMap(({ errors }) => Object.entries(errors)));
+const ERRORS = new Map(PROVIDERS.flatMap(({ errors = {} }) => Object.entries(errors)));
 
 /** Removes the module or enumeration from a name such as `botocore.errorfactory.ValidationException`. */
 const unqualify = (name: string): string => name.slice(name.lastIndexOf('.') + 1);

@@ -154,7 +154,13 @@ it.each([
 
 it('treats the tokens and the cost of an uncounted stream as unknown', () => {
   const price = { model_map_value: { input_cost_per_token: 1e-6, output_cost_per_token: 1e-6, mode: 'chat' } };
-  const uncounted = { total_tokens: 0, response_cost: 0, model_map_information: price };
+  const uncounted = {
+    prompt_tokens: 0,
+    completion_tokens: 0,
+    total_tokens: 0,
+    response_cost: 0,
+    model_map_information: price,
+  };
   const { observation } = mapPayload({ content: 'Hello' }, {}, uncounted) as ReportedRow;
   expect([observation.success, observation.tokens, observation.cost_usd]).toEqual([true, undefined, undefined]);
 });

@@ -14,7 +14,7 @@ const SKIPPED: Readonly<Record<string, string>> = {
   caller_failure: "failed because of the caller's input or your provider account, and do not count against a model",
   client_gone: 'were cancelled by the caller',
   never_sent: 'failed before reaching a model (invalid key, unknown model or exhausted budget)',
-  no_scale: 'are scores outside 0..1: set evaluationScale',
+  no_scale: 'are scores with an unknown scale: set evaluationScale',
   rate_limit: 'were rate-limited by the provider',
   unlisted: 'were discarded because the catalogue lacks their model or task',
   unsupported_route:

@@ -1,9 +1,12 @@
 import { uniform } from '@secagg/test-support/random';
-import { readSpanUsage } from './otlp/span-usage';
+import { type Attributes } from './otlp/format';
+import { readUsage } from './otlp/span-usage';
 import { readObservationUsage, readPayloadUsage, toTokenUsage } from './token-usage';
 
 /** The call also has 20 tokens of reasoning. */
 const USAGE = { input: 1000, output: 50, cacheRead: 300, cacheWrite: 100 };
+
+const readSpanUsage = (attributes: Attributes) => readUsage(attributes).reconciled;
 
 it.each([
   ['gen_ai.usage.', 'input_tokens', 'output_tokens', 'cache_read.input_tokens', 'cache_creation.input_tokens'],

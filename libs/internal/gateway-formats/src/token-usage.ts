@@ -40,6 +40,18 @@ export function toTokenUsage(reported: ReportedTokens): TokenUsage {
   return { input: input + omittedInput, output: output + omittedReasoning, cacheRead, cacheWrite };
 }
 
+/**
+ * Returns the number of tokens by which a call's cost is divided, or undefined if the size of the prompt is unknown.
+ * @param usage the reconciled counts
+ * @returns NaN if the stated total is not a count, or if the report has no total and a part is not a count
+ */
+export function countTokens(usage: TokenUsage, { input, output, total }: ReportedTokens): number | undefined {
+  const stated = (asNumber(total) === undefined ? [input, output] : [total]).flatMap((count) => asNumber(count) ?? []);
+  if (!stated.every((count) => Number.isInteger(count) && count === readCount(count))) return NaN;
+  if (usage.input > 0 || readCount(total) > 0) return Math.max(readCount(total), usage.input + usage.output);
+  return stated.length > 0 && usage.output === 0 ? 0 : undefined;
+}
+
 /** Returns the cached tokens if the stated input excludes them, as Anthropic's does, and otherwise 0. */
 function countOmittedCache({ input, output, cacheRead, cacheWrite, reasoning, total }: StatedTokens): number {
   const cached = cacheRead + cacheWrite;
@@ -111,6 +123,12 @@ export function readPayloadUsage(payload: JsonObject): TokenUsage {
   const usage = findUsage(payload);
   const { prompt_tokens: input, completion_tokens: output = usage.completion_tokens, total_tokens: total } = payload;
   return toTokenUsage({ input, output, total, ...readUsageDetails(usage) });
+}
+
+/** Returns the result of {@link countTokens} for LiteLLM's logging payload. */
+export function countPayloadTokens(payload: JsonObject): number | undefined {
+  const { prompt_tokens: input, completion_tokens: output, total_tokens: total } = payload;
+  return countTokens(readPayloadUsage(payload), { input, output, total });
 }
 
 /** Returns true if LiteLLM's logging payload counts tokens of audio or images in the output. */

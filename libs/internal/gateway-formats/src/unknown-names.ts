@@ -1,6 +1,6 @@
 /**
- * Counts the finish reasons, error types and operations that the node does not know. They are the sender's text, so
- * only the status shows them.
+ * Counts the finish reasons, error types and operations that the node does not know, and the evaluations that it skips.
+ * Their names are the sender's text, so only the status shows them.
  */
 import { asText } from './json-values';
 import { findFinishVerdict } from './provider-codes';
@@ -8,6 +8,7 @@ import { type Row } from './rows';
 
 const MAX_NAMES = 20;
 const MAX_REASON_LENGTH = 40;
+const MAX_EVALUATION_LENGTH = 100;
 /** Matches qualified names such as `openai.APIError` and `*url.Error`, but no sentence, URL or hyphenated API key. */
 const IDENTIFIER = /^[A-Za-z_*][\w.$+/]{0,99}$/;
 /** Matches names such as `@traceloop/instrumentation-openai`. Unlike API keys, they consist of short lower-case words. */
@@ -16,14 +17,24 @@ const PACKAGE_NAME = /^(?![ps]k-)@?[a-z]{1,16}(?:[-./_][a-z]{1,16}){1,7}$/;
 const OTHER = '(other)';
 const NONE = '(none)';
 
+const toPrintable = (name: string, maxLength: number): string => name.slice(0, maxLength).replace(/[^\w .:-]/g, '?');
+
+/** Returns as many distinct names as the status can list, or undefined if the list is empty. */
+export const listDistinctNames = (names: readonly string[]): string[] | undefined =>
+  names.length === 0 ? undefined : [...new Set(names)].slice(0, MAX_NAMES);
+
 /** Returns a call's distinct unknown reasons, shortened and safe to print, or undefined if it has none. */
 export function listUnknownReasons(reasons: readonly unknown[]): string[] | undefined {
   const unknown = reasons
     .flatMap((reason) => asText(reason) ?? [])
     .filter((reason) => findFinishVerdict(reason) === undefined)
-    .map((reason) => reason.slice(0, MAX_REASON_LENGTH).replace(/[^\w .:-]/g, '?'));
-  return unknown.length === 0 ? undefined : [...new Set(unknown)].slice(0, MAX_NAMES);
+    .map((reason) => toPrintable(reason, MAX_REASON_LENGTH));
+  return listDistinctNames(unknown);
 }
+
+/** Returns the name under which a skipped evaluation is counted. */
+export const toEvaluationName = (name: string | undefined): string =>
+  name === undefined ? NONE : toPrintable(name, MAX_EVALUATION_LENGTH);
 
 /** Returns the name under which an error type or an operation is counted. */
 export function toIdentifier(name: string | undefined): string {
@@ -40,7 +51,7 @@ export const limitName = (counts: ReadonlyMap<string, unknown>, name: string): s
   counts.has(name) || counts.size < MAX_NAMES ? name : OTHER;
 
 export type UnknownNameCounts = Record<
-  'unknown_finish_reasons' | 'unknown_error_types' | 'unknown_operations',
+  'unknown_finish_reasons' | 'unknown_error_types' | 'unknown_operations' | 'skipped_evaluations',
   Record<string, number>
 >;
 
@@ -48,8 +59,11 @@ export class UnknownNames {
   private finishReasons = new Map<string, number>();
   private errorTypes = new Map<string, number>();
   private readonly operations = new Map<string, number>();
+  private evaluations = new Map<string, number>();
 
   add(row: Row): void {
+    if (row.kind === 'score') return;
+    for (const name of row.skippedEvaluations ?? []) countName(this.evaluations, name);
     if (row.kind === 'skip') countName(this.operations, row.unknownOperation);
     if (row.kind !== 'observation') return;
     countName(this.errorTypes, row.unknownErrorType);
@@ -60,7 +74,9 @@ export class UnknownNames {
   save(): () => void {
     const finishReasons = new Map(this.finishReasons);
     const errorTypes = new Map(this.errorTypes);
+    const evaluations = new Map(this.evaluations);
     return () => {
+      this.evaluations = evaluations;
       this.finishReasons = finishReasons;
       this.errorTypes = errorTypes;
     };
@@ -71,6 +87,7 @@ export class UnknownNames {
       unknown_finish_reasons: Object.fromEntries(this.finishReasons),
       unknown_error_types: Object.fromEntries(this.errorTypes),
       unknown_operations: Object.fromEntries(this.operations),
+      skipped_evaluations: Object.fromEntries(this.evaluations),
     };
   }
 }

@@ -16,7 +16,7 @@ export function createIngestStore({ tables, writer, now }: Pick<StoreParts, 'tab
       tables.pairDraws.read(report);
       if (report.source === 'litellm') hooks.add(report.value, now());
     },
-    countUnknownOperation: (row) => unknownNames.add(row),
+    countSkippedNames: (row) => unknownNames.add(row),
     countUnansweredCall: (tracer) => tracers.addUnansweredCall(tracer, now()),
     countSkippedSpans: (reason, spans) => tracers.addSkippedSpans(reason, spans, now()),
     countFailureWithoutModel: (tracer, substitutes) => tracers.addFailureWithoutModel(tracer, now(), substitutes),

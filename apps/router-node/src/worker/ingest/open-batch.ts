@@ -42,7 +42,7 @@ export interface IngestStore {
   /** Receives each report while its prompt is available. */
   readReport?(report: RawReport): void;
   /** Receives the skipped rows that have an unknown operation, once the other rows of their batch are stored. */
-  countUnknownOperation?(row: Row): void;
+  countSkippedNames?(row: Row): void;
   /** Receives the tracer of each failed call that names no model, at the same time. */
   countFailureWithoutModel?(tracer: string | undefined, substitutes: readonly string[]): void;
   /** Receives the tracer of each call that was skipped because its span shows no response, at the same time. */
@@ -182,7 +182,8 @@ export class IngestSession {
     if (note) this.skipped.push({ row, note });
     if (row.withdraws) this.withdrawn.push(row.withdraws);
     if (row.place) this.skippedChildren.push({ reason: row.reason, place: row.place });
-    if (row.unknownOperation !== undefined) this.deferredCounts.push(() => this.store.countUnknownOperation?.(row));
+    if (row.unknownOperation !== undefined || row.skippedEvaluations)
+      this.deferredCounts.push(() => this.store.countSkippedNames?.(row));
     if (row.unansweredTracer !== undefined)
       this.deferredCounts.push(() => this.store.countUnansweredCall?.(row.unansweredTracer));
     if (this.hasSpans) this.skippedSpans.set(row.reason, (this.skippedSpans.get(row.reason) ?? 0) + 1);

@@ -78,7 +78,6 @@ it.each([
   ["a payload whose total includes a tool's results", mapPayload({ completion_tokens: 256, total_tokens: 9000 }, 56)],
   ['a span that includes reasoning', mapSpan({ output_tokens: 256, 'reasoning.output_tokens': 200 })],
   ['a span that excludes it', mapSpan({ output_tokens: 56, 'reasoning.output_tokens': 200 })],
-  ['a span with impossible cache counts', mapSpan({ output_tokens: 256, 'cache_read.input_tokens': 900 })],
   [
     'a span of ai 5 with reasoning only in the total',
     mapSpan({ inputTokens: 50, outputTokens: 200, reasoningTokens: 56, totalTokens: 306 }, 'ai.usage.'),
@@ -91,6 +90,7 @@ it.each([
     mapPayload({ completion_tokens: 256, response: { choices: [CHOICE, CHOICE] } }, 0),
   ],
   ['a payload that merges them', mapPayload({ completion_tokens: 256, model_parameters: { n: 2 } }, 0)],
+  ['a span with impossible cache counts', mapSpan({ output_tokens: 256, 'cache_read.input_tokens': 900 })],
   ['a span with several choices', mapSpan({ 'usage.output_tokens': 256, 'request.choice.count': 2 }, 'gen_ai.')],
 ])('contributes no speed from %s', (_, rows) => expect(contribute(rows)).toEqual(KNOTS.speed.map(() => 0)));
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addDerivedAttributes } from './instrumentations';
-import { readSpanUsage, readUsage } from './span-usage';
+import { readUsage } from './span-usage';
 
 interface Recording {
   readonly sdk: string;
@@ -28,7 +28,7 @@ describe('a span with cached tokens', () => {
     (recording) => {
       const span = toSpan(recording.attributes);
       expect(readUsage(span).tokens).toBe(1000);
-      expect(readSpanUsage(span)).toEqual({ input: 980, output: 20, cacheRead: 800, cacheWrite: 100 });
+      expect(readUsage(span).reconciled).toEqual({ input: 980, output: 20, cacheRead: 800, cacheWrite: 100 });
     },
   );
 
@@ -44,7 +44,10 @@ describe('a span with cached tokens', () => {
 describe('when the uncached tokens outnumber the cached tokens', () => {
   const enlarge = ({ attributes }: Recording): object =>
     JSON.parse(
-      JSON.stringify(attributes).replaceAll(/:(980|80)\b/g, (_, count: string) => `:${5000 + Number(count)}`),
+      JSON.stringify(attributes).replaceAll(
+        /(?<=:)(?:980|80)\b|(?<=totalTokens":)\d+/g,
+        (count) => `${5000 + Number(count)}`,
+      ),
     ) as object;
   const isConclusive = ({ sdk, provider }: Recording): boolean =>
     !(sdk.startsWith('ai 5') && provider.includes('bedrock'));

@@ -2,6 +2,7 @@
  * The attribute names of model calls in OpenTelemetry's current and earlier conventions, LiteLLM, OpenInference,
  * OpenLLMetry, the Vercel AI SDK and Langfuse.
  */
+import { type TokenUsage } from '@secagg/schema/internal';
 import { asNumber } from '../fields';
 import { type Attributes, findScalar } from './format';
 
@@ -12,16 +13,26 @@ export const AI_SDK_SCOPE = 'gen_ai';
 /** The prefix of the runtime context in `ai` 7. */
 export const CONTEXT_PREFIX = 'ai.settings.context.';
 
+const REQUEST_MODEL = [
+  'gen_ai.request.model',
+  'llm.request.model',
+  'llm.model_name',
+  'langfuse.observation.model.name',
+  'ai.model.id',
+] as const;
+
 /** In each list, the first attribute that the span has is used. */
 export const NAMES = {
-  model: [
-    'gen_ai.request.model',
-    'llm.request.model',
-    'llm.model_name',
-    'langfuse.observation.model.name',
-    'ai.model.id',
-    'gen_ai.response.model',
-    'llm.response.model',
+  requestModel: REQUEST_MODEL,
+  model: [...REQUEST_MODEL, 'gen_ai.response.model', 'llm.response.model'],
+  provider: [
+    'gen_ai.provider.name',
+    'gen_ai.system',
+    'gen_ai.model.provider',
+    'llm.provider',
+    'llm.system',
+    'llm.vendor',
+    'ai.model.provider',
   ],
   cost: [
     'litellm.cost.total',
@@ -55,6 +66,7 @@ export const NAMES = {
     'gen_ai.usage.cache_creation.input_tokens',
     'gen_ai.usage.cache_write.input_tokens',
     'gen_ai.usage.cache_creation_input_tokens',
+    'gen_ai.usage.cache_write_input_tokens',
     'llm.token_count.prompt_details.cache_write',
     'ai.usage.inputTokenDetails.cacheWriteTokens',
   ],
@@ -77,10 +89,13 @@ export const withMetadataPrefixes = (name: string): string[] =>
     (prefix) => prefix + name,
   );
 
-/** Each value is undefined if the span lacks it, and NaN if it is not a number. */
+/** Each number is undefined if the span lacks it, and NaN if it is unusable. */
 export interface Usage {
   readonly input: number | undefined;
   readonly output: number | undefined;
+  /** The counts that determine the call's price and speed. All are 0 if the span's counts contradict each other. */
+  readonly reconciled: TokenUsage;
+  /** The total of the reconciled counts. */
   readonly tokens: number | undefined;
   readonly costUsd: number | undefined;
 }

@@ -3,53 +3,63 @@ import { SecaggError } from '@secagg/schema';
 import { asNumber, asText } from '../fields';
 import { type Row, scoredRequest, type SpanId } from '../rows';
 import { type FormatSettings } from '../settings';
+import { listDistinctNames, toEvaluationName } from '../unknown-names';
 import { type Attributes, findScalar } from './format';
 
 export const EVALUATION = 'gen_ai.evaluation.result';
 const VALUE = 'gen_ai.evaluation.score.value';
+const DEFAULT_NAME = 'quality';
 
 type Score =
   | { readonly quality: number }
-  | { readonly skip: 'other_evaluation' | 'no_score' | 'no_scale' }
+  | { readonly skip: 'no_score' }
+  | { readonly skip: 'other_evaluation' | 'no_scale'; readonly name: string }
   /** The score is not a number, or is outside the configured scale. */
   | { readonly wrong: string };
 
+export interface SpanScores {
+  /** The last usable quality, NaN if every score that should count is unusable, or undefined if the span has none. */
+  readonly quality: number | undefined;
+  readonly skippedEvaluations: readonly string[] | undefined;
+}
+
 /**
- * Reads scores on the configured scale, or on 0..1 by default. This class must stay stateless: if it inferred the scale
- * from earlier scores, one request could change how all later ones are counted, which breaks the sensitivity bound.
+ * Reads the scores of one evaluation, on the configured scale. This class must stay stateless: if it inferred the name
+ * or the scale from earlier scores, one request could change how all later ones are counted, which breaks the
+ * sensitivity bound.
  */
 export class Evaluations {
-  private readonly only: string | undefined;
-  private readonly scale: readonly [worst: number, best: number];
-  private readonly isScaleConfigured: boolean;
+  private readonly name: string;
+  private readonly scale: readonly number[] | undefined;
 
   constructor({ evaluation, evaluationScale }: Pick<FormatSettings, 'evaluation' | 'evaluationScale'>) {
-    const [worst, best] = (evaluationScale ?? '0..1').split('..').map(Number);
-    this.only = evaluation;
-    this.scale = [worst, best];
-    this.isScaleConfigured = evaluationScale !== undefined;
+    this.name = evaluation ?? DEFAULT_NAME;
+    this.scale = evaluationScale?.split('..').map(Number);
   }
 
   read(score: Attributes): Score {
-    if (this.only !== undefined && String(findScalar(score, ['gen_ai.evaluation.name'])) !== this.only)
-      return { skip: 'other_evaluation' };
     const value = asNumber(score.get(VALUE));
     // An evaluation may have only a label.
     if (value === undefined) return { skip: 'no_score' };
+    const name = findScalar(score, ['gen_ai.evaluation.name'])?.toString();
+    if (name !== this.name) return { skip: 'other_evaluation', name: toEvaluationName(name) };
+    if (!this.scale) return { skip: 'no_scale', name: toEvaluationName(name) };
     if (Number.isNaN(value)) return { wrong: 'must be a number' };
     const [worst, best] = this.scale;
     const quality = (value - worst) / (best - worst);
     // Adding 0 converts -0 to 0.
-    if (quality >= 0 && quality <= 1) return { quality: quality + 0 };
-    return this.isScaleConfigured ? { wrong: `must be from ${worst} to ${best}` } : { skip: 'no_scale' };
+    return quality >= 0 && quality <= 1 ? { quality: quality + 0 } : { wrong: `must be from ${worst} to ${best}` };
   }
 
-  /** Returns the last usable quality among the scores of one span, NaN if all were unusable, or undefined if none. */
-  readLast(scores: readonly Attributes[]): number | undefined {
+  /** Reads the scores in the events of one span. */
+  readAll(scores: readonly Attributes[]): SpanScores {
     const results = scores.map((score) => this.read(score));
     const usable = results.findLast((result) => 'quality' in result);
-    if (usable) return usable.quality;
-    return results.some((result) => !('skip' in result) || result.skip === 'no_scale') ? NaN : undefined;
+    const skipped = results.flatMap((result) => ('name' in result ? result.name : []));
+    return {
+      quality: usable?.quality ?? (results.some((result) => 'wrong' in result) ? NaN : undefined),
+      skippedEvaluations: listDistinctNames(skipped),
+    };
   }
 }
 
@@ -59,6 +69,7 @@ export class Evaluations {
  */
 export function scoreRow(score: Attributes, span: SpanId | undefined, evaluations: Evaluations): Row {
   const read = evaluations.read(score);
+  if ('name' in read) return { kind: 'skip', reason: read.skip, skippedEvaluations: [read.name] };
   if ('skip' in read) return { kind: 'skip', reason: read.skip };
   if ('wrong' in read) throw invalid(VALUE, read.wrong);
   const response = asText(score.get('gen_ai.response.id'));

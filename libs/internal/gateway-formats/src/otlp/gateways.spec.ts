@@ -53,7 +53,7 @@ describe("agentgateway's span", () => {
     [{ 'http.path': '/v1/responses/input_tokens' }, 'no_model_call'],
     [{ 'http.path': '/v1/messages' }, 'success'],
     [{ 'http.path': '/v1/messages?next=/count_tokens', 'http.status': 500 }, 'failure'],
-    [{ 'http.path': '/count_tokens', 'gen_ai.usage.output_tokens': 300 }, 'success'],
+    [{ 'http.path': '/count_tokens', 'gen_ai.usage.output_tokens': 300 }, 'no_model_call'],
   ])('with %j counts as %s', (values, expected) => {
     expect(describeRow(mapBareSpan({ ...CALL, ...values }))).toBe(expected);
   });

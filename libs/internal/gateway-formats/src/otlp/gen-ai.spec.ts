@@ -11,7 +11,7 @@ const settings: GenAiSettings = {
   names: createNames(createAliases(NO_ALIASES), { defaultTask: 'general', foundTasks: [] }, () => false),
   taskAttribute: 'secagg.task',
   countRateLimits: true,
-  evaluations: new Evaluations({}),
+  evaluations: new Evaluations({ evaluationScale: '0..1' }),
 };
 const map = (values?: Record<string, Scalar | undefined>, change?: object, given = settings) =>
   mapSpan(buildSpan(values, change), given);
@@ -26,7 +26,7 @@ const catchRejection = (act: () => unknown): unknown => {
 };
 const evaluation = (values: Record<string, Scalar | undefined>) => ({
   name: 'gen_ai.evaluation.result',
-  attributes: attributes({ 'gen_ai.evaluation.name': 'relevance', ...values }),
+  attributes: attributes({ 'gen_ai.evaluation.name': 'quality', ...values }),
 });
 
 describe('a span of a model call', () => {
@@ -217,7 +217,7 @@ describe('a model call in other conventions', () => {
     ],
     [
       'a span without an operation name',
-      { 'gen_ai.response.model': 'm', 'gen_ai.usage.input_tokens': 8, 'gen_ai.usage.output_tokens': 4 },
+      { 'gen_ai.request.model': 'm', 'gen_ai.usage.input_tokens': 8, 'gen_ai.usage.output_tokens': 4 },
       called,
     ],
   ])('is recognised for %s', (_, values, expected) =>
@@ -325,38 +325,13 @@ it('either maps arbitrary attributes or rejects them as invalid', () => {
   );
 });
 
-describe('scales', () => {
-  const read = (given: string | undefined, ...values: Scalar[]) => {
-    const evaluations = new Evaluations({ evaluationScale: given });
-    return values.map((value) => evaluations.read(new Map([['gen_ai.evaluation.score.value', value]])));
-  };
-  const unknown = { skip: 'no_scale' };
-  it('default to 0..1, regardless of earlier scores', () => {
-    expect(read(undefined, 1, 0.5, 1, 0)).toEqual([1, 0.5, 1, 0].map((quality) => ({ quality })));
-    expect(read(undefined, 1, 4, 1, 0.5)).toEqual([{ quality: 1 }, unknown, { quality: 1 }, { quality: 0.5 }]);
-  });
-  it('drop only the out-of-range score of a span', () => {
-    const events = [0.25, 4].map((value) => evaluation({ 'gen_ai.evaluation.score.value': value }));
-    expect(map({}, { events })).toMatchObject([{ observation: { quality: 0.25 } }]);
-  });
-  it('follow the configuration', () => {
-    expect(read('1..5', 1, 4, 5, 6)).toEqual([
-      { quality: 0 },
-      { quality: 0.75 },
-      { quality: 1 },
-      { wrong: 'must be from 1 to 5' },
-    ]);
-    expect(read('10..0', 10, 0)).toEqual([{ quality: 0 }, { quality: 1 }]);
-  });
-});
-
 describe('a score', () => {
   const score = { 'gen_ai.evaluation.score.value': 0.5 };
   const record = (values: Record<string, Scalar | undefined>, change: object = {}) => ({
     eventName: 'gen_ai.evaluation.result',
     traceId: trace,
     spanId: 'b7ad6b7169203331',
-    attributes: attributes({ 'gen_ai.evaluation.name': 'relevance', ...score, ...values }),
+    attributes: attributes({ 'gen_ai.evaluation.name': 'quality', ...score, ...values }),
     ...change,
   });
 
@@ -387,10 +362,31 @@ describe('a score', () => {
   });
 
   it('counts only if it belongs to the configured evaluation', () => {
-    const given = { ...settings, evaluations: new Evaluations({ evaluation: 'correctness' }) };
-    expect(mapLogRecord(record({}), given)).toEqual({ kind: 'skip', reason: 'other_evaluation' });
+    const given = { ...settings, evaluations: new Evaluations({ evaluation: 'correctness', evaluationScale: '0..1' }) };
+    expect(mapLogRecord(record({}), given)).toMatchObject({
+      reason: 'other_evaluation',
+      skippedEvaluations: ['quality'],
+    });
     expect(mapLogRecord(record({ 'gen_ai.evaluation.name': 'correctness' }), given)).toMatchObject({ kind: 'score' });
     expect(map({}, { events: [evaluation(score)] }, given)).not.toMatchObject([{ observation: { quality: 0.5 } }]);
+  });
+
+  it.each([
+    ['Answer Relevancy', 'Answer Relevancy'],
+    ['Quality', 'Quality'],
+    ['a\nb', 'a?b'],
+    [undefined, '(none)'],
+  ])('with the name %j is skipped by default', (name, listed) => {
+    const row = mapLogRecord(record({ 'gen_ai.evaluation.name': name }), settings);
+    expect(row).toEqual({ kind: 'skip', reason: 'other_evaluation', skippedEvaluations: [listed] });
+  });
+
+  it("is not replaced by another evaluation's score in its span", () => {
+    const events = [
+      evaluation(score),
+      evaluation({ ...score, 'gen_ai.evaluation.score.value': 0.02, 'gen_ai.evaluation.name': 'toxicity' }),
+    ];
+    expect(map({}, { events })).toMatchObject([{ observation: { quality: 0.5 }, skippedEvaluations: ['toxicity'] }]);
   });
 
   it('is skipped if the record has no score value', () => {

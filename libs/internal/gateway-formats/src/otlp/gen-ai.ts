@@ -8,7 +8,7 @@ import { idsOfSpan, isCallId, type Row, type SkippedRow, type SkipReason, type S
 import { readRequestedModel, readSpanModels } from '../served-model';
 import { type FormatSettings } from '../settings';
 import { NAMES, SCOPE_ATTRIBUTE, withMetadataPrefixes } from './conventions';
-import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
+import { EVALUATION, type Evaluations, invalid, scoreRow, type SpanScores } from './evaluations';
 import { type Attributes, findScalar, hexId, readAttributes } from './format';
 import { addDerivedAttributes, findSpanRules } from './instrumentations';
 import { readPrompt } from './span-content';
@@ -16,7 +16,7 @@ import { hasError, readFailure } from './span-ending';
 import { findUnknownOperation, isModelCall } from './span-operation';
 import { isUnanswered, judgeSpan } from './span-outcome';
 import { endsBeforeEvents, extendStart, hasTimes, readTimes } from './span-times';
-import { hasSeveralChoices, readSpanUsage, readUsage } from './span-usage';
+import { hasSeveralChoices, readUsage } from './span-usage';
 
 export interface GenAiSettings extends Pick<
   FormatSettings,
@@ -60,7 +60,7 @@ export function mapSpan(value: unknown, settings: GenAiSettings): Row[] {
       ? [{ kind: 'skip', reason: 'no_model_call', unknownOperation: findUnknownOperation(attributes) }]
       : scores.map((score) => scoreRow(score, of, evaluations));
   }
-  return [observationRow(span, addDerivedAttributes(attributes), evaluations.readLast(scores), settings)];
+  return [observationRow(span, addDerivedAttributes(attributes), evaluations.readAll(scores), settings)];
 }
 
 /**
@@ -80,7 +80,7 @@ export function mapLogRecord(value: unknown, settings: GenAiSettings): Row {
 function observationRow(
   span: JsonObject,
   attributes: Attributes,
-  quality: number | undefined,
+  { quality, skippedEvaluations }: SpanScores,
   settings: GenAiSettings,
 ): Row {
   const { names, taskAttribute } = settings;
@@ -98,6 +98,7 @@ function observationRow(
   const response = asText(attributes.get('gen_ai.response.id'));
   const rules = findSpanRules(attributes);
   const cost = rules.correctCost ? rules.correctCost(costUsd, attributes) : costUsd;
+  const hasTokens = Boolean(tokens || usage.input || usage.output);
   const partialDuration = rules.readPartialDuration?.(attributes);
   const times = extendStart(readTimes(span), partialDuration);
   const hasUnknownLatency = endsBeforeEvents(span, times, rules);
@@ -108,7 +109,7 @@ function observationRow(
     times: hasUnknownLatency ? { start: times.end, end: times.end } : times,
     requester: readRequester(attributes, settings),
     // Exporters report a cost of 0 if they do not know the price.
-    given: { quality, cost_usd: cost === 0 && tokens ? undefined : cost, tokens },
+    given: { quality, cost_usd: cost === 0 && hasTokens ? undefined : cost, tokens },
   });
   // LiteLLM's tracer can have any name, and LiteLLM also writes its attributes to the spans of other tracers.
   const callId = toRequestId(attributes.get('litellm.call_id'));
@@ -116,7 +117,7 @@ function observationRow(
     callId === undefined ? rules.readAttempt?.(span, attributes, times) : { callId, trace: place?.trace, ...times };
   const call = {
     caller: readSpanCaller(span),
-    usage: readSpanUsage(attributes),
+    usage: usage.reconciled,
     hasSeveralChoices: hasSeveralChoices(attributes),
   };
   const keyHash = readSpanKeyHash(attributes);
@@ -141,6 +142,7 @@ function observationRow(
     taskOrigin,
     unknownReasons,
     unknownErrorType,
+    skippedEvaluations,
     tracer,
     hasUntestedTracer: !rules.isTested,
     hasUnknownLatency,

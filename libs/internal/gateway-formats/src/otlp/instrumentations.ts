@@ -6,6 +6,7 @@ import { listFinishReasons } from '../failures';
 import { asNumber, asObject, asText, isTrue } from '../fields';
 import { AGENT_FRAMEWORKS } from './agent-frameworks';
 import { deriveCacheCounts, excludesCachedTokens } from './ai-sdk-cache';
+import { deriveGeminiCounts, excludesThoughts } from './ai-sdk-gemini';
 import { AI_SDK_SCOPE, SCOPE_ATTRIBUTE } from './conventions';
 import { type Attributes, readStructure } from './format';
 import { GATEWAYS } from './gateways';
@@ -48,7 +49,7 @@ const isLimitedResponse = ({ attributes }: CallSpan): boolean =>
   attributes.get('openai.api.type') === 'responses' && (asNumber(attributes.get('gen_ai.request.max_tokens')) ?? 0) > 0;
 
 /** The first entry that matches a span applies. */
-const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
+export const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
   // `LegacyOpenTelemetry` in `ai` 7 also exports these spans, whatever its tracer is called.
   'Vercel AI SDK 5 and 6': {
     isTested: true,
@@ -58,8 +59,10 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
       finishReasons.includes('other') &&
       asText(call.attributes.get('ai.operationId'))?.endsWith('.doStream') === true &&
       lacksOutput(call),
-    deriveAttributes: deriveCacheCounts,
+    deriveAttributes: (attributes) => [...deriveCacheCounts(attributes), ...deriveGeminiCounts(attributes)],
     excludesCache: excludesCachedTokens,
+    excludesReasoning: excludesThoughts,
+    isEmpty: (call) => hasZeroOutput(call) || (excludesThoughts(call.attributes) && hasOnlyReasoned(call)),
     readAttempt: linkByPrompt,
   },
   'Vercel AI SDK 7': {
@@ -89,7 +92,7 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     isQueued: lacksUsage,
     inferFinishReason: (call) => (mayHaveReachedLimit(call) ? 'length' : 'stop'),
     isEmpty: hasOnlyReasoned,
-    excludesReasoning: true,
+    excludesReasoning: () => true,
   },
   "OpenTelemetry's instrumentation for Gemini": {
     isTested: true,

@@ -6,7 +6,13 @@ import { readReasoningTokens } from './conventions';
 import { readFlattenedList } from './flattened-lists';
 import { type Attributes, findScalar, readStructure } from './format';
 import { readFinishReasons } from './span-ending';
-import { type CallSpan, hasFirstChunk, type Instrumentation, MAX_TOKENS_OF_EMPTY_ANSWER } from './span-rules';
+import {
+  type CallSpan,
+  type DerivedAttributes,
+  hasFirstChunk,
+  type Instrumentation,
+  MAX_TOKENS_OF_EMPTY_ANSWER,
+} from './span-rules';
 
 /** Only the spans of `LITELLM_OTEL_V2` have this attribute. */
 const CALL_TYPE = 'litellm.call_type';
@@ -31,6 +37,11 @@ function correctCost(cost: number | undefined, attributes: Attributes): number |
   if (!OWN_KEY_ENTRY.test(usage)) return cost;
   const details = { upstream_inference_cost: UPSTREAM_COST_ENTRY.exec(usage)?.[1] };
   return readBilledCost(cost, { is_byok: true, cost: FEE_ENTRY.exec(usage)?.[1], cost_details: details }) || undefined;
+}
+
+function deriveReasoningTokens(attributes: Attributes): DerivedAttributes {
+  const count = Number(REASONING_ENTRY.exec(asText(attributes.get('metadata.usage_object')) ?? '')?.[1]);
+  return count > 0 ? [['gen_ai.usage.reasoning_tokens', count]] : [];
 }
 
 /** LiteLLM gives this reason to a chat stream that its caller stopped. Without a stream, it comes from the provider. */
@@ -60,8 +71,7 @@ function omitsOutput({ attributes, usage: { output = 0 } }: CallSpan): boolean |
   const type = attributes.get(CALL_TYPE);
   if (type !== undefined && (type !== 'aresponses' || hasChatMessages(attributes))) return false;
   if (type === undefined && usage === undefined) return undefined;
-  const reasoning = readReasoningTokens(attributes) || Number(REASONING_ENTRY.exec(usage ?? '')?.[1] ?? 0);
-  return output - reasoning > MAX_TOKENS_OF_EMPTY_ANSWER;
+  return output - readReasoningTokens(attributes) > MAX_TOKENS_OF_EMPTY_ANSWER;
 }
 
 /**
@@ -95,6 +105,7 @@ export const LITELLM: Readonly<Record<string, Instrumentation>> = {
     hasUnsupportedRoute: (attributes) => judgeRoute(attributes) === 'unsupported_route',
     mayStartWithReasoning: isStream,
     correctCost,
+    deriveAttributes: deriveReasoningTokens,
     isMarkedAsStopped,
     mayHaveResponded: (attributes) => hasFirstChunk(attributes) || isMarkedAsStopped(attributes),
     completeAnswer: addFunctionCalls,

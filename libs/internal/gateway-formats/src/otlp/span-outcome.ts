@@ -10,7 +10,13 @@ import {
 } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, CALL_TAG_ATTRIBUTES } from '../internal-calls';
-import { announcesToolCalls, findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
+import {
+  announcesToolCalls,
+  findFinishStatus,
+  findFinishVerdict,
+  type FinishVerdict,
+  judgeFinishReasons,
+} from '../provider-codes';
 import { type ReportedRow, type SkipReason, type SpanEvidence } from '../rows';
 import { type FormatSettings } from '../settings';
 import { followsToolResult, isEndOfClaudeTurn, namesClaude } from '../silent-turns';
@@ -29,7 +35,7 @@ import {
   requestsBackground,
 } from './span-content';
 import { hasError, readFailure, readFinishReasons } from './span-ending';
-import { type CallSpan, lacksUsage, MAX_TOKENS_OF_EMPTY_ANSWER } from './span-rules';
+import { type CallSpan, hasZeroOutput, lacksUsage, MAX_TOKENS_OF_EMPTY_ANSWER } from './span-rules';
 
 export type SpanOutcome =
   | ({ readonly success: boolean; readonly evidence: SpanEvidence } & Pick<
@@ -126,12 +132,25 @@ function isUsable(reasons: readonly unknown[], answer: unknown, call: CallSpan, 
   const { attributes } = call;
   const verdict = judgeFinishReasons(omitFailedChoices(reasons, attributes));
   if (verdict === 'failed' || rules.isBroken?.(call, reasons)) return false;
-  if (answer === undefined) return verdict !== 'stop' || !rules.isEmpty(call);
+  if (answer === undefined) return !isUnrecordedAnswerEmpty(verdict, reasons, call, rules);
   const expected = readExpectations(reasons, answer, call, rules);
   if (isCutByRequest(verdict, expected) || !isUseless(answer, expected)) return true;
   // OpenInference's flattened messages omit some items of the Responses API, such as generated images.
   const response = readRawResponse(attributes);
   return asObject(response)?.object === 'response' && !isUseless(response, expected);
+}
+
+/** Returns true if the counts of tokens show an empty answer, and its finish reason is no excuse for that. */
+function isUnrecordedAnswerEmpty(
+  verdict: FinishVerdict,
+  reasons: readonly unknown[],
+  call: CallSpan,
+  rules: SpanRules,
+): boolean {
+  // A source's own rule can rely on a missing count, which a blocked prompt without a finish reason also lacks.
+  const isEmpty = reasons.some(Boolean) ? rules.isEmpty(call) : hasZeroOutput(call);
+  if (!isEmpty || reasons.some(announcesToolCalls)) return false;
+  return !isCutByRequest(verdict, readRequestExpectations(call.attributes));
 }
 
 /** Unfinished JSON is the model's fault only if the span shows that the model ended normally. */

@@ -67,8 +67,8 @@ export interface Instrumentation {
   readonly readPartialDuration?: (attributes: Attributes) => number | undefined;
   /** Returns true if the input count omits cached tokens. The counts alone often cannot show this. */
   readonly excludesCache?: (attributes: Attributes) => boolean;
-  /** True if the output count omits reasoning tokens. */
-  readonly excludesReasoning?: boolean;
+  /** Returns true if the output count omits reasoning tokens. */
+  readonly excludesReasoning?: (attributes: Attributes) => boolean;
   /** True if several finish reasons can belong to the parts of one answer, and so do not show several choices. */
   readonly hasReasonsPerPart?: boolean;
   /** Links the spans of a call's retries and fallbacks. Otherwise, sibling spans are separate calls. */

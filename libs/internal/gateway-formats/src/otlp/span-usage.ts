@@ -1,96 +1,105 @@
 /** Reads the token counts and the cost of a span. */
 import { type TokenUsage } from '@secagg/schema/internal';
-import { asNumber, asObject, type JsonObject } from '../fields';
-import { readCount, readUsageDetails, toTokenUsage } from '../token-usage';
-import { NAMES, readReasoningTokens, type Usage } from './conventions';
-import { type Attributes, findScalar, readStructure } from './format';
+import { asNumber, asText } from '../fields';
+import { countTokens, readCount, toTokenUsage } from '../token-usage';
+import { NAMES, type Usage } from './conventions';
+import { type Attributes, findScalar } from './format';
 import { findSpanRules } from './instrumentations';
+import {
+  isAnthropicUsage,
+  listLangfuseCounts,
+  readLangfuseCost,
+  readLangfuseUsage,
+  sumLangfuseItems,
+} from './langfuse-usage';
 import { requestsSeveralChoices } from './span-content';
 import { readFinishReasons } from './span-ending';
 
+/** The counts as the span states them, before any is added to another. */
+interface StatedCounts extends Pick<TokenUsage, 'cacheRead' | 'cacheWrite'> {
+  readonly input: number | undefined;
+  readonly output: number | undefined;
+  readonly total: number | undefined;
+  readonly reasoning: number;
+}
+
+const UNKNOWN_USAGE: TokenUsage = { input: 0, output: 0, cacheRead: 0, cacheWrite: 0 };
+const ORIGIN_NAMES = [...NAMES.model, ...NAMES.provider, 'litellm.provider.model'];
+/** These APIs omit cached tokens from the input count. */
+const SEPARATE_CACHE = /claude|anthropic|bedrock/i;
+/** Gemini counts the results of its built-in tools only in the total. So it does with thoughts in OpenAI's format. */
+const LARGER_TOTAL = /gemini/i;
+
+/** Returns true if the span's model or provider matches the pattern. */
+const comesFrom = (attributes: Attributes, pattern: RegExp): boolean =>
+  ORIGIN_NAMES.some((name) => pattern.test(asText(attributes.get(name)) ?? ''));
+
 export function readUsage(attributes: Attributes): Usage {
-  const read = (names: readonly string[]): number | undefined => asNumber(findScalar(attributes, names));
-  const langfuse = asObject(readStructure(attributes, 'langfuse.observation.usage_details')) ?? {};
-  const langfuseCost = asObject(readStructure(attributes, 'langfuse.observation.cost_details')) ?? {};
-  const { cacheRead, cacheWrite } = readCacheCounts(attributes, langfuse);
-  const reported = read(NAMES.input) ?? asNumber(langfuse.input ?? langfuse.prompt_tokens ?? langfuse.input_tokens);
-  const rules = findSpanRules(attributes);
-  const excludesCache = rules.excludesCache?.(attributes) === true || hasAnthropicUsage(attributes, langfuse);
-  const input = reported !== undefined && excludesCache ? reported + cacheRead + cacheWrite : reported;
-  const written =
-    read(NAMES.output) ?? asNumber(langfuse.output ?? langfuse.completion_tokens ?? langfuse.output_tokens);
-  const reasoning = rules.excludesReasoning ? readCount(readReasoningTokens(attributes)) : 0;
-  const output = reasoning > 0 ? (written ?? 0) + reasoning : written;
-  const sum = (a?: number, b?: number) => (a === undefined && b === undefined ? undefined : (a ?? 0) + (b ?? 0));
+  const stated = readStatedCounts(attributes);
+  const { input, output } = completeCounts(stated, attributes);
+  const reconciled = sumItems(stated, attributes) ?? reconcile(stated, { input, output }, attributes);
   return {
     input,
     output,
-    // Langfuse's input and output exclude cached and reasoning tokens, so its total comes first.
-    tokens: asNumber(langfuse.total ?? langfuse.total_tokens) ?? sum(input, output) ?? read(NAMES.tokens),
-    costUsd:
-      read(NAMES.cost) ??
-      asNumber(langfuseCost.total) ??
-      sum(asNumber(langfuseCost.input), asNumber(langfuseCost.output)),
+    reconciled: reconciled ?? UNKNOWN_USAGE,
+    tokens: reconciled ? countTokens(reconciled, stated) : NaN,
+    costUsd: asNumber(findScalar(attributes, NAMES.cost)) ?? readLangfuseCost(attributes),
   };
 }
 
-/** Langfuse also accepts Anthropic's usage object, which has no details, unlike that of OpenAI's Responses API. */
-const hasAnthropicUsage = (attributes: Attributes, langfuse: JsonObject): boolean =>
-  'input_tokens' in langfuse &&
-  !('input_tokens_details' in langfuse) &&
-  findScalar(attributes, NAMES.input) === undefined;
-
-function readCacheCounts(attributes: Attributes, langfuse: JsonObject): Pick<TokenUsage, 'cacheRead' | 'cacheWrite'> {
-  const details = readUsageDetails(langfuse);
-  const read =
-    langfuse.input_cached_tokens ??
-    langfuse.input_cache_read ??
-    langfuse.input_priority_cache_read ??
-    langfuse.input_flex_cache_read ??
-    details.cacheRead;
-  const write =
-    langfuse.input_cache_write_tokens ??
-    langfuse.input_cache_creation_tokens ??
-    langfuse.input_cache_creation ??
-    details.cacheWrite;
+function readStatedCounts(attributes: Attributes): StatedCounts {
+  const langfuse = listLangfuseCounts(readLangfuseUsage(attributes));
   return {
-    cacheRead: readCount(findScalar(attributes, NAMES.cacheRead) ?? read),
-    cacheWrite: readCount(findScalar(attributes, NAMES.cacheWrite) ?? write),
+    input: asNumber(findScalar(attributes, NAMES.input) ?? langfuse.input),
+    output: asNumber(findScalar(attributes, NAMES.output) ?? langfuse.output),
+    total: asNumber(findScalar(attributes, NAMES.tokens) ?? langfuse.total),
+    cacheRead: readCount(findScalar(attributes, NAMES.cacheRead) ?? langfuse.cacheRead),
+    cacheWrite: readCount(findScalar(attributes, NAMES.cacheWrite) ?? langfuse.cacheWrite),
+    reasoning: readCount(findScalar(attributes, NAMES.reasoning) ?? langfuse.reasoning),
   };
 }
 
-/** Langfuse subtracts every detail from `input` and `output`, and reports it under a name that contains that word. */
-function sumLangfuseCounts(langfuse: JsonObject, cached: number): Pick<TokenUsage, 'input' | 'output'> {
-  const output = sumLangfuseDetails(langfuse, 'output');
-  // A provider's details can overlap, such as text and cached tokens, so the total limits their sum.
-  const limit = (readCount(langfuse.total) || Infinity) - output;
-  const minInput = readCount(langfuse.input) + ('input_priority' in langfuse ? 0 : cached);
-  return { input: Math.max(minInput, Math.min(sumLangfuseDetails(langfuse, 'input'), limit)), output };
+const usesLangfuseCounts = (attributes: Attributes): boolean => findScalar(attributes, NAMES.input) === undefined;
+
+/** Adds the cache and the reasoning if the source is known to omit them from the input and the output. */
+function completeCounts(stated: StatedCounts, attributes: Attributes): Pick<Usage, 'input' | 'output'> {
+  const { input, output, reasoning } = stated;
+  const rules = findSpanRules(attributes);
+  const cached = stated.cacheRead + stated.cacheWrite;
+  const excludesCache =
+    rules.excludesCache?.(attributes) === true ||
+    (usesLangfuseCounts(attributes) && isAnthropicUsage(readLangfuseUsage(attributes))) ||
+    (cached > readCount(input) && comesFrom(attributes, SEPARATE_CACHE));
+  return {
+    input: input !== undefined && excludesCache ? input + cached : input,
+    output: reasoning > 0 && rules.excludesReasoning?.(attributes) ? (output ?? 0) + reasoning : output,
+  };
 }
 
-/** The counts of OpenAI's priority tier cover all tokens, and only some versions of Langfuse subtract them. */
-function sumLangfuseDetails(langfuse: JsonObject, side: 'input' | 'output'): number {
-  let priority = 0;
-  let others = 0;
-  for (const [name, count] of Object.entries(langfuse)) {
-    if (name.startsWith(`${side}_priority`)) priority += readCount(count);
-    else if (name.includes(side)) others += readCount(count);
+function sumItems({ cacheRead, cacheWrite }: StatedCounts, attributes: Attributes): TokenUsage | undefined {
+  if (!usesLangfuseCounts(attributes)) return undefined;
+  const sums = sumLangfuseItems(readLangfuseUsage(attributes), cacheRead + cacheWrite);
+  return sums && { ...sums, cacheRead, cacheWrite };
+}
+
+/** Returns undefined if the counts contradict each other, and nothing in the span explains that. */
+function reconcile(
+  stated: StatedCounts,
+  completed: Pick<Usage, 'input' | 'output'>,
+  attributes: Attributes,
+): TokenUsage | undefined {
+  const { cacheRead, cacheWrite, reasoning } = stated;
+  const [input, output, total] = [completed.input, completed.output, stated.total].map(readCount);
+  const cached = cacheRead + cacheWrite;
+  if (input === 0) return total > 0 && total < output ? undefined : toTokenUsage({ output, reasoning });
+  const excess = total === 0 ? 0 : total - readCount(stated.input) - readCount(stated.output);
+  const isExplained = [0, cached, reasoning, cached + reasoning].includes(excess);
+  if (!isExplained && excess > 0 && cached <= input && (output === 0 || comesFrom(attributes, LARGER_TOTAL))) {
+    // The cache is part of the input here, so it must not explain any of the excess.
+    return { ...toTokenUsage({ input, output, total, reasoning }), cacheRead, cacheWrite };
   }
-  return Math.max(priority, others);
-}
-
-/** Returns the counts that determine a call's price and speed. The prompt's are 0 if they contradict each other. */
-export function readSpanUsage(attributes: Attributes): TokenUsage {
-  const { input, output, tokens } = readUsage(attributes);
-  const langfuse = asObject(readStructure(attributes, 'langfuse.observation.usage_details')) ?? {};
-  const cache = readCacheCounts(attributes, langfuse);
-  const cached = cache.cacheRead + cache.cacheWrite;
-  if (langfuse.input !== undefined && findScalar(attributes, NAMES.input) === undefined)
-    return { ...sumLangfuseCounts(langfuse, cached), ...cache };
-  const total = readCount(findScalar(attributes, NAMES.tokens) ?? tokens);
-  const reasoning = findScalar(attributes, NAMES.reasoning) ?? readUsageDetails(langfuse).reasoning;
-  if (cached > Math.max(readCount(input), total - readCount(output))) return toTokenUsage({ output, reasoning });
-  return toTokenUsage({ input, output, total, reasoning, ...cache });
+  if (!isExplained || cached > Math.max(input, total - output)) return undefined;
+  return toTokenUsage({ input, output, total, reasoning, cacheRead, cacheWrite });
 }
 
 /** Returns true if the span's output tokens are the sum of several answers. */
