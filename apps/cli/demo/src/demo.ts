@@ -156,7 +156,7 @@ function conclude(
   const last = reports[reports.length - 1];
   print('');
   if (isFinished(last)) {
-    for (const line of [...table(last), '', ...describeSignal(last.result.signal)]) print(line);
+    for (const line of [...table(last), '', ...describeSignal(last.screened.signal)]) print(line);
     for (const line of accuracy(last, plan, !options.unsafeNoNoise)) print(line);
   }
   const absent = last.dropped.length > 0 ? `; absent: ${last.dropped.join(', ')}` : '';
@@ -215,10 +215,11 @@ function buildJsonResult(fleet: DemoFleet, reports: readonly RoundReport[], timi
   const last = reports[reports.length - 1];
   const problems = reports.flatMap((report) => report.problems);
   return {
-    signal: last.result?.signal ?? null,
+    signal: last.screened?.signal ?? null,
+    without_latency: last.screened?.without_latency,
     truth: last.truth ?? null,
-    details: last.result?.details ?? null,
-    withheld: last.result?.withheld ?? null,
+    details: last.screened?.details ?? null,
+    withheld: last.screened?.withheld ?? null,
     participants: last.participants,
     dropped: last.dropped,
     rounds: reports.map(({ round, outcome, reason, participants, dropped, killed, result, truth, ...report }) => ({
@@ -228,7 +229,7 @@ function buildJsonResult(fleet: DemoFleet, reports: readonly RoundReport[], timi
       participants,
       dropped,
       killed,
-      signal: result?.signal ?? null,
+      signal: report.screened?.signal ?? null,
       truth: truth ?? null,
       privacy: result?.privacy ?? null,
       errors: report.comparison && {

@@ -35,7 +35,10 @@ export interface RoundReport {
   /** Routers that did not contribute to the round. */
   readonly dropped: readonly string[];
   readonly killed: readonly string[];
+  /** The signed result, which is compared with the truth. */
   readonly result?: PublishedResult;
+  /** The result as the services serve it. */
+  readonly screened?: ReturnType<typeof screenResult>;
   readonly truth?: FederatedRewardSignal;
   readonly comparison?: Comparison;
   readonly transcriptFiles: ReadonlyMap<string, Uint8Array>;
@@ -170,6 +173,7 @@ export async function runRound(
     participants,
     dropped: fleet.routers.filter((id) => !participants.includes(id)),
     result,
+    screened,
     truth,
     comparison,
     transcriptFiles: files,

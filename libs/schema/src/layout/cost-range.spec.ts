@@ -194,6 +194,19 @@ describe('when the noise could hide the requests that miss the cache', () => {
     expect(shown).toMatchObject({ low: expect.closeTo(1.3e-6, 6), high: Infinity, isWithheld: false });
   });
 
+  it('gives the range of a quiet pair no upper end', () => {
+    const { shown } = present([...drawCosts(0.125, 0, 900), ...drawCosts(8, 0, 500)], { noise });
+    expect(shown).toMatchObject({ low: expect.closeTo(0.1e-6, 6.5), high: Infinity });
+  });
+
+  // Otherwise, a paid model could be marked as the cheapest.
+  it('displays the lower bound of a quiet free model', () =>
+    expect(present(drawCosts(0, 0, 1200), { noise }).shown).toMatchObject({
+      low: 0,
+      high: Infinity,
+      isWithheld: false,
+    }));
+
   it('serves the cost of a steady pair with 2,200 requests', () =>
     expect(present(drawCosts(2, 0, 2200), { noise }).served.signal.reward_signals[KEY].cost_efficiency).toBeCloseTo(
       2e-6,

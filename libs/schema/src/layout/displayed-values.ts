@@ -110,8 +110,7 @@ function readCostRange(
   error?: number,
 ): DisplayedValue {
   if (high !== null) return { value, low, high, isWithheld: false, is_range: true };
-  // A lower bound of 0 would state nothing.
-  return { value, error, low, high: Infinity, isWithheld: low === 0 };
+  return { value, error, low, high: Infinity, isWithheld: false };
 }
 
 function readMeasure(result: PresentedResult, key: string, entry: Entry, measure: Measure): DisplayedValue | undefined {

@@ -49,15 +49,13 @@ function checkCost(pair: Pair, totals: KnotTotals): Pair {
     highest_knots: { ...pair.details.highest_knots, cost_efficiency: plain.highestKnot },
   };
   const { cost_efficiency: _signed, ...entry } = pair.entry;
-  if (range) {
-    const { limit, ...ends } = range;
-    return { entry, details: { ...details, cost_range: ends, cost_limit_usd_per_token: limit } };
+  if (isLowerBound) {
+    const low = range?.low ?? Math.max(0, plain.mean - 2 * standardError);
+    return { entry, details: { ...details, cost_range: { low, high: null } } };
   }
-  if (!isLowerBound) return { entry: { ...pair.entry, cost_efficiency: plain.mean }, details };
-  return {
-    entry,
-    details: { ...details, cost_range: { low: Math.max(0, plain.mean - 2 * standardError), high: null } },
-  };
+  if (!range) return { entry: { ...pair.entry, cost_efficiency: plain.mean }, details };
+  const { limit, ...ends } = range;
+  return { entry, details: { ...details, cost_range: ends, cost_limit_usd_per_token: limit } };
 }
 
 function addSpeedInterval(pair: Pair, totals: KnotTotals): Pair {

@@ -17,7 +17,7 @@ const FORMATS: Record<Measure, { title: string; digits: number; factor: number }
 const columns = Object.entries(FORMATS).map(([measure, format]) => ({ measure: measure as Measure, ...format }));
 
 type Column = (typeof columns)[number];
-type Finished = RoundReport & Required<Pick<RoundReport, 'result' | 'truth' | 'comparison'>>;
+type Finished = RoundReport & Required<Pick<RoundReport, 'result' | 'screened' | 'truth' | 'comparison'>>;
 
 const number = (value: number | undefined, { digits, factor }: Column): string =>
   value === undefined ? '-' : (value * factor).toFixed(digits);

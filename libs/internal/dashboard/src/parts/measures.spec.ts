@@ -111,3 +111,14 @@ describe('when a cost is only a range', () => {
     ['a trend', () => listSeries(trends)[0].series[0]],
   ])('shows both ends for %s', (_, read) => expect(formatEstimate(read()!, 0)).toBe('from 2 to 36'));
 });
+
+it('reduces the prior of a quiet pair to a lower bound of its cost', () => {
+  const details = { unclamped: { cost_efficiency: 3e-6 }, standard_errors: {}, cost_range: { low: 2e-6, high: null } };
+  const published = {
+    signal: { reward_signals: { 'm:t': {} } },
+    details: { 'm:t': details },
+  } as unknown as PublishedSignal;
+  expect(formatEstimate(qualifyMean({ value: 3, error: 0.25 }, published, 'm:t', 'cost_efficiency'), 1)).toBe(
+    'at least 2.5',
+  );
+});

@@ -78,7 +78,7 @@ export function readEstimate(published: PublishedSignal, key: string, measure: Q
 /**
  * Qualifies a mean that was derived from single rounds, such as a prior, by the pair's value in the latest round. It
  * sets `isLimited` if the cap lowers that value. It reduces a cost to the ends of its interval if that value is a range,
- * and a latency to its lower bound unless that value has an upper one.
+ * and a mean to its lower bound if that value has no upper one. A latency without such a value has none either.
  */
 export function qualifyMean(
   mean: Estimate,
@@ -90,6 +90,6 @@ export function qualifyMean(
   if (shown?.is_range)
     return { ...mean, range: { low: Math.max(0, mean.value - 2 * mean.error), high: mean.value + 2 * mean.error } };
   const flagged = { ...mean, ...getLimitFlag(shown) };
-  if (measure !== 'avg_latency' || (shown && shown.high < Infinity)) return flagged;
+  if (shown ? shown.high < Infinity : measure !== 'avg_latency') return flagged;
   return { ...flagged, atLeast: Math.max(0, mean.value - 2 * mean.error) };
 }
