@@ -74,7 +74,10 @@ it.each([1, 2])('gives every node the true success rates of period %i', async (p
   }
   await fleet.runRound();
   for (const [i, url] of urls.entries()) {
-    const { signal, details, withheld, privacy, local_signal } = await get<PublishedSignal>(url, '/v1/signal');
+    const { signal, without_latency, details, withheld, privacy, local_signal } = await get<PublishedSignal>(
+      url,
+      '/v1/signal',
+    );
     expect(signal.participant_count).toBe(6);
     expect(privacy.epsilon).toBeLessThanOrEqual(0.5);
     expect(local_signal?.counted).toBe(i === ROUNDING ? 188 : 5004);
@@ -82,7 +85,7 @@ it.each([1, 2])('gives every node the true success rates of period %i', async (p
       const sum = (column: number) => ids.reduce((total, _, r) => total + countRequests(r, period)[key][column], 0);
       const error = details[key].standard_errors.success_rate;
       expect(error).toBeLessThan(0.005);
-      expect(Math.abs(signal.reward_signals[key].success_rate - sum(0) / sum(1))).toBeLessThan(5 * error);
+      expect(Math.abs(without_latency![key].success_rate - sum(0) / sum(1))).toBeLessThan(5 * error);
       expect(withheld).toContainEqual(expect.objectContaining({ key, measure: 'avg_latency' }));
     }
   }

@@ -3,9 +3,8 @@
  * six-hour periods. The tests are consecutive steps in the life of one fleet.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Overview } from '@secagg/client';
+import { type Overview, type PublishedSignal } from '@secagg/client';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
-import { type PublishedResult } from '@secagg/protocol';
 import { epochMessage } from '@secagg/schema';
 import { canRunNginx } from '@secagg/testbed/nginx';
 import { secagg } from '../../apps/cli/test/support/secagg';
@@ -98,13 +97,15 @@ async function report(nodes: readonly string[], models: readonly string[]): Prom
 async function expectResult(running: readonly string[], models: string[], senders = running): Promise<void> {
   await runScheduledRound(running.length, senders);
   const participants = senders.length;
-  const { signal } = (await fleet.secagg('round', 'result')) as unknown as PublishedResult;
+  const { signal, without_latency: others } = (await fleet.secagg('round', 'result')) as unknown as PublishedSignal;
   expect(signal).toMatchObject({ aggregation_round: ++round, participant_count: participants });
-  const reports = Object.entries(signal.reward_signals).map(([key, { total_samples: count }]) => [
+  const reports = Object.entries({ ...signal.reward_signals, ...others }).map(([key, { total_samples: count }]) => [
     key,
     Math.round(count / REQUESTS),
   ]);
-  expect(reports).toEqual(models.map((model) => [`${model}:general`, participants]));
+  expect(Object.fromEntries(reports)).toEqual(
+    Object.fromEntries(models.map((model) => [`${model}:general`, participants])),
+  );
   await settle(running.length);
 }
 

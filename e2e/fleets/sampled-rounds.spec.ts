@@ -4,7 +4,13 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
-import { decodeAuthorityKey, type PublishedResult, splitTranscript } from '@secagg/protocol';
+import {
+  auditTranscript,
+  decodeAuthorityKey,
+  type OpenedRound,
+  publishedResult,
+  splitTranscript,
+} from '@secagg/protocol';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';
@@ -159,9 +165,8 @@ describe('after `fleet sampling on`', () => {
     expect({ status, out }).toEqual({ status: 0, out: expect.stringMatching(/epsilon 3\.93\d for a request that/) });
     const published = await fleet.client.transcript(cluster, result.signal.aggregation_round);
     const authority = decodeAuthorityKey(readFileSync(fleet.directory.at('authority.pub')));
-    // The command adds two fields that signal.json does not contain.
-    const signal = { ...result, bounds: undefined, withheld_by_services: undefined };
-    for (const [name, content] of splitTranscript(authority, published, signal as unknown as PublishedResult)) {
+    const signed = publishedResult(auditTranscript(authority, published) as OpenedRound);
+    for (const [name, content] of splitTranscript(authority, published, signed)) {
       mkdirSync(dirname(join(transcript, name)), { recursive: true });
       writeFileSync(join(transcript, name), content);
     }

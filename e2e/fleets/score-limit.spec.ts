@@ -1,13 +1,6 @@
 /** One round of the guide's production fleet, with TLS and proofs, in which single members try to decide a value. */
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
-import {
-  buildContribution,
-  type Identity,
-  type PublishedResult,
-  verifyAnnouncement,
-  verifyEpoch,
-  verifyFleet,
-} from '@secagg/protocol';
+import { buildContribution, type Identity, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
 import { accumulate, type RewardObservation } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
@@ -27,7 +20,7 @@ const PAIR = 'm:general';
 const REQUESTS = 2500;
 
 const fleet = new Fleet([...HONEST, FORGER]);
-let result: PublishedResult;
+let result: PublishedSignal;
 
 const listRequests = (scoredEvery: number, quality: number, usdPerMillion = 2): RewardObservation[] =>
   Array.from({ length: REQUESTS }, (_, i) => ({
@@ -101,9 +94,12 @@ const waitForCondition = (id: string, reason: string): Promise<void> =>
     expect(JSON.stringify(await fleet.status(USUAL[0]))).not.toContain('scores_limited');
   });
 
-  it('serves the cost without the cents, and signs the plain mean', async () => {
-    expect((await readServed()).signal.reward_signals[PAIR].cost_efficiency! / 2e-6).toBeCloseTo(1, 0.5);
-    expect(result.signal.reward_signals[PAIR].cost_efficiency).toBeGreaterThan(35e-6);
+  it('serves the cost only as a range that contains the true one', async () => {
+    for (const { signal, details } of [await readServed(), result]) {
+      expect(signal.reward_signals[PAIR]).not.toHaveProperty('cost_efficiency');
+      const { low, high } = details[PAIR].cost_range!;
+      expect([1e-6 < low, low < 2e-6, Number(high) > 35e-6]).toEqual([true, true, true]);
+    }
   });
 
   it('warns the member that reports cents', () => waitForCondition(CENTS, 'differs_from_fleet'));

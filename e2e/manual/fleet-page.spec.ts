@@ -161,7 +161,7 @@ it("ends the README's first start with a table of every measure", async () => {
     /^model:task +requests +success % +quality +median s +p95 s +mean latency s +USD\/1M tokens +tokens\/s$/m,
   );
   const row =
-    /^\w+:general( +[\d.]+ ±[\d.]+){3}( +[\d.]+ \([\d.]+–[\d.]+\)){2}( +[\d.]+ ±[\d.]+(\* \(plain mean [\d.]+\))?){2} +[\d.]+ \([\d.]+–[\d.]+\)$/gm;
+    /^\w+:general( +[\d.]+ ±[\d.]+){3}( +[\d.]+ \([\d.]+–[\d.]+\)){2} +[\d.]+ \([\d.]+–[\d.]+\)(\* \(plain mean [\d.]+\))? +[\d.]+ ±[\d.]+ +[\d.]+ \([\d.]+–[\d.]+\)$/gm;
   expect(table.match(row)).toHaveLength(MODELS.length);
 }, 600_000);
 

@@ -1,5 +1,6 @@
 /** Sends traffic that differs from round to round, and checks each published result against it. */
 import { type RouterNodeClient } from '@secagg/client';
+import { findEntry } from '@secagg/schema/internal';
 import { MODEL, NODES } from './long-running-fleet';
 
 /** The noise exceeds this many standard errors in two of a billion values. */
@@ -31,7 +32,7 @@ export async function expectResult(node: RouterNodeClient, round: number, period
   const sent = { total_samples: NODES.length * countRequestsPerNode(period), success_rate: SUCCESS_RATE };
   const pair = `${MODEL}:general`;
   for (const name of ['total_samples', 'success_rate'] as const) {
-    const error = Math.abs(Number(result?.signal.reward_signals[pair]?.[name]) - sent[name]);
+    const error = Math.abs(Number(result && findEntry(result, pair)?.[name]) - sent[name]);
     expect(error).toBeLessThan(TOLERANCE * Number(result?.details[pair]?.standard_errors[name]));
   }
 }

@@ -123,9 +123,13 @@ async function finishRound(command: string, round: number, routers: number): Pro
     routers === TRIAL_NODES ? urls : urls.map((url, i) => ({ url, directory: resolveOn(MEMBERS[i], MEMBERS[i]) }));
   const [table] = await Promise.all([run('operator', command), sendContributions(clock, nodes, round)]);
   expect(table).toContain(`Round ${round}, verified: ${routers} routers`);
-  const { signal, details } = JSON.parse(await run('operator', 'npx secagg round result --json')) as PublishedSignal;
+  const {
+    signal,
+    without_latency: others,
+    details,
+  } = JSON.parse(await run('operator', 'npx secagg round result --json')) as PublishedSignal;
   for (const [pair, { success, quality }] of Object.entries(TRAFFIC)) {
-    const published = signal.reward_signals[pair];
+    const published = { ...others, ...signal.reward_signals }[pair];
     expect(table).toMatch(new RegExp(`^${pair} +${published.total_samples} ±`, 'm'));
     const qualityError = Number(details[pair].standard_errors.quality_score);
     expect(qualityError).toBeLessThan(0.035);

@@ -1,5 +1,6 @@
 /** Measures how much the services read to serve a signal after a year of rounds. */
 import { type PublishedSignal } from '@secagg/client';
+import { listPublishedKeys } from '@secagg/schema/internal';
 import { type Bench } from './bench';
 import { type Benchmark, shareRun } from './benchmark';
 import { BenchFleet } from './fleet';
@@ -12,8 +13,8 @@ const PAIRS = 84;
 async function measureSignal(get: MeteredGet, service: Service, path: string, rounds: number): Promise<number> {
   const { status, text, readBytes } = await get(service, path);
   if (status !== 200) throw new Error(`expected status 200 from ${path}, got ${status}`);
-  const { signal, pooled } = JSON.parse(text) as PublishedSignal;
-  const actual = [signal.aggregation_round, Object.keys(signal.reward_signals).length, pooled?.rounds.length ?? 1];
+  const served = JSON.parse(text) as PublishedSignal;
+  const actual = [served.signal.aggregation_round, listPublishedKeys(served).length, served.pooled?.rounds.length ?? 1];
   const expected = [ROUNDS_PER_YEAR, PAIRS, rounds];
   if (actual.join() !== expected.join())
     throw new Error(`expected the round, pairs and pooled rounds to be ${expected.join()}, got ${actual.join()}`);

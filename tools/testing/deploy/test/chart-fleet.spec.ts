@@ -141,7 +141,7 @@ function renderNodes(member: readonly Resource[]): Record<string, Pod> {
     expect(
       JSON.parse(String(sh('cd maintainer/var/lib/secagg; secagg round result https://secagg.example'))),
     ).toMatchObject({
-      signal: { reward_signals: { 'large:general': { success_rate: expect.closeTo(0.75, 0.5) as number } } },
+      details: { 'large:general': { unclamped: { success_rate: expect.closeTo(0.75, 0.5) as number } } },
     });
   });
 

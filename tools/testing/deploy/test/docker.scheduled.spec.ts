@@ -315,8 +315,8 @@ describeWithDocker()('the recipes for Docker Compose', () => {
     const services = all.filter((name) => !engine.isDisposable || !['prometheus', 'grafana'].includes(name));
     await fleet.run('trial', `docker compose up --no-build --detach ${services.join(' ')}`);
     const read = (): Promise<string> => fleet.run('trial', 'docker compose exec maintainer secagg round result --json');
-    const { signal } = JSON.parse(await waitFor('a round', read)) as PublishedSignal;
-    expect(signal.reward_signals).toHaveProperty(['large:writing']);
+    const { details } = JSON.parse(await waitFor('a round', read)) as PublishedSignal;
+    expect(details).toHaveProperty(['large:writing']);
     const running = (await fleet.run('trial', 'docker compose ps --services --status running')).split('\n');
     expect(running.sort()).toEqual(services.filter((name) => name !== 'fleet').sort());
   });

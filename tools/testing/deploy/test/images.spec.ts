@@ -167,10 +167,10 @@ jest.setTimeout(1_500_000);
         async () => (result = await getResult().catch(ignoreAbort)) !== '',
         600_000,
       );
-      const { participants, signal } = JSON.parse(result) as { participants: string[]; signal: object };
+      const { participants, details } = JSON.parse(result) as { participants: string[]; details: object };
       expect(NODES).toEqual(expect.arrayContaining(participants));
       expect(participants.length).toBeGreaterThanOrEqual(3);
-      expect(signal).toHaveProperty(['reward_signals', 'large:writing']);
+      expect(details).toHaveProperty(['large:writing']);
     });
 
     it.each(['maintainer', 'router-0'])('runs secagg status without a URL in %s', async (name) => {

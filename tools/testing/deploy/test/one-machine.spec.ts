@@ -83,11 +83,12 @@ const [[start], checks] = page
       clearTimeout(limit);
       if (shell.exitCode === null && shell.signalCode === null) kill();
     }
-    const { signal } = JSON.parse(readFileSync(join(directory, 'result.json'), 'utf8')) as {
-      signal: { participant_count: number; reward_signals: object };
+    const { signal, details } = JSON.parse(readFileSync(join(directory, 'result.json'), 'utf8')) as {
+      signal: { participant_count: number };
+      details: object;
     };
     expect(signal.participant_count).toBe(4);
-    expect(Object.keys(signal.reward_signals)).toHaveLength(4);
+    expect(Object.keys(details)).toHaveLength(4);
     const readOutput = (name: string): string => readFileSync(join(directory, name), 'utf8');
     expect(readOutput('query.json')).toContain('"status":"success"');
     // The status must show no problems that would stop a fleet that is left running.

@@ -8,7 +8,7 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { epochMessage, type PartyId } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { findEntry, DAY_MS } from '@secagg/schema/internal';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
 import { createRecommendedFleet } from './recommended-fleet';
 import { type Stage } from './stage';
@@ -45,13 +45,13 @@ export async function runDeadNode(stage: Stage): Promise<number> {
     for (const node of nodes) await node.postObservations(observations);
     // Skip the idle hours, whose polls would take minutes to simulate.
     for (const name of machines.keys()) chaos.setClock(name, day * DAY_MS);
-    const { signal, details } = await retryUntil(`a verified round on day ${day}`, ROUND_LIMIT_MS, async () => {
+    const served = await retryUntil(`a verified round on day ${day}`, ROUND_LIMIT_MS, async () => {
       const result = await nodes[0].signal();
       return result && result.signal.aggregation_round > before ? result : undefined;
     });
-    const count = signal.reward_signals['a:general']?.total_samples ?? 0;
+    const count = findEntry(served, 'a:general')?.total_samples ?? 0;
     const expected = nodes.length * REQUESTS_PER_DAY;
-    if (Math.abs(count - expected) > 8 * (details['a:general']?.standard_errors.total_samples ?? 0))
+    if (Math.abs(count - expected) > 8 * (served.details['a:general']?.standard_errors.total_samples ?? 0))
       fail(`expected about ${expected} requests on day ${day}, got ${count}`);
     const { body } = await retryUntil('the epoch', ROUND_LIMIT_MS, () => coordinator.currentEpoch());
     if (epochMessage.decode(body).members.some(({ id }) => id === dead)) fail(`${dead} still has a seat on day ${day}`);

@@ -10,6 +10,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
+import { findEntry } from '@secagg/schema/internal';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { configureNginx, NGINX } from '@secagg/testbed/nginx';
 import { stringify } from 'yaml';
@@ -162,7 +163,7 @@ export class ComposeDeployment {
       expect(result.signal.aggregation_round).toBeGreaterThan(before);
       expect(result.participants).toEqual(MEMBERS);
       for (const [model, rate] of Object.entries(SUCCESS_RATES)) {
-        const { total_samples: requests, success_rate: success } = result.signal.reward_signals[`${model}:general`];
+        const { total_samples: requests, success_rate: success } = findEntry(result, `${model}:general`)!;
         expect(Math.abs(requests - MEMBERS.length * REQUESTS_PER_MODEL)).toBeLessThan(REQUESTS_PER_MODEL / 4);
         expect(Math.abs(success - rate)).toBeLessThan(0.075);
       }

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type PublishedSignal } from '@secagg/client';
 import { checkPackagedPrograms } from '@secagg/fixtures/programs';
+import { findEntry } from '@secagg/schema/internal';
 import { workspace } from '../../src/files';
 import { exec } from './buildah';
 import { Machines } from './machines';
@@ -153,13 +154,13 @@ class SystemdDeployment {
       reportedAfter = latest;
       if (latest === before) return false;
       const found = await this.readResult();
-      const { aggregation_round: round, reward_signals: pairs } = found.signal;
-      return round > before && found.participants?.length === MEMBERS.length && 'gpt-4o:general' in pairs && found;
+      const isComplete = found.participants?.length === MEMBERS.length && 'gpt-4o:general' in found.details;
+      return found.signal.aggregation_round > before && isComplete && found;
     });
     expect(result.participants).toEqual(MEMBERS);
     // The standard error is at most 0.012.
     for (const [model, rate] of Object.entries(SUCCESS_RATES))
-      expect(Math.abs(result.signal.reward_signals[`${model}:general`].success_rate - rate)).toBeLessThan(0.075);
+      expect(Math.abs(findEntry(result, `${model}:general`)!.success_rate - rate)).toBeLessThan(0.075);
     return result;
   }
 
