@@ -2,6 +2,7 @@
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
 import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
+import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
 import { MAPPERS, type ReportSource } from '@secagg/gateway-formats/sources';
 import { type SettledRow } from '@secagg/node-feature/worker';
 import { routeRequestSchema, RoutingPipeline } from '@secagg/routing';
@@ -10,7 +11,7 @@ import { collectFeedback } from './feedback';
 
 const START_S = 1_800_000_000;
 const names = createNames(createAliases(NO_ALIASES), { defaultTask: 'general', foundTasks: [] }, () => false);
-const settings = { names, countRateLimits: true, taskAttribute: 'task', evaluations: { readLast: () => undefined } };
+const settings = { names, countRateLimits: true, taskAttribute: 'task', evaluations: new Evaluations({}) };
 
 type Report = SettledRow<CallDetails>;
 

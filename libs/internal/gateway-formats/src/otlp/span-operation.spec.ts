@@ -61,6 +61,7 @@ describe('a span without an operation', () => {
     [{ name: 'call_llm' }, ['success', 'failure']],
     [{ name: 'request', kind: 3 }, ['success', 'failure']],
     [{ name: 'load the history' }, ['no_model_call', 'no_model_call']],
+    [{ name: 'route deepseek-chat' }, ['no_model_call', 'no_model_call']],
     [{ name: 'auth /v1/chat/completions' }, ['no_model_call', 'no_model_call']],
   ])('with only a model and %j counts as %j', (change, expected) => {
     expect(mapOutcomes(MODEL, change)).toEqual(expected);

@@ -30,8 +30,8 @@ const REQUEST_ATTRIBUTES = [
   'gen_ai.prompt.0.role',
 ];
 const CLIENT_KINDS: readonly unknown[] = [3, 'SPAN_KIND_CLIENT'];
-/** Matches names such as `chat gpt-4o` and `call_llm`, but not the path of a route. */
-const CALL_NAME = /^[^/]*(?:chat|completion|generat|inference|llm)/i;
+/** Matches `chat gpt-4o` and `call_llm`. It reads only the first word, because a model or a path can follow any step. */
+const CALL_NAME = /^[\w.]*(?:chat|completion|generat|inference|(?<!lite)llm)/i;
 /** The spans of requests to databases and services, and of a gateway's own steps, can inherit the model too. */
 const OTHER_LAYER = /^(?:db|http|url|rpc|messaging|litellm)\./;
 const OTHER_WORK_ATTRIBUTES = ['gen_ai.request.encoding_formats', 'gen_ai.tool.name'];
