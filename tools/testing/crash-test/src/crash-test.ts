@@ -1,4 +1,4 @@
-/** Runs the crash test, starting one fleet after another until all planned kills are done. */
+/** Runs the crash test, starting one fleet after another until all planned faults are done. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,9 +13,9 @@ import { runFleet, type Workload } from './run-fleet';
 import { type Scripts } from './create-fixture';
 import { soak } from './soak';
 
-/** A fleet is replaced after this many random kills. Each fleet starts empty and ends with the full set of checks. */
-const KILLS_PER_FLEET = 60;
-/** The fleets that receive random kills, in rotation. */
+/** A fleet is replaced after this many random faults. Each fleet starts empty and ends with the full set of checks. */
+const FAULTS_PER_FLEET = 60;
+/** The fleets that receive random faults, in rotation. */
 const KINDS: readonly FleetKind[] = [DEFAULT_KIND, 'noisy', 'recommended', 'exact'];
 
 export interface ToolContext {
@@ -45,9 +45,13 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
   if (command.soak !== undefined) await run({ kind: DEFAULT_KIND, orders: createOrders([]), plan: soak(command.soak) });
   const before = report.kills;
   for (let number = 0; report.kills - before < command.kills && report.problems.length === 0; number++) {
-    const target = Math.min(command.kills, (number + 1) * KILLS_PER_FLEET) + before;
+    const target = Math.min(command.kills, (number + 1) * FAULTS_PER_FLEET) + before;
     const orders = randomOrders(new UnsafeDraw(`${command.seed}/kills/${number}`), () => report.kills >= target);
     await run({ kind: KINDS[number % KINDS.length], orders });
+  }
+  for (let number = 0; number * FAULTS_PER_FLEET < command.storeFaults && report.problems.length === 0; number++) {
+    const storeFaults = Math.min(FAULTS_PER_FLEET, command.storeFaults - number * FAULTS_PER_FLEET);
+    await run({ kind: KINDS[number % KINDS.length], orders: createOrders([]), storeFaults });
   }
   report.problems.push(...report.unreached.map((point) => `never reached: ${point}`));
   if (report.problems.length === 0 && !command.keep) rmSync(root, { recursive: true, force: true });

@@ -1,6 +1,7 @@
 /** Creates a fleet of real processes, connected through a proxy that records their traffic. */
 import { appendFileSync, rmSync } from 'node:fs';
 import { type Ending, type ServiceProcess } from '@secagg/fixtures/processes';
+import { exitCodes, getErrorMessage } from '@secagg/host';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { createEmptyFixture, type Fixture } from '@secagg/testbed/crashes/fixture';
@@ -10,6 +11,7 @@ import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { type Role } from './points';
 import { readFileTree, losePower } from './power/power-loss';
 import { wrapInStrace } from './power/strace';
+import { writePreload } from './store-faults/failing-commits';
 
 export interface Scripts {
   readonly coordinator: string;
@@ -33,6 +35,8 @@ interface FixtureSettings {
   readonly nodes?: object;
   /** Further environment variables of the nodes. */
   readonly nodeEnvironment?: Environment;
+  /** Lets the test fail the processes' commits. A process that exits because of a disk error is then restarted. */
+  readonly canFailCommits?: boolean;
 }
 type Environment = Readonly<Record<string, string>>;
 
@@ -58,8 +62,13 @@ export async function createFixture(
   );
   const { subjects, fail } = fixture;
   const launcher = new Launcher();
-  const add = (name: string, script: string, configFile: string, environment?: Environment) =>
-    subjects.set(name, new Subject(name, script, { configFile, environment, traceFile, fleet, launcher }, fail));
+  const add = (name: string, script: string, configFile: string, environment?: Environment): void => {
+    const preload = settings.canFailCommits ? writePreload(fleet, name, script) : undefined;
+    subjects.set(
+      name,
+      new Subject(name, script, { configFile, environment, preload, traceFile, fleet, launcher }, fail),
+    );
+  };
   add('coordinator', scripts.coordinator, writeCoordinatorConfig(fleet, settings.coordinator));
   for (const id of fleet.routers)
     add(id, scripts.routerNode, writeNodeConfig(fleet, id, proxy.origin, settings.nodes), settings.nodeEnvironment);
@@ -89,6 +98,8 @@ class Subject {
   private expectsStop = false;
   /** Reverts the data directory to its last synced state. Called after the process has exited. */
   private powerLoss: (() => Promise<string[]>) | undefined;
+  /** The restart in progress after a store fault. */
+  private restarting: Promise<void> | undefined;
   ended: Promise<void> = Promise.resolve();
   /** Set while the process is listening. */
   url: string | undefined;
@@ -100,6 +111,8 @@ class Subject {
     private readonly files: Pick<CrashFixture, 'fleet' | 'launcher' | 'traceFile'> & {
       readonly configFile: string;
       readonly environment: Environment | undefined;
+      /** The module that makes commits fail, if any. */
+      readonly preload: string | undefined;
     },
     private readonly onUnexpected: (problem: string) => void,
   ) {}
@@ -125,7 +138,7 @@ class Subject {
    */
   async start(point?: string, { powerLoss = false, sockets = false } = {}): Promise<void> {
     const { name, straceFile } = this;
-    const { configFile, environment, traceFile, fleet } = this.files;
+    const { configFile, environment, preload, traceFile, fleet } = this.files;
     await this.losePower();
     this.expectsKill = point !== undefined;
     this.expectsStop = false;
@@ -133,7 +146,7 @@ class Subject {
     const before = powerLoss ? readFileTree(fleet.dataDir(name)) : new Map<string, Buffer>();
     rmSync(straceFile, { force: true });
     const running = this.files.launcher.start(name, this.script, configFile, {
-      nodeOptions: ['--enable-source-maps'],
+      nodeOptions: ['--enable-source-maps', ...(preload === undefined ? [] : ['--require', preload])],
       environment: {
         ...environment,
         SECAGG_UNSAFE_CRASH_TRACE: traceFile,
@@ -145,9 +158,10 @@ class Subject {
     this.running = running;
     if (powerLoss) this.powerLoss = () => losePower(fleet.dataDir(name), before, straceFile, running.pid);
     this.ended = running.ended.then((ending) => {
+      const hasListened = this.url !== undefined;
       this.url = undefined;
       this.log(`--- exited with ${ending.signal ?? ending.code}`);
-      this.checkExit(ending);
+      this.checkExit(ending, hasListened);
     });
     const url = await running.url.catch((error: unknown) => {
       if (running.isRunning) throw error;
@@ -159,6 +173,7 @@ class Subject {
 
   /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
+    while (this.restarting) await this.restarting;
     this.expectsKill = true;
     this.running?.signal('SIGKILL');
     await this.ended;
@@ -166,6 +181,7 @@ class Subject {
 
   /** Shuts the process down gracefully. Any exit status other than 0 is reported as a failure. */
   async stop(): Promise<void> {
+    while (this.restarting) await this.restarting;
     if (!this.isRunning) return;
     this.expectsStop = true;
     await this.running?.stop();
@@ -188,9 +204,24 @@ class Subject {
     appendFileSync(this.files.fleet.at(`${this.name}.log`), `${line}\n`);
   }
 
-  private checkExit({ code, signal }: Ending): void {
+  private restart(): void {
+    const restarting = this.start()
+      .catch((error: unknown) => this.onUnexpected(getErrorMessage(error)))
+      .finally(() => {
+        if (this.restarting === restarting) this.restarting = undefined;
+      });
+    this.restarting = restarting;
+  }
+
+  private checkExit({ code, signal }: Ending, hasListened: boolean): void {
     // A process that receives SIGTERM during startup exits immediately.
     if (signal === 'SIGKILL' ? this.expectsKill : this.expectsStop && (code === 0 || signal === 'SIGTERM')) return;
+    // A disk error can stop a service. A lock can prevent its start, but must never stop it afterwards.
+    const isStoreFault = code === exitCodes.ioError || (code === exitCodes.inUse && !hasListened);
+    if (isStoreFault && this.files.preload !== undefined) {
+      if (!this.expectsKill && !this.expectsStop) this.restart();
+      return;
+    }
     this.onUnexpected(`${this.name} exited unexpectedly with ${signal ?? `status ${code}`}:\n${this.readLogTail()}`);
   }
 }

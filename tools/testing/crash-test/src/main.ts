@@ -20,6 +20,7 @@ function summarise(report: CrashTestReport, command: CrashTestCommand): void {
   print(
     `kills             ${kills} (${atPoints} at named points, ${atInstants} at arbitrary times), and ${stops} graceful shutdowns`,
   );
+  if (command.storeFaults > 0) print(`store faults      ${formatCounts(report.store_faults)}`);
   print(`points covered    ${report.points_killed_at} of ${report.points}`);
   print(`rounds            ${report.rounds} in ${report.fleets} fleets (${formatCounts(report.outcomes)})`);
   print(
@@ -32,9 +33,10 @@ function summarise(report: CrashTestReport, command: CrashTestCommand): void {
   const matrix = command.matrix ? ` --matrix${command.only === undefined ? '' : ` --only '${command.only}'`}` : '';
   print(
     `to reproduce: npm run crash-test -- --seed ${report.seed} --kills ${command.kills}${matrix}` +
+      `${command.storeFaults > 0 ? ` --store-faults ${command.storeFaults}` : ''}` +
       `${command.powerLoss ? ' --power-loss' : ''} --verbose`,
   );
-  print('(the seed fixes the kills and their order, but their timing within each process varies between runs)');
+  print('(the seed fixes the faults and their order, but their timing within each process varies between runs)');
 }
 
 async function run(command: CrashTestCommand): Promise<number> {

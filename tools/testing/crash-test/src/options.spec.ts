@@ -8,6 +8,7 @@ describe('crash-test options', () => {
       seed: 's',
       json: 'r.json',
     });
+    expect(parseCommandLine(['--store-faults', '5'])).toMatchObject({ kills: 0, storeFaults: 5 });
     expect(parseCommandLine(['--matrix'])).toMatchObject({ kills: 0, matrix: true });
     expect(parseCommandLine(['--matrix', '--kills', '3', '--only', 'vote'])).toMatchObject({
       kills: 3,

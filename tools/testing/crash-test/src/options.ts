@@ -11,9 +11,10 @@ const command = () =>
   )
     .option(
       '--kills <n>',
-      'number of random kills (default: 500, or 0 with --matrix or --soak)',
+      'number of random kills (default: 500, or 0 with --matrix, --soak or --store-faults)',
       wholeNumber(0, 999_999_999),
     )
+    .option('--store-faults <n>', 'number of locks and failed commits on the databases', wholeNumber(0, 999_999_999), 0)
     .option('--matrix', 'kill once at every named crash point', false)
     .option(
       '--soak <minutes>',
@@ -21,12 +22,12 @@ const command = () =>
         'and check that resource usage stays bounded',
       wholeNumber(1, 10_000),
     )
-    .option('--seed <s>', 'seed that determines the kills (default: a new seed, which is printed)')
+    .option('--seed <s>', 'seed that determines the faults (default: a new seed, which is printed)')
     .option('--only <text>', 'restrict --matrix to points whose role and name contain this text')
     .option('--power-loss', 'also discard unsynced writes when a process is killed at a point (requires strace)', false)
     .option('--list', 'list the named crash points and exit', false)
     .option('--json <file>', 'write the report as JSON', outputFile)
-    .option('--verbose', 'log every kill', false)
+    .option('--verbose', 'log every fault', false)
     .option('--keep', 'keep databases and logs even if the test passes', false);
 
 /** @throws CommanderError after printing the usage error */
@@ -38,7 +39,7 @@ export function parseCommandLine(args: readonly string[]) {
     program.error('error: --power-loss requires strace and permission to trace processes');
   return {
     ...given,
-    kills: given.kills ?? (given.matrix || given.soak !== undefined ? 0 : 500),
+    kills: given.kills ?? (given.matrix || given.soak !== undefined || given.storeFaults > 0 ? 0 : 500),
     seed: given.seed ?? String(Date.now()),
   };
 }

@@ -13,6 +13,8 @@ export const createReport = (seed: string) => ({
   kills_at_instants: 0,
   /** Graceful shutdowns, which do not count as kills. */
   stops: 0,
+  /** The locks and failed commits that have taken effect, by database and kind. */
+  store_faults: {} as Counts,
   /** Total number of named crash points. `points_killed_at` counts those at which a process was killed. */
   points: crashPoints.length,
   points_killed_at: 0,

@@ -19,6 +19,8 @@ import { type CrashTestCommand } from './options';
 import { type CrashPoint, type Need, unknownPoints } from './points';
 import { type CrashFixture, createFixture, getProcessesByRole, type Scripts } from './create-fixture';
 import { type CrashTestReport } from './report';
+import { drawStoreFaults } from './store-faults/draw-faults';
+import { StoreFaultInjector } from './store-faults/injector';
 
 export interface Workload {
   readonly kind: FleetKind;
@@ -27,6 +29,10 @@ export interface Workload {
   readonly births?: readonly CrashPoint[];
   /** Replaces the default rounds, which run until all kills are done. */
   readonly plan?: RunPlan;
+  /** The number of locks and failed commits to inject instead of kills. */
+  readonly storeFaults?: number;
+  /** Replaces the default number of nodes. */
+  readonly routers?: number;
 }
 
 interface FleetRun extends Workload {
@@ -51,9 +57,12 @@ export interface RunPlan {
 const EPOCH_LIMIT_MS = 90_000;
 
 export async function runFleet(run: FleetRun): Promise<void> {
-  const { kind, seed, folder, scripts, report, logProgress, plan } = run;
-  const fleet = new CrashFleet(folder, kind, plan?.routers);
-  const fixture = await createFixture(fleet, new UnsafeDraw(seed), scripts, logProgress, plan);
+  const { kind, seed, folder, scripts, report, logProgress, plan, storeFaults } = run;
+  const fleet = new CrashFleet(folder, kind, run.routers ?? plan?.routers);
+  const fixture = await createFixture(fleet, new UnsafeDraw(seed), scripts, logProgress, {
+    ...plan,
+    canFailCommits: storeFaults !== undefined,
+  });
   const { subjects, problems, rounds, witness, backlog } = fixture;
   const removeExitHandlers = cleanUpOnExit(() => fixture.launcher.signalAll('SIGKILL'));
   let killer: Killer | undefined;
@@ -61,7 +70,8 @@ export async function runFleet(run: FleetRun): Promise<void> {
     await firstStarts(fixture, run);
     killer = new Killer(fixture, run);
     await fetchEpoch(fixture, EPOCH_LIMIT_MS);
-    await (plan ? plan.run(fixture) : driveRounds(fixture, killer));
+    if (storeFaults !== undefined) await driveStoreFaults(fixture, run, storeFaults);
+    else await (plan ? plan.run(fixture) : driveRounds(fixture, killer));
     await killer.end();
     if (!isUndecided(fixture)) await drainBacklog(fixture, SLOW_ROUND);
     if (problems.length === 0) {
@@ -126,14 +136,31 @@ const SPECIAL_ROUNDS = ['abort', 'transfer', 'observe', 'signal', 'undecided'] a
 /** Probability of running a special round even though no pending crash point needs one. */
 const VARIETY = 0.15;
 
-async function driveRounds(fixture: Fixture, killer: Killer): Promise<void> {
-  while (!killer.isDone && fixture.problems.length === 0) {
-    const wanted = killer.wanted();
+async function driveRounds(fixture: Fixture, faults: Pick<Killer, 'isDone' | 'wanted'>): Promise<void> {
+  while (!faults.isDone && fixture.problems.length === 0) {
+    const wanted = faults.wanted();
     if (wanted.has('probe') || fixture.draw.chance(VARIETY)) await probe(fixture);
     if (wanted.has('epoch') || fixture.draw.chance(VARIETY / 3)) await renewEpoch(fixture);
     if (wanted.has('fleet') || fixture.draw.chance(VARIETY / 3)) await renewFleet(fixture);
     await runRound(fixture, chooseRound(fixture, wanted));
   }
+}
+
+async function driveStoreFaults(fixture: CrashFixture, run: FleetRun, length: number): Promise<void> {
+  const faults = drawStoreFaults(fixture.fleet, new UnsafeDraw(`${run.seed}/store-faults`), length);
+  const injector = new StoreFaultInjector(fixture, faults, ({ name, database, kind }) => {
+    count(run.report.store_faults, `${database} ${kind}`);
+    if (run.command.verbose) run.logProgress(`injected ${kind} into ${database} of ${name}`);
+  });
+  try {
+    await driveRounds(fixture, injector);
+  } finally {
+    await injector.end();
+  }
+  if (fixture.problems.length > 0) return;
+  // Restart the affected processes, so that the final checks see only what has reached their disks.
+  const affected = [...new Set(faults.map(({ name }) => subject(fixture, name)))];
+  await Promise.all(affected.map((child) => child.kill().then(() => child.start())));
 }
 
 function chooseRound({ fleet, draw }: Fixture, wanted: ReadonlySet<Need>): RoundKind {
