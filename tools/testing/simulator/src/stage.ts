@@ -147,6 +147,13 @@ export class Stage {
   add(name: string, program: 'coordinator' | 'router-node', configFile: string): Machine {
     const { scheduler, programs } = this.platform;
     const address = this.getAddress(name);
+    // A simulated node does not listen on a loopback address, and most scenes give it no token.
+    const settings = {
+      configFile,
+      host: address,
+      port: PORT,
+      ...(program === 'router-node' && { unsafeNoToken: true }),
+    };
     const machine = new Machine(
       {
         name,
@@ -155,7 +162,7 @@ export class Stage {
         folder: join(this.folder, 'disks', name),
         seed: `${this.seed}/${name}`,
         clockMs: () => this.chaos.getClockOffset(name),
-        program: (dataDir, options) => programs[program]({ configFile, host: address, port: PORT, dataDir }, options),
+        program: (dataDir, options) => programs[program]({ ...settings, dataDir }, options),
       },
       scheduler,
       this.log,

@@ -7,6 +7,7 @@ export const BEGINNING_MS = Date.UTC(2026, 0, 5);
 
 export function createGlobals(scheduler: Scheduler): Readonly<Record<string, unknown>> {
   const nowMs = () => Math.floor(BEGINNING_MS + scheduler.nowMs + (scheduler.current?.clockMs() ?? 0));
+  const getUptimeMs = (): number => scheduler.nowMs - (scheduler.current?.startedMs ?? 0);
   class SimulatedDate extends Date {
     constructor(...given: unknown[]) {
       if (given.length === 0) super(nowMs());
@@ -35,12 +36,13 @@ export function createGlobals(scheduler: Scheduler): Readonly<Record<string, unk
     Date: SimulatedDate,
     Math: math,
     AbortSignal: Object.create(AbortSignal, { any: { value: any } }) as typeof AbortSignal,
-    performance: { now: () => scheduler.nowMs - (scheduler.current?.startedMs ?? 0), timeOrigin: BEGINNING_MS },
+    performance: { now: getUptimeMs, timeOrigin: BEGINNING_MS },
     process: {
       env: { TEST_SUITE: process.env.TEST_SUITE },
       argv: ['node', 'simulated'],
       pid: 1,
       platform: 'linux',
+      uptime: () => getUptimeMs() / 1000,
       versions: process.versions,
     },
     // All traffic must go through the simulated network.
