@@ -363,7 +363,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
   it("marks a lower model, and retains the node's own row of an encrypted model", async () => {
     const status = (await (await get(`${urls.node}/v1/status`)).json()) as object;
     const result = (await (await get(`${urls.node}/v1/signal?rounds=100`)).json()) as PublishedSignal;
-    delete result.signal.reward_signals[`${MODELS[1]}:general`];
+    delete result.without_latency;
     Object.assign(result.pooled!, { models: result.pooled?.models?.filter(({ model }) => model !== MODELS[1]) });
     const due = [{ reason: 'requests_encrypted', severity: 'note', detail: 'a model stayed encrypted', action: '' }];
     const json = { ...status, due, below_fleet: [{ model: MODELS[0], measures: ['success_rate'] }] };
@@ -408,7 +408,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
   it("still shows the node's own values after an empty first round", async () => {
     const result = (await (await get(`${urls.node}/v1/signal`)).json()) as PublishedSignal;
     const report = (await (await get(`${urls.node}/v1/regressions`)).json()) as object;
-    const empty = { ...result, signal: { ...result.signal, reward_signals: {} }, details: {} };
+    const empty = { ...result, signal: { ...result.signal, reward_signals: {} }, without_latency: {}, details: {} };
     const page = await logIn(urls.node, async (opened) => {
       await opened.route(/\/v1\/signal/, (route) => route.fulfill({ json: empty }));
       await opened.route(/\/v1\/regressions/, (route) => route.fulfill({ json: { ...report, models: [], pairs: [] } }));

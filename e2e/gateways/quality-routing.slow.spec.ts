@@ -18,8 +18,7 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RouterNodeClient } from '@secagg/client';
-import { type PublishedResult } from '@secagg/protocol';
+import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import {
   callLitellm,
@@ -179,7 +178,7 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
 
   describe("after a round with another gateway's verdicts", () => {
     let drawn: number | undefined;
-    let result: PublishedResult;
+    let result: PublishedSignal;
 
     beforeAll(async () => {
       drawn = await sendJudgedTraffic();

@@ -81,9 +81,9 @@ async function runRound(command: string, round: number): Promise<string> {
 function expectRow(output: string, expected: Readonly<Record<string, number>>): void {
   const [headings, cells] = [/^model:task .*/m, /^gpt-4:code .*/m].map((line) => line.exec(output)?.[0].split(/ {2,}/));
   for (const [heading, truth] of Object.entries(expected)) {
-    const [value, margin] = String(cells?.[headings?.indexOf(heading) ?? -1])
-      .split(' ±')
-      .map(Number.parseFloat);
+    const cell = String(cells?.[headings?.indexOf(heading) ?? -1]);
+    const [value, ...others] = cell.match(/[\d.]+/g)?.map(Number) ?? [];
+    const margin = cell.includes('±') ? others[0] : others[1] - value;
     // The table rounds the value and its margin.
     expect(Math.abs(value - truth)).toBeLessThanOrEqual(MARGINS * margin + truth / 200);
   }

@@ -125,7 +125,7 @@ export function testRecommendedRound(input: 'requests' | 'signals'): () => Publi
       JSON.parse(JSON.stringify({ signal, without_latency, details, withheld })) as object;
     const transcript = await fleet.client.transcript(fleet.cluster, result.signal.aggregation_round);
     const ofClasses = screenResult(auditTranscript(fleet.directory.publicKey(), transcript) as OpenedRound);
-    const served = [ofClasses as unknown as PublishedSignal, await fleet.client.signal(fleet.cluster)];
+    const served = [ofClasses as unknown as PublishedSignal, (await fleet.client.signal(fleet.cluster))!];
     for (const id of HONEST)
       served.push((await (await fleet.fetch(`${fleet.node(id).url}/v1/signal`)).json()) as PublishedSignal);
     expect(served.map(select)).toEqual(served.map(() => select(result)));

@@ -113,8 +113,9 @@ export async function fetchResults(source: ResultSource, last: number, count: nu
 
 /** Returns the values that a node serves for a result, or for the pooled results that start with it. */
 export function serveResult({ result, evidence }: VerifiedResult, pooled?: readonly VerifiedResult[]): PublishedSignal {
+  // A node serves the same object after it has stored it as JSON, which removes the read-only types.
   return serveSignal(
-    result as PublishedSignal,
+    result as unknown as PublishedSignal,
     pooled?.map((entry) => entry.evidence),
     evidence,
   );

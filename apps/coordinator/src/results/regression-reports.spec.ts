@@ -69,7 +69,10 @@ describe("if a round's summary lacks its sums", () => {
   fleet.startEpoch(nowMs);
   const privacy = { unit: 'request', rho: 1, deltaInverse: 1_000_000 } as const;
   const sizes = { maxRequestsPerRouter: 1000, minParticipantsPerGroup: 3, maxParticipants: 3, groups: 1 };
-  const { key, config } = fleet.announce({ keys: ['m:t'], ...sizes, privacy, sendDelayMs: 0, durationMs: 1000 }, nowMs);
+  const { key, config } = fleet.announce(
+    { keys: ['m:t'], fields: [], ...sizes, privacy, sendDelayMs: 0, durationMs: 1000 },
+    nowMs,
+  );
   const { vector } = accumulate(
     config.layout,
     Array(1000).fill({ model: 'm', task: 't', success: true, latency_s: 2 }),
@@ -80,7 +83,7 @@ describe("if a round's summary lacks its sums", () => {
   const transcript = fleet.coordinator.transcript(key);
   const stored = publishedResult(
     auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound,
-  ) as PublishedSignal;
+  ) as unknown as PublishedSignal;
 
   it('recomputes them once, and again after a failed read', async () => {
     const read = jest

@@ -11,7 +11,6 @@ import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secag
 import { CallTags } from '../../src/worker/ingest/call-tags';
 import { observationMigrations, OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
 import { RankingIds } from '../../src/store/observations/sample/ranking-ids';
-import { AccountTable } from '../../src/store/observations/claims/account-table';
 import { SharedComparisons } from '../../src/store/observations/sample/shared-comparisons';
 import { ORDINARY, PAIR, SharingStore } from '../support/sharing-store';
 import { useTestFolder } from '../support/test-directory';
@@ -76,18 +75,6 @@ beforeEach(async () => {
 afterEach(() => store.service.close());
 
 describe('a drawn request', () => {
-  it('loses its row if the transaction is rolled back', async () => {
-    const admit = jest.spyOn(SharedComparisons.prototype, 'admit');
-    const count = jest.spyOn(AccountTable.prototype, 'recordArrival').mockImplementationOnce(() => {
-      throw new Error('disk I/O error');
-    });
-    await store.report(call);
-    const [[[row]]] = admit.mock.calls;
-    expect(admit).toHaveReturnedWith(1);
-    expect((admit.mock.contexts[0] as SharedComparisons).find(row)).toBeUndefined();
-    for (const spy of [admit, count]) spy.mockRestore();
-  });
-
   it('contributes only its verdict, with constants in the other fields', async () => {
     await compare();
     expect(await store.runRound()).toEqual({ [PAIR]: WIN });

@@ -88,7 +88,7 @@ export function markColumn(contenders: readonly Contender[], isLowest: boolean):
     if (mark) marks.set(contender.key, mark);
   }
   // If a range leads only at its better end, a mark on any other value would imply that the range is behind.
-  return [...common.keys()].every((key) => marks.has(key)) ? marks : new Map();
+  return [...common.keys()].every((key) => marks.has(key)) ? marks : new Map<string, string>();
 }
 
 function placeAtEnd(contender: Contender, isUpper: boolean): Contender {

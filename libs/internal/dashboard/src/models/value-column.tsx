@@ -9,7 +9,7 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
   const [value, interval] = cell.text.split(/(?= [±(])/);
   const content = (
     <>
-      {value}
+      {/^[a-z]/.test(value) ? <span class="phrase">{value}</span> : value}
       <small class={cell.sortValue === undefined ? 'hint' : undefined}>{cell.detail ?? interval}</small>
       {cell.plainMean ? <small class="hint"> {cell.plainMean}</small> : null}
     </>
