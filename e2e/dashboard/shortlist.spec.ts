@@ -20,7 +20,7 @@ const listTraffic = (round: number): PairTraffic[] =>
     (model.startsWith('atlas') ? ['chat', 'code'] : ['chat']).map((task) => ({
       model,
       task,
-      requests: QUIET_ROUNDS[`${model} ${round}`] ?? 300 + 60 * m,
+      requests: QUIET_ROUNDS[`${model} ${round}`] ?? 500 + 60 * m,
       success: 0.95,
       quality: 0.8,
       // The quietest model has the most scores.
