@@ -85,7 +85,9 @@ it.each([1, 2])('gives every node the true success rates of period %i', async (p
       const sum = (column: number) => ids.reduce((total, _, r) => total + countRequests(r, period)[key][column], 0);
       const error = details[key].standard_errors.success_rate;
       expect(error).toBeLessThan(0.005);
-      expect(Math.abs(without_latency![key].success_rate - sum(0) / sum(1))).toBeLessThan(5 * error);
+      expect(
+        Math.abs({ ...without_latency, ...signal.reward_signals }[key].success_rate - sum(0) / sum(1)),
+      ).toBeLessThan(5 * error);
       expect(withheld).toContainEqual(expect.objectContaining({ key, measure: 'avg_latency' }));
     }
   }

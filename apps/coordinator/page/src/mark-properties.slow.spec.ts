@@ -107,12 +107,8 @@ function readColumns(result: PublishedSignal, tasks: readonly Behaviour[][]): Co
     .filter(([{ task }]) => task !== undefined)
     .flatMap((rows) =>
       QUANTITIES.map((quantity) => {
-        const readTruth = ({ name, task, cells }: FleetRow): number => {
-          const behaviour = tasks[TASKS.indexOf(task!)][MODELS.indexOf(name)];
-          // A limited cost claims only the requests that are not outliers.
-          const isLimited = quantity === 'cost_efficiency' && cells[quantity]?.plainMean !== undefined;
-          return rankTruth(isLimited ? { ...behaviour, outliers: 0 } : behaviour, quantity);
-        };
+        const readTruth = ({ name, task }: FleetRow): number =>
+          rankTruth(tasks[TASKS.indexOf(task!)][MODELS.indexOf(name)], quantity);
         const best = Math.min(...rows.filter(({ cells }) => cells[quantity]?.sortValue !== undefined).map(readTruth));
         const entries = rows.flatMap((row): Entry[] => {
           const { name, task, cells, coverage } = row;
@@ -204,7 +200,7 @@ describe.each(['requests', 'signals'] as const)('with %s', (input) => {
       const found = marked.filter(({ entries }) =>
         entries.some(({ isTrueLeader, mark, note }) => isTrueLeader && (mark ?? note)),
       );
-      expect([found.length, marked.length]).toEqual(input === 'requests' ? [1425, 1453] : [936, 942]);
+      expect([found.length, marked.length]).toEqual(input === 'requests' ? [1366, 1384] : [936, 942]);
     });
 
     it('marks neither a bound nor a value without an error', () => {
@@ -231,7 +227,7 @@ describe.each(['requests', 'signals'] as const)('with %s', (input) => {
       const withFree = columns.filter(
         ({ entries }) =>
           entries[0].isFree &&
-          entries.every(({ isFree, hasError }) => hasError || !isFree) &&
+          entries.every((entry) => !entry.isFree || (entry.hasError && !isBound(entry) && !entry.interval.is_range)) &&
           entries.some(isExpensive),
       );
       expect(withFree.length).toBeGreaterThan(20);
