@@ -18,8 +18,8 @@ import { readRequestCounts } from '../../../src/worker/account/request-counts';
 import { createLayout, createRows, KEY, PAIRS, sumRound } from '../../support/summed-rounds';
 
 const [released, signed] = [createLayout(), createLayout({ pairs: PAIRS })];
-/** The mean latency is 3 s for the successes, and 0.7 s for all requests. */
-const rows = [...createRows(400), ...createRows(1600, { success: false, latency_s: 0.125 })];
+/** The mean latency is 3 s for the successes, and 1 s for all requests. */
+const rows = [...createRows(400), ...createRows(1600, { success: false, latency_s: 0.5 })];
 const [before, after] = [sumRound(released, rows, 1), sumRound(signed, rows, 2)];
 
 it('marks only results with the new definition', () => {
@@ -74,10 +74,10 @@ describe('priors', () => {
     priorOf(KEY, { rounds, own: [{ timeMs: 0, statistics }], nowMs: 10, isListed: true }, options);
 
   it.each([
-    ['in a released fleet', [before], 0.7],
+    ['in a released fleet', [before], 1],
     ['with signed pairs', [after], 3],
     ['after an upgrade', [before, after], 3],
-    ['next to an upgraded cohort', [before, { ...after, cluster: TOTALS }], 0.7],
+    ['next to an upgraded cohort', [before, { ...after, cluster: TOTALS }], 1],
     ['next to a released cohort', [after, { ...before, timeMs: 3, cluster: TOTALS }], 3],
   ])('use one definition %s', (_, rounds, expected) => {
     const prior = estimate(rounds);
