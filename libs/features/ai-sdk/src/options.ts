@@ -53,7 +53,7 @@ export interface RoutedModelOptions<Model extends WrappableModel = WrappableMode
   /** The URL of a `router-node`, or an embedded node. */
   readonly node: string | URL | NodeHandle;
   /** The node's token, if it has a `tokenFile`. */
-  readonly token?: string;
+  readonly token?: string | undefined;
   /** Up to 200 models, under the names that the fleet uses for them. */
   readonly models: Readonly<Record<string, Model | ModelEntry<Model>>>;
   /** The model to use without evidence for another one, or if the node is down. Defaults to the first model. */

@@ -21,7 +21,7 @@ export interface TransportOptions {
   readonly attempts?: number;
   readonly backoff?: Backoff;
   /** Bearer token, if the service requires one. */
-  readonly token?: string;
+  readonly token?: string | undefined;
   /**
    * Returns the `Secagg-Signature` header of a GET request for a path and query, with which a fleet's own parties
    * identify themselves to the coordinator. Other readers use `token`.
