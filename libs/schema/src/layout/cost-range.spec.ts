@@ -213,3 +213,24 @@ describe('when the noise could hide the requests that miss the cache', () => {
       6.5,
     ));
 });
+
+describe('with exact counts at a few knots', () => {
+  const estimate = (error: number, byKnot: Record<number, number>) =>
+    estimateCost({ counts: KNOTS.cost.map((knot) => byKnot[1e6 * knot] ?? 0), error });
+
+  it('has no estimate if no knot stands out', () => expect(estimate(50, { 1: 200 })).toBeUndefined());
+
+  it('finds a peak that is divided between two knots', () =>
+    expect(estimate(50, { 1: 4000, 64: 130, 128: 130 })?.plain).toMatchObject({ count: 4260, highestKnot: 128e-6 }));
+
+  it("lowers a range's end by the margin of the limited mean", () =>
+    // That mean has a standard error of 50 / 4000 × 2.
+    expect(estimate(50, { 1: 4000, 256: 400 })?.range?.low).toBeCloseTo(0.95e-6, 9));
+
+  it('retains the part of a knot above the limit that the knot below explains', () => {
+    // The limit is about 25, so 1,000 requests at 16 explain under 2,500 at 32.
+    const [explained, excessive] = [1000, 4000].map((count) => estimate(0, { 1: 100_000, 16: 1000, 32: count }));
+    expect(explained).toMatchObject({ standardError: expect.closeTo(0, 12) });
+    expect([explained?.range, excessive?.range]).toEqual([undefined, expect.anything()]);
+  });
+});

@@ -68,7 +68,9 @@ describe('with histograms', () => {
       const { avg_latency: _latency, ...others } = stored.signal.reward_signals['a:t'];
       expect(Object.keys(served.signal.reward_signals)).toEqual(['b:t']);
       expect(served.without_latency).toEqual({ 'a:t': others });
-      expect(served.withheld).toContainEqual({ key: 'a:t', measure: 'avg_latency', reason });
+      expect(served.withheld.filter(({ measure }) => measure === 'avg_latency')).toEqual([
+        { key: 'a:t', measure: 'avg_latency', reason },
+      ]);
     });
 
     it('still displays every known value', () => {
