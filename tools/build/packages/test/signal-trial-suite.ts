@@ -126,7 +126,9 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
     await run(send);
     const nodes = Array.from({ length: NODES }, (_, index) => `http://127.0.0.1:${firstPort + 1 + index}`);
     const [out] = await Promise.all([run(`${round} ${HELD_ROUND_OPTIONS}`), sendContributions(clock, nodes, 1)]);
-    const { signal, details, withheld } = JSON.parse(out) as PublishedSignal;
+    const { withheld, ...served } = JSON.parse(out) as PublishedSignal;
+    // The estimates of a pair with a withheld value are in `noisy`.
+    const details = { ...served.details, ...served.noisy };
     const table = await run(round.replace('start --wait', 'result --table'));
     expect(table).toContain(`Round 1, verified: ${NODES} routers`);
 
@@ -138,7 +140,7 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
       for (const field of Object.keys(truth) as (keyof typeof truth)[]) {
         const error = Number(details[key].standard_errors[field]);
         expect(predicted.standard_errors[field] / error).toBeCloseTo(1, 1);
-        expect(Math.abs(Number(signal.reward_signals[key][field]) - truth[field])).toBeLessThan(6 * error);
+        expect(Math.abs(Number(details[key].unclamped[field]) - truth[field])).toBeLessThan(6 * error);
       }
       const listShown = (text: string) =>
         readRow(text, key)
