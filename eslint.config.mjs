@@ -3,7 +3,6 @@ import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
-import { compatImports } from './tools/build/compat-imports.mjs';
 import { featureBoundary } from './tools/build/feature-boundary.mjs';
 import { layers } from './tools/build/layers.mjs';
 import { libraries as publishedLibraries, locateLibrary } from './tools/build/published-libraries.cjs';
@@ -353,27 +352,14 @@ export default tseslint.config(
     },
   },
   {
-    // A released export can never be removed, so entry points name each one.
+    // Entry points name each export, so that a module's new export is not published by accident.
     files: [
       'libs/internal/library/src/index.ts',
-      ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/{low-level,compat,internal}.ts`),
+      ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/{index,internal}.ts`),
     ],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
       'max-lines': 'off',
-    },
-  },
-  {
-    files: publishedLibraries.map((name) => `${locateLibrary(name)}/src/index.ts`),
-    rules: {
-      'no-restricted-syntax': [
-        'error',
-        {
-          selector:
-            'ExportAllDeclaration:not(:matches([source.value="./low-level"], [source.value="./compat"])[exportKind="value"][exported=null])',
-          message: "List each export by name. Use `export *` only for './low-level' and './compat'.",
-        },
-      ],
     },
   },
   {
@@ -396,7 +382,6 @@ export default tseslint.config(
     rules: { '@typescript-eslint/no-use-before-define': ['error', { functions: false, typedefs: false }] },
   },
   featureBoundary,
-  compatImports,
   ...protocolZones,
   ...layers,
 );

@@ -2,7 +2,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
-import { type Due } from '@secagg/client';
+import { type Due } from '@secagg/coordinator-api';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { type Finding } from '../../apps/cli/src/doctor/finding';

@@ -1,7 +1,8 @@
 /** The coordinator's advice over the life of a recommended fleet. */
 import { mkdirSync, readFileSync } from 'node:fs';
-import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
-import { type OpenRound, partyId } from '@secagg/schema';
+import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
+import { type OpenRound } from '@secagg/schema';
+import { partyId } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';

@@ -69,7 +69,7 @@ async function reportThroughHook(fleet: Fleet): Promise<void> {
 }
 
 async function discardSignal(fleet: Fleet): Promise<void> {
-  await fleet.node(NODE).client.putSignal({
+  await fleet.node(NODE).client.submitSignal({
     schema_version: 1,
     cluster_hash: fleet.cluster,
     participant_count: 1,

@@ -1,16 +1,14 @@
 /** Checks the budget forecast of real services: in the status, in their scrapes and in the shipped alert. */
 import { writeFileSync } from 'node:fs';
+import { type Budget, rhoToBudgetUnits, rhoToEpsilon } from '@secagg/dp-noise';
 import {
   applyLedgerEvent,
-  type Budget,
+  computeBudgetOutlook,
   DAY_MS,
   decideCharge,
   decideCorrection,
   emptyLedger,
-  rhoToBudgetUnits,
-  rhoToEpsilon,
-} from '@secagg/dp-noise';
-import { computeBudgetOutlook } from '@secagg/dp-noise/internal';
+} from '@secagg/dp-noise/internal';
 import { needsProgram } from '@secagg/test-support/platform';
 import { eventually } from '@secagg/test-support/wait';
 import { readJson } from '../../apps/cli/src/base/files';

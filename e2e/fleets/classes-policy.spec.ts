@@ -5,11 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
   createSecureAggregationKeys,
-  LocalFleet,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '@secagg/protocol';
-import { type FleetPolicy, policyMessage, SignalAccumulator, signedMessage } from '@secagg/schema';
+import { LocalFleet } from '@secagg/protocol/internal';
+import { type FleetPolicy, SignalAccumulator } from '@secagg/schema';
+import { policyMessage, signedMessage } from '@secagg/schema/internal';
 import { json } from '../../apps/cli/test/support/secagg';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-classes-policy-'));

@@ -4,16 +4,15 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { identityPublicKey } from '@secagg/crypto';
-import { askToEnrol, hex, isSignedBy, parseInvitation, verifyFleet } from '@secagg/protocol';
+import { identityPublicKey } from '@secagg/crypto/internal';
+import { askToEnrol, hex, isSignedBy, parseInvitation, verifyFleet } from '@secagg/protocol/internal';
+import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
 import {
   enrolmentMessage,
-  type EnrolmentRequest,
   enrolmentRequestMessage,
   fleetDocumentsMessage,
   invitationMessage,
-  type PartyId,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { listen } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { json, secagg } from '../../apps/cli/test/support/secagg';

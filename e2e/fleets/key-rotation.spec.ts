@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { hex, verifyFleet } from '@secagg/protocol';
+import { hex, verifyFleet } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { waitUntilPrepared } from '@secagg/testbed/held-round';

@@ -1,8 +1,10 @@
 /** Runs three real nodes with the defaults of `--owners several`. Only one of them uses the model `lone`. */
-import { unpack, WordSum } from '@secagg/crypto';
+import { unpack, WordSum } from '@secagg/crypto/internal';
 import { forwardRequest, type ProxiedRequest, TestProxy } from '@secagg/fixtures/proxy';
-import { auditTranscript, type OpenedRound, type PublishedResult } from '@secagg/protocol';
-import { answerBodyMessage, type Transcript } from '@secagg/schema';
+import { auditTranscript, type PublishedResult } from '@secagg/protocol';
+import { type OpenedRound } from '@secagg/protocol/internal';
+import { type Transcript } from '@secagg/schema';
+import { answerBodyMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 import { readStoredPieces } from '../../apps/coordinator/test/support/stored-pieces';

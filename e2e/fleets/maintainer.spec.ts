@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { identityPublicKey } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import {
   askToEnrol,
   askToRenew,
@@ -13,18 +13,17 @@ import {
   takeFreshness,
   updateFleet,
   verifyFleet,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { listen } from '@secagg/test-support/ports';
+import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
 import {
-  type EnrolmentRequest,
+  DAY_MS,
   enrolmentRequestMessage,
   fleetDocumentsMessage,
   freshnessProofMessage,
   invitationMessage,
   type InvitationToken,
-  type PartyId,
-} from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { readSecret } from '../../apps/cli/src/base/files';
 import { Fleet } from '../support/fleet';

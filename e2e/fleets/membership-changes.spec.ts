@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { CoordinatorClient, type PublishedSignal } from '@secagg/client';
-import { unitsToRho } from '@secagg/dp-noise';
+import { unitsToRho } from '@secagg/dp-noise/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/invitation-format/short-invitation';

@@ -1,7 +1,7 @@
 /** Records which pairs of modes the CLI and the protocol reject, and with which check. */
-import { LocalFleet, type RoundPlan } from '@secagg/protocol';
-import { type ClusterPolicy, defaultFields, SecaggError } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { LocalFleet, type RoundPlan } from '@secagg/protocol/internal';
+import { type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { secagg } from '../../apps/cli/test/support/secagg';
 

@@ -1,6 +1,6 @@
 /** Both services withhold a noisy latency from the plain signal of a round with unit `router`. */
 import { type PublishedSignal } from '@secagg/client';
-import { defaultFields, requestNorm } from '@secagg/schema';
+import { defaultFields, requestNorm } from '@secagg/schema/internal';
 import { Fleet } from '../support/fleet';
 import { setUpManually, startCommittee } from '../support/manual-setup';
 

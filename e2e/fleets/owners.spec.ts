@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { type ClusterPolicy, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
+import { type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { DEFAULT_TASKS } from '@secagg/schema/internal';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { readJson } from '../../apps/cli/src/base/files';

@@ -6,15 +6,8 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync
 import { join } from 'node:path';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { forwardUnixSocket } from '@secagg/fixtures/postgres-socket';
-import {
-  type Bytes,
-  type Decision,
-  type OpenRound,
-  roundConfigMessage,
-  SecaggError,
-  type Signed,
-  voteBodyMessage,
-} from '@secagg/schema';
+import { type Bytes, type Decision, type OpenRound, SecaggError, type Signed } from '@secagg/schema';
+import { roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';

@@ -1,6 +1,13 @@
 /** Simulates weeks of rounds with the policy and the plan that `fleet init` writes for six nodes. */
-import { coordinatorRole, emptyCoordinator, evolveCoordinator, pastRounds, resumeFromBackup } from '@secagg/protocol';
-import { decodeCanonical, encodeCanonical, type FleetPolicy } from '@secagg/schema';
+import {
+  coordinatorRole,
+  emptyCoordinator,
+  evolveCoordinator,
+  pastRounds,
+  resumeFromBackup,
+} from '@secagg/protocol/internal';
+import { type FleetPolicy } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import { readJson } from '../../apps/cli/src/base/files';
 import { type Period, type Rates, SimulatedSchedule } from '../../apps/coordinator/test/support/simulated-schedule';
 import { Fleet } from '../support/fleet';

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { epochMessage } from '@secagg/schema';
+import { epochMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { lastRelease } from '@secagg/testbed/last-release';
 import Libsql from 'libsql';

@@ -4,13 +4,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
-import {
-  auditTranscript,
-  decodeAuthorityKey,
-  type OpenedRound,
-  publishedResult,
-  splitTranscript,
-} from '@secagg/protocol';
+import { auditTranscript, decodeAuthorityKey } from '@secagg/protocol';
+import { type OpenedRound, publishedResult, splitTranscript } from '@secagg/protocol/internal';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';

@@ -1,7 +1,14 @@
 /** One round of the guide's production fleet, with TLS and proofs, in which single members try to decide a value. */
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
-import { buildContribution, type Identity, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
-import { accumulate, type RewardObservation } from '@secagg/schema';
+import {
+  buildContribution,
+  type Identity,
+  verifyAnnouncement,
+  verifyEpoch,
+  verifyFleet,
+} from '@secagg/protocol/internal';
+import { type RewardObservation } from '@secagg/schema';
+import { accumulate } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { canRunNginx } from '@secagg/testbed/nginx';

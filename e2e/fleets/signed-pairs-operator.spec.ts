@@ -1,9 +1,9 @@
 /** Upgrades a running coordinator to signed pairs with a policy alone, and checks what its operator sees. */
 import { rmSync } from 'node:fs';
-import { type Forgery } from '@secagg/crypto';
-import { buildContribution, checkRound } from '@secagg/protocol';
-import { type OpenRound, roundConfigMessage } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { type Forgery } from '@secagg/crypto/internal';
+import { buildContribution, checkRound } from '@secagg/protocol/internal';
+import { type OpenRound } from '@secagg/schema';
+import { createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';

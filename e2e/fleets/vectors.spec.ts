@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RouterNodeClient, type VectorResult } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { vectorToBytes } from '@secagg/schema';
+import { vectorToBytes } from '@secagg/schema/internal';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
-import { policyMessage, signedMessage } from '@secagg/schema';
+import { policyMessage, signedMessage } from '@secagg/schema/internal';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 let directory: string;

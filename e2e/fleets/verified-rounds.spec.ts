@@ -1,9 +1,10 @@
 /** Runs a round with verified inputs between real coordinator and node processes, and two malicious routers. */
 import { RouterNodeClient } from '@secagg/client';
-import { type Forgery } from '@secagg/crypto';
+import { type Forgery } from '@secagg/crypto/internal';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { ServiceProcess } from '@secagg/fixtures/processes';
-import { auditTranscript, buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol/internal';
 import { type OpenRound } from '@secagg/schema';
 import { HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { extractRelease } from '@secagg/testbed/last-release';

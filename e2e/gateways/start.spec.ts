@@ -18,10 +18,10 @@ import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { invitationText, parseInvitation } from '@secagg/protocol';
+import { invitationText, parseInvitation } from '@secagg/protocol/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { clusterHash, invitationMessage } from '@secagg/schema';
+import { clusterHash, invitationMessage } from '@secagg/schema/internal';
 import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 

@@ -5,19 +5,19 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { routerNodeStatusSchema } from '@secagg/client';
-import { roundWaits } from '@secagg/metrics';
-import { priorProblemSchema } from '@secagg/priors';
+import { routerNodeStatusSchema } from '@secagg/client/internal';
+import { roundWaits } from '@secagg/metrics/internal';
+import { priorProblemSchema } from '@secagg/priors/internal';
+import { RewardObservation } from '@secagg/schema';
 import {
   abortReason,
   coordinatorReasons,
   parentReasons,
   problems,
   putOffReasons,
-  RewardObservation,
   roundPhase,
   routerNodeReasons,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 
 const workspace = resolve(__dirname, '../..');
 const pages = readdirSync(join(workspace, 'docs/reference')).map((name) => `docs/reference/${name}`);

@@ -1,6 +1,6 @@
 /** Follows docs/guide/recover.md, "The server and most of the committee". */
 import { cpSync, rmSync } from 'node:fs';
-import { epochMessage } from '@secagg/schema';
+import { epochMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { Rehearsal } from './support/rehearsal';
 

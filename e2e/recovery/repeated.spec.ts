@@ -1,8 +1,8 @@
 /** Follows docs/guide/recover.md, "Several losses in a row" and the procedures around it. */
 import { rmSync } from 'node:fs';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { type Due } from '@secagg/client';
-import { epochMessage } from '@secagg/schema';
+import { type Due } from '@secagg/coordinator-api';
+import { epochMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { Rehearsal } from './support/rehearsal';
 

@@ -1,6 +1,6 @@
 /** The steps of tests that invite, admit and revoke nodes without running rounds. */
 import { cpSync, existsSync, rmSync } from 'node:fs';
-import { type FleetView, verifyFleet } from '@secagg/protocol';
+import { type FleetView, verifyFleet } from '@secagg/protocol/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';

@@ -7,18 +7,18 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
+import { auditTranscript } from '@secagg/protocol';
 import {
-  auditTranscript,
   buildContribution,
   type Identity,
   type OpenedRound,
   publishedResult,
+  screenResult,
   splitTranscript,
   verifyAnnouncement,
   verifyEpoch,
   verifyFleet,
-} from '@secagg/protocol';
-import { screenResult } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';

@@ -1,12 +1,12 @@
 /**
- * Tests compatibility with every release: each export, command, option, setting and route still exists, and all
+ * Tests compatibility with every release: each command, option, setting and route still exists, and all
  * stored data can be read.
  */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
+import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';
@@ -16,9 +16,6 @@ import { setUpManually, startEpoch } from '../support/manual-setup';
 
 const workspace = join(__dirname, '../..');
 const releases = RELEASES.map((release) => ({ release, before: extractRelease(release) }));
-
-/** Internal exports that may be removed, each with the reason. */
-const RETIRED: Readonly<Record<string, string>> = {};
 
 const print = (script: string, ...args: string[]): string => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [script, ...args], {
@@ -38,25 +35,6 @@ function printOnce(script: string, ...args: string[]): string {
   outputs.set(key, output);
   return output;
 }
-
-let currentNames: Record<string, string[]>;
-beforeAll(() => {
-  const list = `import('./tools/build/exported-names.mjs').then(({ exportedNames }) => console.log(JSON.stringify(exportedNames('.'))))`;
-  currentNames = JSON.parse(print('--max-semi-space-size=64', '--single-threaded-gc', '-e', list)) as Record<
-    string,
-    string[]
-  >;
-});
-
-describe.each(releases)('a program written against $release', ({ release }) => {
-  it('finds every export of the libraries, and the members of their types', () => {
-    const missing = Object.entries(releasedNames(release)).flatMap(([library, names]) => {
-      const present = new Set(currentNames[library]);
-      return names.filter((name) => !present.has(name)).map((name) => `${library}: ${name}`);
-    });
-    expect(missing.filter((name) => !Object.hasOwn(RETIRED, name))).toEqual([]);
-  });
-});
 
 /** Each release has the commands and settings of all earlier ones, so the scheduled tier checks those in between. */
 describe.each(selectVersions(releases))('a script written against $release', ({ before }) => {

@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { type PublishedSignal } from '@secagg/client';
-import { type FieldSpec, roundConfigMessage } from '@secagg/schema';
-import { buildSignedFields, coversExchange, type SignedLayout } from '@secagg/schema/internal';
+import { type FieldSpec } from '@secagg/schema';
+import { buildSignedFields, coversExchange, roundConfigMessage, type SignedLayout } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';

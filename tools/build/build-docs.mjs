@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { root } from './declarations.mjs';
 import { installIfOutdated } from './npm.mjs';
 import { libraries, locateLibrary } from './published-libraries.cjs';
-import { listNamedExports } from './site/public-api.cjs';
 
 const site = join(root, 'tools/build/site');
 const run = (program, args) => {
@@ -36,14 +35,13 @@ cpSync(join(root, 'examples'), join(pages, 'public/examples'), {
 process.env.VITE_EXTRA_EXTENSIONS = 'py';
 generate('node_modules/vitepress/bin/vitepress.js', 'build', '.');
 
-// Give TypeDoc one program with only the public exports, because an index also re-exports low-level.ts and compat.ts.
+// Give TypeDoc one program, in which each module has the name of its package.
 const entryPoints = join(root, 'tmp/reference');
 rmSync(entryPoints, { recursive: true, force: true });
 mkdirSync(entryPoints, { recursive: true });
 writeFileSync(join(entryPoints, 'tsconfig.json'), '{ "extends": "../../tsconfig.base.json" }');
 for (const name of libraries) {
-  const names = listNamedExports(join(root, locateLibrary(name), 'src/index.ts')).join(', ');
-  const source = `/** @module @secagg/${name} */\nexport { ${names} } from '@secagg/${name}';\n`;
+  const source = `/** @module @secagg/${name} */\nexport * from '@secagg/${name}';\n`;
   writeFileSync(join(entryPoints, `${name}.ts`), source);
 }
 // VitePress empties dist/docs, so the library reference must be generated afterwards.

@@ -31,9 +31,9 @@ export const exceptions = [
     files: ['libs/internal/gateway-formats/src/{names,settings}.ts'],
   },
   {
-    reason: 'Released versions of the client export the schemas of routing and priors.',
+    reason: 'The client also calls the routes of routing and priors.',
     files: [
-      'libs/client/src/{low-level,compat}.ts',
+      'libs/client/src/index.ts',
       'libs/client/src/router-node/{local-priors,replies,router-node-client,status}.ts',
     ],
   },

@@ -1,4 +1,4 @@
-// Archives the programs, the client and the library exports of a commit, for compatibility tests. Run it for each
+// Archives the programs and the client of a commit, for compatibility tests. Run it for each
 // release, and add the commit to `RELEASES` in tools/testing/testbed/src/last-release.ts:
 //
 //   node tools/build/keep-release.mjs [COMMIT]
@@ -11,7 +11,6 @@ import { basename, join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { root } from './declarations.mjs';
-import { exportedNames } from './exported-names.mjs';
 import { NODE_BUNDLE, TOOL_BUNDLE } from './node-bundle.mjs';
 
 const git = (...args) => execFileSync('git', args, { cwd: root, maxBuffer: 2 ** 30 });
@@ -55,11 +54,10 @@ await addBundle('client', {
   format: 'cjs',
   outExtension: { '.js': '.cjs' },
 });
-const exported = exportedNames(directory);
 rmSync(directory, { recursive: true });
 
 const kept = join(root, `tools/testing/testbed/releases/${commit.slice(0, 8)}.json.br`);
-const content = Buffer.from(JSON.stringify({ commit, files, exported }));
+const content = Buffer.from(JSON.stringify({ commit, files }));
 const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_SIZE_HINT]: content.length };
 writeFileSync(kept, brotliCompressSync(content, { params }));
 console.log(`${commit}: ${readFileSync(kept).length} bytes`);

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
-import { type FleetDocuments, type FleetView, updateFleet, verifyFleet } from '@secagg/protocol';
+import { type FleetDocuments, type FleetView, updateFleet, verifyFleet } from '@secagg/protocol/internal';
 import { type PartyId, SecaggError } from '@secagg/schema';
 import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
 import { json, secagg } from './support/secagg';

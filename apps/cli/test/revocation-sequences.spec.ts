@@ -6,8 +6,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type FleetDocuments, hex } from '@secagg/protocol';
-import { rosterMessage } from '@secagg/schema';
+import { type FleetDocuments, hex } from '@secagg/protocol/internal';
+import { rosterMessage } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { listUnrevoked } from '../src/authority/signing/documents';
 import { type Applicant, AuthorityCopy } from './support/authority-copy';

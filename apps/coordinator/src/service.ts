@@ -9,7 +9,7 @@ import {
   startService,
   startTraces,
 } from '@secagg/host';
-import { epochInForce } from '@secagg/protocol';
+import { epochInForce } from '@secagg/protocol/internal';
 import { type Config, configSchema, type CoordinatorSettings } from './config';
 import { persistContacts } from './fleet/contacts';
 import { type Coordinator } from './handle';

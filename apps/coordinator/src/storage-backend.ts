@@ -14,7 +14,7 @@ import {
   ofRoundKey,
   updateFleet,
   verifyFleet,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type TriggeredCluster } from './cluster-config';

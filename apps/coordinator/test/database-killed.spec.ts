@@ -1,7 +1,8 @@
 /** Kills the database server in the middle of a round, as a machine failure would, and restarts it. */
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
-import { type Bytes, type OpenRound, roundConfigMessage, SecaggError, type WorkItem } from '@secagg/schema';
+import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
+import { roundConfigMessage, type WorkItem } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { request } from 'undici';

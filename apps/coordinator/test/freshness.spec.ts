@@ -4,8 +4,9 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { signFreshness } from '@secagg/protocol';
-import { type FreshnessProof, freshnessProofMessage, SecaggError } from '@secagg/schema';
+import { signFreshness } from '@secagg/protocol/internal';
+import { type FreshnessProof, SecaggError } from '@secagg/schema';
+import { freshnessProofMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';

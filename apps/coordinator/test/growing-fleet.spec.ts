@@ -1,8 +1,8 @@
 /** Tests the size and the deadline of rounds in a fleet that has outgrown its first configuration. */
 import { rmSync } from 'node:fs';
 import { type Due } from '@secagg/coordinator-api';
-import { type ClusterPolicy, type RoundConfig, roundConfigMessage, type RoundOverrides } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
+import { createSignedLayout, roundConfigMessage, type RoundOverrides } from '@secagg/schema/internal';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';

@@ -2,8 +2,8 @@
  * Tests rounds whose sums honest routers could not have produced. They must finish and be reported as implausible. The
  * fleets have no proofs, which would exclude the contributions that cause such sums.
  */
-import { groupOf, type VerifiedRound } from '@secagg/protocol';
-import { roundConfigMessage } from '@secagg/schema';
+import { groupOf, type VerifiedRound } from '@secagg/protocol/internal';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

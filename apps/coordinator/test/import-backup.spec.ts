@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
-import { roundConfigMessage, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import pg from 'pg';

@@ -1,7 +1,8 @@
 /** Kills a replica before, during and after the insert of a contribution, and before it sends the receipt. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { type OpenRound, SecaggError } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet } from './support/fleet';

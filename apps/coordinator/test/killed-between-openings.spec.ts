@@ -1,6 +1,7 @@
 /** Kills the coordinator at each crash point of a first opening, and expects the same round to finish. */
 import { rmSync } from 'node:fs';
-import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';

@@ -10,7 +10,7 @@ import { gunzipSync } from 'node:zlib';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { Changes } from '@secagg/http';
-import { startEpoch } from '@secagg/protocol';
+import { startEpoch } from '@secagg/protocol/internal';
 import { pino } from 'pino';
 import { type Config } from '../src/config';
 import { openStorageBackend } from '../src/startup/load-state';

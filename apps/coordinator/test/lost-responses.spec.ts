@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/coordinator-api';
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
-import { epochMessage, roundConfigMessage } from '@secagg/schema';
+import { epochMessage, roundConfigMessage } from '@secagg/schema/internal';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';

@@ -4,16 +4,9 @@
  * groups, traffic, attacks and noise.
  */
 import { epsilonToRho } from '@secagg/dp-noise';
-import {
-  type AuditedRound,
-  auditTranscript,
-  noRounds,
-  publishedResult,
-  recordRound,
-  suspicionEvent,
-  type VerifiedRound,
-} from '@secagg/protocol';
-import { roundConfigMessage } from '@secagg/schema';
+import { type AuditedRound, auditTranscript } from '@secagg/protocol';
+import { noRounds, publishedResult, recordRound, suspicionEvent, type VerifiedRound } from '@secagg/protocol/internal';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
 import { readMemberChanges } from '../src/results/member-changes';
 import { CoordinatorFleet } from './support/fleet';

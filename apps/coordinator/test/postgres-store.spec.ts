@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { type ClusterRecord } from '@secagg/protocol';
+import { type ClusterRecord } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { freePort } from '@secagg/test-support/ports';

@@ -2,8 +2,9 @@
  * Tests quarantine on a real coordinator over HTTP, with 12 routers in 6 groups. One router sends random values. The
  * seeds and clock are fixed.
  */
-import { type VerifiedRound } from '@secagg/protocol';
-import { type OpenRound, roundConfigMessage, SecaggError, type SuspicionReport } from '@secagg/schema';
+import { type VerifiedRound } from '@secagg/protocol/internal';
+import { type OpenRound, SecaggError, type SuspicionReport } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';

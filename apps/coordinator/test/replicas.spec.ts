@@ -10,17 +10,10 @@ import { Agent } from 'node:http';
 import { type CoordinatorClient } from '@secagg/coordinator-api';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
-import { auditTranscript, headerHash } from '@secagg/protocol';
-import {
-  type Bytes,
-  headerMessage,
-  type OpenRound,
-  receiptMessage,
-  roundConfigMessage,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { auditTranscript } from '@secagg/protocol';
+import { headerHash } from '@secagg/protocol/internal';
+import { type Bytes, type OpenRound, SecaggError, type Signed } from '@secagg/schema';
+import { createSignedLayout, headerMessage, receiptMessage, roundConfigMessage } from '@secagg/schema/internal';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';

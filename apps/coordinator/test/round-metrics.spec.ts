@@ -1,5 +1,5 @@
 /** Tests that a round's metrics count the routers in its sum, and not those that the committee has excluded. */
-import { buildContribution, checkRound } from '@secagg/protocol';
+import { buildContribution, checkRound } from '@secagg/protocol/internal';
 import { type OpenRound } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';

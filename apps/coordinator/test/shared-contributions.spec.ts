@@ -14,8 +14,9 @@ import {
   roundOf,
   startEpoch,
   tickRound,
-} from '@secagg/protocol';
-import { type Bytes, defaultFields, encodeCanonical, receiptMessage, SecaggError, type Signed } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type Bytes, SecaggError, type Signed } from '@secagg/schema';
+import { defaultFields, encodeCanonical, receiptMessage } from '@secagg/schema/internal';
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';

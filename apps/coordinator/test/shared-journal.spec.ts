@@ -6,12 +6,11 @@ import {
   acceptedContribution,
   type CoordinatorEvent,
   LocalFleet,
-  runCommittee,
   signRoster,
   startEpoch,
   updateFleet,
-} from '@secagg/protocol';
-import { type Bytes, defaultFields, SecaggError } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type Bytes, SecaggError } from '@secagg/schema';
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';
@@ -19,6 +18,7 @@ import { openReplica } from '../src/replicas';
 import { openPool } from '../src/replicas/connect';
 import { PostgresLog } from '../src/replicas/postgres-log';
 import { RolledBack } from '../src/store/checkpoint';
+import { recordRound } from './support/round-events';
 
 type Replica = Awaited<ReturnType<typeof openReplica>>;
 
@@ -32,38 +32,10 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   );
 const nothing = () => ({ events: [], reply: undefined });
 
-/** Runs a round until it is published, and returns all events. */
-function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] } {
-  const events: CoordinatorEvent[] = [];
-  const { coordinator } = fleet;
-  const commit = coordinator.commit.bind(coordinator);
-  coordinator.commit = (step) => {
-    events.push(...step.events);
-    return commit(step);
-  };
-  fleet.startEpoch(now);
-  const plan = {
-    keys: ['m:t'],
-    fields: defaultFields(),
-    maxRequestsPerRouter: 10,
-    minParticipantsPerGroup: 2,
-    maxParticipants: 8,
-    groups: 1,
-    privacy: { unit: 'request' as const, rho: 0.1, deltaInverse: 1_000_000 },
-    sendDelayMs: 0,
-    durationMs: 1000,
-  };
-  const { key } = fleet.announce(plan, now);
-  for (const router of fleet.routers)
-    router.send(coordinator, key, router.contribution(coordinator, key, new Float64Array(3), now));
-  runCommittee(coordinator, fleet.members, now + 1000);
-  return { key, events };
-}
-
 (server ? describe : describe.skip)('shared journal', () => {
   const fleet = new LocalFleet({ routers: 4, committee: { size: 4, threshold: 2 }, random: randomBytes, nowMs: now });
   const { documents } = fleet.coordinator.state.view;
-  const published = history(fleet);
+  const published = recordRound(fleet, now);
   const opened: Replica[] = [];
   let url: string;
 

@@ -1,5 +1,5 @@
 /** Tests the round store and the journal on both databases. See postgres-store.spec.ts for the replica features. */
-import { type ClusterRecord } from '@secagg/protocol';
+import { type ClusterRecord } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';

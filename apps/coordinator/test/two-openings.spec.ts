@@ -1,9 +1,9 @@
 /** Tests a round with a minimum of routers per pair across restarts, and on two replicas. */
 import { rmSync } from 'node:fs';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
-import { roundConfigMessage } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { auditTranscript } from '@secagg/protocol';
+import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
+import { createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

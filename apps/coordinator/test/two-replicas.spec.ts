@@ -1,7 +1,8 @@
 /** Tests that a change made through one replica is immediately visible at the other. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { verifyDecisionProof, verifyEvidence } from '@secagg/protocol';
-import { decisionProofMessage, type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { verifyDecisionProof, verifyEvidence } from '@secagg/protocol/internal';
+import { type OpenRound, SecaggError } from '@secagg/schema';
+import { decisionProofMessage, roundConfigMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet } from './support/fleet';

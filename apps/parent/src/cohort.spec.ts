@@ -9,17 +9,10 @@ import { CoordinatorClient } from '@secagg/coordinator-api';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type Database } from '@secagg/journal/sqlite';
-import { createParentMetrics } from '@secagg/metrics';
-import { openTotal } from '@secagg/protocol';
-import {
-  type CohortSums,
-  cohortSumsMessage,
-  type PartyId,
-  type RoundStatus,
-  SecaggError,
-  signedMessage,
-} from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createParentMetrics } from '@secagg/metrics/internal';
+import { openTotal } from '@secagg/protocol/internal';
+import { type PartyId, type RoundStatus, SecaggError } from '@secagg/schema';
+import { type CohortSums, cohortSumsMessage, createSignedLayout, signedMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { LocalCohort, NOW_MS } from '../test/support/local-cohort';

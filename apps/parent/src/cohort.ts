@@ -4,10 +4,10 @@
  */
 import { backoffDelay, type CoordinatorClient, pause, waitAfter } from '@secagg/coordinator-api';
 import { failureFields } from '@secagg/host';
-import { clusterPolicy, type FleetView, observeAttested, updateFleet, verifyFleet } from '@secagg/protocol';
-import { type AttestedOutcome, roundConfigMessage, type RoundPhase, SecaggError } from '@secagg/schema';
+import { clusterPolicy, type FleetView, observeAttested, updateFleet, verifyFleet } from '@secagg/protocol/internal';
+import { type AttestedOutcome, type RoundPhase, SecaggError } from '@secagg/schema';
+import { isFinalPhase, isReadDenied, roundConfigMessage } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
-import { isFinalPhase, isReadDenied } from '@secagg/schema/internal';
 import { type CohortConfig } from './config';
 import { type NewestRound, type ParentStore } from './store';
 

@@ -1,7 +1,7 @@
 /** The conditions of a parent, which its `/readyz` reports. */
 import { type Condition, defineCondition, formatAction, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
-import { type NotReady } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema/internal';
 
 export const storeUnwritable = defineCondition({
   reason: 'store_unwritable',

@@ -21,18 +21,18 @@ import {
   roundParameters,
   signedCbor,
 } from '@secagg/http';
-import { type ParentMetrics } from '@secagg/metrics';
-import { type Identity, signTotal } from '@secagg/protocol';
+import { type ParentMetrics } from '@secagg/metrics/internal';
+import { type Identity, signTotal } from '@secagg/protocol/internal';
+import { SecaggError, type Signed } from '@secagg/schema';
 import {
   cohortRoundMessage,
   fleetId,
+  hasVersion2Fields,
+  LAYOUT_V2_ROUND_VERSION,
   type NotReady,
-  SecaggError,
-  type Signed,
   signedMessage,
   totalMessage,
-} from '@secagg/schema';
-import { hasVersion2Fields, LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type Cohort } from './cohort';
 import { cohortLeftOut, storeUnwritable, toNotReady } from './conditions';
 import { type ParentStore } from './store';

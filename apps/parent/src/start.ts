@@ -25,7 +25,7 @@ import {
   readCoordinatorTrust,
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
-import { createParentMetrics } from '@secagg/metrics';
+import { createParentMetrics } from '@secagg/metrics/internal';
 import { findTermsConflict } from '@secagg/protocol/internal';
 import { type SecaggError } from '@secagg/schema';
 import { Cohort } from './cohort';

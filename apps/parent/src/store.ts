@@ -6,16 +6,9 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { isDiskFault } from '@secagg/host';
 import { Database, type Migration, type SqlValue } from '@secagg/journal/sqlite';
-import { addUp, catalogueOf, largestOf, type OpenedSums, sumsOfRound } from '@secagg/protocol';
-import {
-  type AttestedOutcome,
-  attestedOutcomeMessage,
-  type CohortRound,
-  type CohortSums,
-  cohortSumsMessage,
-  SecaggError,
-  signedMessage,
-} from '@secagg/schema';
+import { addUp, catalogueOf, largestOf, type OpenedSums, sumsOfRound } from '@secagg/protocol/internal';
+import { type AttestedOutcome, type CohortRound, SecaggError } from '@secagg/schema';
+import { attestedOutcomeMessage, type CohortSums, cohortSumsMessage, signedMessage } from '@secagg/schema/internal';
 
 const migrations: readonly Migration[] = [
   {

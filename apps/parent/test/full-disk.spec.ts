@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ParentClient } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
 import { ServiceProcess } from '@secagg/fixtures/processes';
-import { openTotal } from '@secagg/protocol';
+import { openTotal } from '@secagg/protocol/internal';
 import { listen } from '@secagg/test-support/ports';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { addUp, sumsOfRound } from '@secagg/protocol';
+import { addUp, sumsOfRound } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';

@@ -12,8 +12,7 @@ import {
   readCoordinatorTrust,
 } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
-import { type Identity, type RouterContext } from '@secagg/protocol';
-import { signRead } from '@secagg/protocol/internal';
+import { type Identity, type RouterContext, signRead } from '@secagg/protocol/internal';
 import { type RandomBytes } from '@secagg/schema';
 import { TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type Logger } from 'pino';

@@ -1,6 +1,6 @@
 /** Assembles the node from the subsystems in `startup`. Its parts start in order and stop in reverse order. */
 import { setFlagsFromString } from 'node:v8';
-import { parseServiceUrl } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import {
   type HostOptions,
   loops,

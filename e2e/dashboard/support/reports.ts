@@ -13,8 +13,7 @@ import { buildRegressionReport, summariseRound } from '@secagg/regressions';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import { createComparisons, createSignals, type Traffic } from '@secagg/sandbox/regressions/traffic';
-import { DEFAULT_TASKS } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, DEFAULT_TASKS } from '@secagg/schema/internal';
 
 const ACCURACY = { 'atlas-pro': 0.9, 'atlas-mini': 0.78, 'open-70b': 0.84, 'open-8b': 0.68 };
 

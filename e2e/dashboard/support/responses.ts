@@ -3,16 +3,8 @@
  * budget, and estimates dominated by noise. The services' own tests check that these states produce such responses.
  */
 import { type BrowserContext } from 'playwright-core';
-import {
-  type ClusterBudget,
-  type ClusterRouters,
-  type ListedRound,
-  type Overview,
-  type PublishedSignal,
-  type RoundList,
-  type Trends,
-  type WaitingEnrolments,
-} from '@secagg/client';
+import { type ClusterBudget, type Overview, type PublishedSignal, type WaitingEnrolments } from '@secagg/client';
+import { type ClusterRouters, type ListedRound, type RoundList, type Trends } from '@secagg/coordinator-api';
 import { type Session } from '@secagg/http';
 import { type ClusterHash, type PartyId, type SuspicionReport } from '@secagg/schema';
 import { simulateSparseFleet } from './reports';

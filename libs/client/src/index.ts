@@ -15,5 +15,29 @@ export {
   type TransportOptions,
 } from '@secagg/coordinator-api';
 
-export * from './low-level';
-export * from './compat';
+// Types that documented signatures use.
+export type {
+  AcceptedDecision,
+  Aliases,
+  BudgetHistoryPage,
+  Choices,
+  EvidenceList,
+  NameReport,
+  RoundHistoryPage,
+  RoutingDecisions,
+} from './router-node/replies';
+export type { VectorRound } from './router-node/vectors';
+export type {
+  Backoff,
+  ClusterBudget,
+  EvidenceEntry,
+  FleetDocuments,
+  LatestRound,
+  Overview,
+  ParentCohorts,
+  ServiceDescription,
+  WaitingEnrolments,
+  WorkReply,
+} from '@secagg/coordinator-api';
+export type { PriorsPack, RankAnswer } from '@secagg/priors';
+export type { UsagePeriod, UsageReport } from '@secagg/routing';

@@ -6,5 +6,6 @@ export { type AtRest, atRest } from './at-rest';
 export { hkdf } from './hkdf';
 export { wipe } from './wipe';
 
-export * from './low-level';
-export * from './compat';
+// Types that documented signatures use.
+export type { KemOpener, KemRecipient } from './sealing/kem';
+export type { SealingSuiteId } from './sealing/suites';

@@ -20,6 +20,3 @@ export type { Variance } from './samplers/variance';
 export type { Cost } from './accountant/round-cost';
 export type { ChargeKey, DayTotal, LedgerEvent, LedgerState, OpenCharge } from './ledger/state';
 export type { Budget, Protection } from './ledger/window';
-
-export * from './low-level';
-export * from './compat';

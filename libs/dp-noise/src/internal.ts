@@ -1,5 +1,6 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { DEFAULT_DELTA, DEFAULT_DELTA_INVERSE } from './accountant/default-delta';
+export { costOfRound, costOfSum, type Release, unitsToRho } from './accountant/round-cost';
 export {
   amplifiedUnits,
   coversSampledRounds,
@@ -8,6 +9,36 @@ export {
   type Sampling,
   unamplifiedRho,
 } from './accountant/sampling';
-export { countRemainingRounds } from './ledger/allocation';
+export { privacyOfSum } from './accountant/sum-of-gaussians';
+
+export {
+  allocateRound,
+  type Allocation,
+  countRemainingRounds,
+  evenUnits,
+  fitSchedule,
+  type PlannedRounds,
+  windowMs,
+} from './ledger/allocation';
+export { decideCharge, decideCorrection, decideRelease } from './ledger/decide';
 export { computeBudgetOutlook, getSecondsUntilDay, type Schedule, sumDays } from './ledger/outlook';
-export { addPastRound, inheritCosts } from './ledger/state';
+export {
+  addPastRound,
+  applyLedgerEvent,
+  assumeSpent,
+  DAY_MS,
+  emptyLedger,
+  endOpenCharges,
+  inheritCosts,
+} from './ledger/state';
+export {
+  availableAt,
+  type Balance,
+  finalCosts,
+  ledgerBalance,
+  mostCarriedUnits,
+  protectionOf,
+  stricterProtection,
+} from './ledger/window';
+
+export { honestQuorum } from './mechanism/plan-noise';

@@ -1,4 +1,5 @@
 /** Checks the privacy filter over 10,000 rounds, each planned from the budget that the earlier rounds left. */
+import { planNoise, rhoToBudgetUnits, epsilonToRho, type Budget, type LedgerState } from '../src';
 import {
   allocateRound,
   applyLedgerEvent,
@@ -9,13 +10,8 @@ import {
   decideRelease,
   emptyLedger,
   ledgerBalance,
-  planNoise,
-  rhoToBudgetUnits,
-  epsilonToRho,
   type Allocation,
-  type Budget,
-  type LedgerState,
-} from '../src';
+} from '../src/internal';
 
 const ROUNDS = 10_000;
 /** Rounds without an outcome stay open and slow down every later round, so those tests use fewer rounds. */

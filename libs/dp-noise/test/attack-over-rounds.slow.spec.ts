@@ -6,6 +6,15 @@
  */
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
+  planNoise,
+  rhoToBudgetUnits,
+  rhoToEpsilon,
+  sampleDiscreteGaussian,
+  type Budget,
+  type LedgerState,
+  type Variance,
+} from '../src';
+import {
   allocateRound,
   applyLedgerEvent,
   decideCharge,
@@ -13,15 +22,8 @@ import {
   emptyLedger,
   ledgerBalance,
   mostCarriedUnits,
-  planNoise,
-  rhoToBudgetUnits,
-  rhoToEpsilon,
-  sampleDiscreteGaussian,
   unitsToRho,
-  type Budget,
-  type LedgerState,
-  type Variance,
-} from '../src';
+} from '../src/internal';
 import { epsilonFromBelow } from './support/epsilon-from-below';
 
 const ROUNDS = 50;

@@ -9,15 +9,14 @@ import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   addNoise,
   clipToL2Ball,
-  costOfRound,
   planNoise,
   rhoToBudgetUnits,
   rhoToEpsilon,
   sampleDiscreteGaussian,
-  unitsToRho,
   type RandomBytes,
   type Variance,
 } from '../src';
+import { costOfRound, unitsToRho } from '../src/internal';
 import { epsilonFromBelow } from './support/epsilon-from-below';
 
 const ROUNDS = 20_000;

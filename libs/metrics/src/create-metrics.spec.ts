@@ -1,4 +1,5 @@
-import { problems, type ProblemCode } from '@secagg/schema';
+import { type ProblemCode } from '@secagg/schema';
+import { problems } from '@secagg/schema/internal';
 import { createMetrics } from './create-metrics';
 import { roundWaits } from './rounds';
 

@@ -1,13 +1,13 @@
+import { type EvidenceKind, type ProblemCode, SecaggError } from '@secagg/schema';
 import {
+  checkOptions,
   coordinatorReasons,
-  type EvidenceKind,
+  EVIDENCE_KINDS,
+  type OptionList,
   parentReasons,
-  type ProblemCode,
   problems,
   routerNodeReasons,
-  SecaggError,
-} from '@secagg/schema';
-import { checkOptions, EVIDENCE_KINDS, type OptionList } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { backupMetrics } from './backups';
 import { fleetMetrics } from './fleet';
 import { Instruments } from './instruments';

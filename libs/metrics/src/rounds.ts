@@ -1,4 +1,5 @@
-import { type PutOffReason, putOffReasons } from '@secagg/schema';
+import { type PutOffReason } from '@secagg/schema';
+import { putOffReasons } from '@secagg/schema/internal';
 import { type Instruments } from './instruments';
 
 /** A summary of the signal that is served for a cluster. */

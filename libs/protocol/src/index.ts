@@ -1,8 +1,7 @@
 // To use the library, start with `createSecureAggregationKeys` and the two aggregator classes.
 //
 // To read the protocol, start with its roles in `core/router`, `core/coordinator` and `core/member`. The auditor is in
-// `auditor`. The classes in `local` wrap those roles, and `low-level.ts` and `internal.ts` export them for the
-// services.
+// `auditor`. The classes in `local` wrap those roles, and `internal.ts` exports them for the services.
 export { createSecureAggregationKeys, type SecureAggregationKeys } from './local/secure-aggregation-keys';
 export { type SecureAggregationOptions } from './local/secure-aggregation-options';
 export {
@@ -26,5 +25,9 @@ export { LocalVectorFleet, type LocalVectorFleetOptions, type LocalVectorResult 
 export { auditTranscript } from './auditor/audit-round';
 export { decodeAuthorityKey } from './auditor/transcript-files';
 
-export * from './low-level';
-export * from './compat';
+// Types that documented signatures use.
+export type { GroupScore } from './accountability/robust/examine';
+export type { Implausibility, ImplausibleGroup } from './accountability/robust/plausibility';
+export type { AuditedRound } from './core/result/audited-round';
+export type { OpenedResult, RobustReport } from './core/result/published-result';
+export type { VectorSummary } from './core/result/vector-result';

@@ -1,36 +1,257 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
-export { canBeAccidental } from './accountability/evidence/verify-evidence';
-export { auditAfterPresence, auditPresence } from './auditor/audit-round';
-export { findTermsConflict, listNoiseByKey } from './cohorts/cohort-sums';
-export { findPendingSetup, listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
-export { createDecayAllocation, type DecayAllocation } from './core/coordinator/ledger';
-export { hasSkipped, isSkippedEpoch, listUsedNumbers, resumeAfterRollback } from './core/coordinator/numbering';
+export { isHonoured, receiptEvidence, verifyReceiptEvidence } from './accountability/evidence/receipt-not-honoured';
+export {
+  canBeAccidental,
+  encodeEvidence,
+  evidenceOfTwo,
+  type Misbehaviour,
+  ProvenMisbehaviour,
+  verifyEvidence,
+} from './accountability/evidence/verify-evidence';
+
+export { falselyAttested, verifyAttestedOutcome } from './accountability/proofs/attested-outcome';
+export {
+  type DecidedRound,
+  decisionProofOf,
+  proofOfRound,
+  verifyDecidedRound,
+  verifyDecisionProof,
+} from './accountability/proofs/decision-proof';
+export {
+  type DecidedList,
+  decidedList,
+  inclusionProof,
+  listOfTranscript,
+  type VerifiedInclusion,
+  verifyInclusionProof,
+} from './accountability/proofs/inclusion-proof';
+export { observeAttested } from './accountability/proofs/observed-outcome';
+
+export {
+  chanceOf,
+  type ClusterRecord,
+  ERROR_PROBABILITY,
+  type KeptRecord,
+  MIN_ROUNDS,
+  noRounds,
+  quarantineEnd,
+  recordOf,
+  recordRound,
+  type SuspicionEvent,
+} from './accountability/robust/cluster-record';
+
+export { auditAfterPresence, auditInSteps, auditPresence } from './auditor/audit-round';
+export { auditFiles, splitTranscript, type TranscriptFiles } from './auditor/transcript-files';
+
+export {
+  addUp,
+  catalogueOf,
+  checkTotal,
+  findTermsConflict,
+  largestOf,
+  listNoiseByKey,
+  noiseOf,
+  openTotal,
+  signTotal,
+  sumsOfRound,
+  verifyCohortRound,
+} from './cohorts/cohort-sums';
+
+export { type Role, type Step } from './core/role';
+
+export { type CheckName, checkOf, ensure } from './core/checks/check';
+
+export { announceRound, type RoundPlan } from './core/coordinator/announce-round';
+export { receiveReport, receiveVote, tickRound } from './core/coordinator/decide-round';
+export { disputedRouters, evidenceOfDisputes } from './core/coordinator/disputes';
+export { receiveEnrolment, waitingEnrolments } from './core/coordinator/enrolments';
+export {
+  epochInForce,
+  findPendingSetup,
+  listEligibleCandidates,
+  proposeWithEmptySeat,
+  receiveEpochSignature,
+  receiveSeat,
+  releaseEpochs,
+  startEpoch,
+} from './core/coordinator/epochs';
+export {
+  allocatedRho,
+  checkRoom,
+  clusterLedger,
+  createDecayAllocation,
+  type DecayAllocation,
+} from './core/coordinator/ledger';
+export {
+  encodeMemberViews,
+  showContribution,
+  type ShownContribution,
+  signClosing,
+} from './core/coordinator/member-views';
+export {
+  hasSkipped,
+  highestRoundNumber,
+  isSkippedEpoch,
+  learnOfAnnouncement,
+  listUsedNumbers,
+  newestEpoch,
+  type RestoredFrom,
+  resumeAfterRollback,
+  resumeFromBackup,
+} from './core/coordinator/numbering';
+export {
+  answerTurn,
+  attestedOutcome,
+  isOpenable,
+  leftOut,
+  publishRound,
+  receiveAnswer,
+  receiveOutcome,
+  receiveTransfer,
+} from './core/coordinator/open-sums';
 export { isAsLong, type PairTraffic, type Traffic, wouldOpen } from './core/coordinator/pair-traffic';
+export { listAbsent, pastRounds } from './core/coordinator/past-rounds';
 export { receiveProgressProof } from './core/coordinator/progress-proofs';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
+export {
+  type AcceptedElsewhere,
+  checkContribution,
+  receiveContribution,
+} from './core/coordinator/receive-contribution';
+export { coordinatorRole, evolveCoordinator } from './core/coordinator/role';
+export {
+  acceptedContribution,
+  acceptedHeader,
+  acceptedParts,
+  type StoredContributions,
+} from './core/coordinator/round-helpers';
+export { evidenceOfLiars, isExcluded, misbehaviourKey, recordMisbehaviour } from './core/coordinator/standing';
+export {
+  type CheckedContribution,
+  type CoordinatorContext,
+  type CoordinatorEvent,
+  type CoordinatorState,
+  type CoordinatorTimings,
+  emptyCoordinator,
+  type EpochState,
+  type Fruitless,
+  type PastRounds,
+  roundOf,
+  type RoundState,
+  type WaitingEnrolment,
+} from './core/coordinator/state';
 export { assemblePresence, assembleTranscript } from './core/coordinator/transcripts';
-export { BACKDATED_MS, predates } from './core/fleet/enrolment';
+export { workFor } from './core/coordinator/work';
+
+export {
+  checkEpochTerms,
+  deriveEpoch,
+  epochHash,
+  isCurrent,
+  isWithinReach,
+  MAX_FIRST_NUMBER,
+  minCommitteeSize,
+  serveTogether,
+  verifyEpoch,
+} from './core/epoch/verified-epoch';
+
+export {
+  type Authority,
+  type CertificateRequest,
+  type ClusterTerms,
+  clusterTerms,
+  createAuthority,
+  handOver,
+  issueCertificate,
+  type PolicyTerms,
+  policyTerms,
+  signPolicy,
+  signRoster,
+} from './core/fleet/authority';
+export {
+  askToEnrol,
+  askToRenew,
+  BACKDATED_MS,
+  invitationText,
+  invite,
+  isEnrolled,
+  isRenewalDue,
+  LONGEST_INVITATION_MS,
+  parseInvitation,
+  predates,
+  renewsAt,
+  type VerifiedEnrolment,
+  verifyEnrolment,
+} from './core/fleet/enrolment';
+export { certificateProblem, clusterUnknown, documentProblems, nameProblems } from './core/fleet/fleet-problems';
+export {
+  authorityKeysOf,
+  certificateOf,
+  clusterPolicy,
+  corruptCandidates,
+  type FleetDocuments,
+  type FleetView,
+  isClusterMember,
+  leastColluders,
+  listEligibleRouters,
+  ownKey,
+  verifyFleet,
+} from './core/fleet/fleet-view';
+export {
+  checkFresh,
+  documentHash,
+  documentsReport,
+  freshnessOf,
+  freshnessProblem,
+  type FreshnessStatus,
+  type FreshnessTaken,
+  isSameProof,
+  lendFreshnessKey,
+  secondsLeft,
+  signFreshness,
+  signFreshnessWithKey,
+  storedFreshness,
+  takeFreshness,
+  type VerifiedFreshness,
+  verifyFreshness,
+} from './core/fleet/freshness';
+export { findOnlineKey, measureLifetimes } from './core/fleet/lifetimes';
 export {
   applyPeriodQuorum,
+  ASSUMED_ROUTERS,
   type FleetChoices,
   HONEST_BY_DEFAULT,
   MIN_HONEST,
   type Owners,
   recommendCommittee,
+  type RecommendedTerms,
   recommendQuorum,
   recommendRoutersPerPair,
-  type RecommendedTerms,
   recommendTerms,
-  ASSUMED_ROUTERS,
 } from './core/fleet/recommended-terms';
 export { parseReadProof, type ReaderKeys, signRead } from './core/fleet/signed-read';
-export { MAX_FIRST_NUMBER, minCommitteeSize } from './core/epoch/verified-epoch';
+export { authorityOfRecord, type FleetUpdated, sameDocument, updateFleet } from './core/fleet/update-fleet';
+export { namedView } from './core/fleet/view-of-round';
+
+export { answer, attestOutcome, takeTransfers, transferSeeds } from './core/member/answer';
+export {
+  checkClosing,
+  EarlyViews,
+  type OpenedViews,
+  openViews,
+  viewChecker,
+  wipeSeeds,
+} from './core/member/check-views';
+export { checkEpochReach, epochsToErase, ownEpoch, signEpoch, takeSeat } from './core/member/epochs';
 export { listGraceStarts, provesReplacement, recordReplacements } from './core/member/replacement';
-export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
-export { isCheaperThanPad } from './core/round/choose-suite';
-export { isSameDecision } from './core/round/decision';
-export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
-export { getPresenceThreshold, listOpenPairs, planPairMinimum, planPairVariance } from './core/round/pair-minimum';
+export { evolveMember, memberRole } from './core/member/role';
+export { emptyMember, type EpochSecrets, type MemberEvent, type MemberState } from './core/member/state';
+export { askedToAbort, decidedSet, report, voteAbort, voteReady } from './core/member/vote';
+
+export { type OpenedRound, type OpenedSums } from './core/result/audited-round';
+export { publishedResult, roundEvidence, suspicionEvent } from './core/result/published-result';
+export { decodeVectorSum } from './core/result/vector-result';
+
 export {
   COORDINATOR_BYTES_PER_MS,
   countDecided,
@@ -38,9 +259,50 @@ export {
   MIN_ATTESTATION_MS,
   NODE_BYTES_PER_MS,
 } from './core/round/attestation-time';
+export {
+  breaksPromise,
+  checkLimits,
+  clusterBudget,
+  DEFAULT_NODE_LIMITS,
+  effectiveBudget,
+  protectionStatement,
+  whileCounted,
+} from './core/round/budget';
+export { chooseSuite, isCheaperThanPad } from './core/round/choose-suite';
 export { getWaitFactor } from './core/round/committee-time';
+export {
+  bitOf,
+  type CheckedHeader,
+  decisionHash,
+  headerHash,
+  headersRoot,
+  isSameDecision,
+  reportsHash,
+  type VerifiedDecision,
+  verifyDecision,
+} from './core/round/decision';
+export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
+export { getPresenceThreshold, listOpenPairs, planPairMinimum, planPairVariance } from './core/round/pair-minimum';
+export {
+  countRouters,
+  describeMissingPeriods,
+  findPeriodsConflict,
+  getPeriodMinimum,
+  listRouters,
+} from './core/round/periods';
+export { planLayout } from './core/round/planned-layout';
 export { findQuotaRowsMs, PREPARATION_MS } from './core/round/preparation-time';
-export { getSampling, PPM } from './core/round/privacy';
+export {
+  getSampling,
+  noiseStdDevUnits,
+  noiseVariance,
+  PPM,
+  roundCost,
+  withNoise,
+  withPrivacyErrors,
+  worstCaseRho,
+  worstCaseUnits,
+} from './core/round/privacy';
 export {
   allowsSampledRounds,
   describeSampling,
@@ -49,26 +311,74 @@ export {
   getNoiseUnits,
   windowEpsilon,
 } from './core/round/sampling';
+export { findScheduleProblem, scheduleAdvice } from './core/round/schedule-advice';
 export { applySignedLayout } from './core/round/signed-layout';
-export { findScheduleProblem } from './core/round/schedule-advice';
 export {
-  countRouters,
-  describeMissingPeriods,
-  findPeriodsConflict,
-  getPeriodMinimum,
-  listRouters,
-} from './core/round/periods';
+  type AnnouncedRound,
+  configHash,
+  deriveRound,
+  groupOf,
+  MIN_ROBUST_GROUPS,
+  ofRoundKey,
+  openAnnouncement,
+  readAnnouncement,
+  roundBinding,
+  roundKey,
+  roundToAbort,
+  type VerifiedRound,
+  verifyAnnouncement,
+} from './core/round/verified-round';
+
+export {
+  checkRound,
+  evidenceOfSecondAnnouncement,
+  isAnnounced,
+  observeRound,
+  quarantinedUntil,
+  receiveQuarantine,
+} from './core/router/check-round';
+export {
+  buildContribution,
+  type BuiltContribution,
+  contribute,
+  prepareContribution,
+  receiveReceipt,
+  recordContribution,
+} from './core/router/contribute';
+export { chargeForgottenRound, getForgottenChargeDate } from './core/router/forgotten-rounds';
 export { checkMark, findMark } from './core/router/mark';
 export { type AssumedCharge, boundPredecessor, getLatestChargeDate, limitsSpending } from './core/router/predecessor';
-export { screenResult } from './local/screen-result';
+export { evolveRouter, routerRole } from './core/router/role';
+export { getHighestMinimum } from './core/router/round-bounds';
+export {
+  answeredRound,
+  openingShown,
+  settleAborted,
+  settleAttested,
+  settleByProof,
+  settlePublished,
+  settleUndecided,
+} from './core/router/settle';
+export {
+  emptyRouter,
+  type Participation,
+  type RouterContext,
+  type RouterEvent,
+  type RouterState,
+} from './core/router/state';
+
 export {
   estimateProvenBytes,
   fitParticipants,
   HEADER_BYTES,
   MAX_CONTRIBUTIONS_BYTES,
 } from './core/verified-inputs/capacity';
-export { chargeForgottenRound, getForgottenChargeDate } from './core/router/forgotten-rounds';
-export { listAbsent } from './core/coordinator/past-rounds';
-export { listEligibleRouters } from './core/fleet/fleet-view';
-export { getHighestMinimum } from './core/router/round-bounds';
-export { findOnlineKey, measureLifetimes } from './core/fleet/lifetimes';
+export { planInputs } from './core/verified-inputs/terms';
+
+export { hex, type Identity, isSignedBy, openDocument, sameBytes, signDocument } from './core/wire/documents';
+
+export { LocalCoordinator } from './local/local-coordinator';
+export { LocalFleet, type LocalFleetOptions } from './local/local-fleet';
+export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-member';
+export { LocalRouter } from './local/local-router';
+export { screenResult } from './local/screen-result';

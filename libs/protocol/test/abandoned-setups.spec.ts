@@ -1,6 +1,6 @@
 /** The coordinator requests no seat for a setup that it has abandoned, because members would have to reject it. */
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
-import { type LocalFleet, resumeFromBackup, startEpoch, workFor } from '../src';
+import { type LocalFleet, resumeFromBackup, startEpoch, workFor } from '../src/internal';
 import { now, quietFleet } from './support/scenario';
 
 let fleet: LocalFleet;

@@ -2,31 +2,28 @@
  * Members abort a round only on a request signed by the coordinator. The reason for an abort is ignored when votes are
  * counted.
  */
+import { type AbortReason, type Decision, type Signed, type Vote } from '@secagg/schema';
 import {
-  type AbortReason,
   type AbortRequest,
   abortRequestMessage,
-  type Decision,
-  type Signed,
-  type Vote,
   voteBodyMessage,
   type WorkItem,
   workMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
 import {
   askedToAbort,
-  auditTranscript,
   type CoordinatorEvent,
   emptyCoordinator,
   evolveCoordinator,
-  roundBinding,
+  isSameDecision,
   type LocalMember,
+  roundBinding,
   roundOf,
   signDocument,
   verifyDecision,
   workFor,
-} from '../src';
-import { isSameDecision } from '../src/internal';
+} from '../src/internal';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 
 type AbortItem = Extract<WorkItem, { kind: 'abort' }>;

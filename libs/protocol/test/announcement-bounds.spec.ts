@@ -2,20 +2,24 @@
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { amplifiedUnits } from '@secagg/dp-noise/internal';
 import {
-  accumulate,
   type ClusterPolicy,
   createClusterHash,
-  defaultFields,
   type OpenRound,
-  openRoundMessage,
   type PartyId,
   type RewardObservation,
   type RoundConfig,
-  roundConfigMessage,
   splitSignalKey,
-  unlessRefused,
 } from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout, isWatchKey } from '@secagg/schema/internal';
+import {
+  accumulate,
+  buildWatchKeys,
+  createSignedLayout,
+  defaultFields,
+  isWatchKey,
+  openRoundMessage,
+  roundConfigMessage,
+  unlessRefused,
+} from '@secagg/schema/internal';
 import * as fc from 'fast-check';
 import {
   buildContribution,
@@ -24,7 +28,7 @@ import {
   type RoundPlan,
   signDocument,
   type VerifiedRound,
-} from '../src';
+} from '../src/internal';
 import { decideRoundCharge } from '../src/core/router/check-round';
 import { adaptToChanges, changeAnnouncement } from './support/announcement-changes';
 import { type Changes, distribute, nextDocuments } from './support/rosters';

@@ -2,7 +2,7 @@
  * Violates one rule of an announcement at a time. Many checks overlap and share the code `policy`, so only the message
  * shows that a particular check still exists. announcement-limits.slow.spec.ts tests the numeric bounds under each layout.
  */
-import { emptyLedger } from '@secagg/dp-noise';
+import { emptyLedger } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { buildWatchKeys, createSignedLayout, MAX_WATCH_KEYS } from '@secagg/schema/internal';
 import { checkRoundTime, roundToAbort } from '../src/core/round/verified-round';

@@ -2,11 +2,18 @@
  * Tests both sides of each bound on an announcement, under layouts that together use every optional field. A check
  * could otherwise be wrong only for a layout with presence or quotas, for example.
  */
-import { type InputTerms, verifiedWordBits } from '@secagg/crypto';
+import { type InputTerms, verifiedWordBits } from '@secagg/crypto/internal';
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { defaultFields, type FieldSpec, type RoundLayout, wordBitsFor } from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout, SIGNED_MEASURES, type SignedLayout } from '@secagg/schema/internal';
-import { worstCaseUnits } from '../src';
+import { type FieldSpec, type RoundLayout } from '@secagg/schema';
+import {
+  buildWatchKeys,
+  createSignedLayout,
+  defaultFields,
+  SIGNED_MEASURES,
+  type SignedLayout,
+  wordBitsFor,
+} from '@secagg/schema/internal';
+import { worstCaseUnits } from '../src/internal';
 import { unamplifiedUnits } from '../src/core/round/privacy';
 import { readInputTerms } from '../src/core/verified-inputs/terms';
 import { type Changes, createRound } from './support/altered-announcement';

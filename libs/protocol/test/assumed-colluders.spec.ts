@@ -2,9 +2,10 @@
  * Corrupt committee members may also be routers of the cluster. A round with noise must count them as colluders, even
  * if the signed policy assumes fewer.
  */
-import { type ClusterPolicy, openRoundMessage, type PartyId, roundConfigMessage } from '@secagg/schema';
+import { type ClusterPolicy, type PartyId } from '@secagg/schema';
+import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
 import {
-  auditTranscript,
   checkOf,
   clusterTerms,
   corruptCandidates,
@@ -13,7 +14,7 @@ import {
   signDocument,
   signPolicy,
   verifyAnnouncement,
-} from '../src';
+} from '../src/internal';
 import { catchCode, now, random, Scenario } from './support/scenario';
 
 const routerIds = Array.from({ length: 7 }, (_, i) => `router-${i}` as PartyId);

@@ -1,22 +1,15 @@
 /** Routers can settle a round from the members' attestations instead of its full transcript. */
-import {
-  type AttestedOutcome,
-  attestedOutcomeMessage,
-  type MemberIndex,
-  type Outcome,
-  outcomeMessage,
-  type Signed,
-  type Transcript,
-} from '@secagg/schema';
+import { type AttestedOutcome, type MemberIndex, type Signed, type Transcript } from '@secagg/schema';
+import { attestedOutcomeMessage, type Outcome, outcomeMessage } from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
 import {
   attestOutcome,
-  auditTranscript,
   falselyAttested,
   publishedResult,
   settleAttested,
   signDocument,
   workFor,
-} from '../src';
+} from '../src/internal';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 9);

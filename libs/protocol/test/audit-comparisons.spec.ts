@@ -2,19 +2,11 @@
  * Forges transcripts that fail one of the auditor's comparisons. An altered transcript usually fails several, so each
  * test also names the comparison that must reject it.
  */
-import { holds, WordSum } from '@secagg/crypto';
-import {
-  type Answer,
-  answerMessage,
-  type Bytes,
-  type MemberIndex,
-  reportMessage,
-  type Signed,
-  type Transcript,
-  type VoteBody,
-  voteBodyMessage,
-} from '@secagg/schema';
-import { auditTranscript, signDocument } from '../src';
+import { holds, WordSum } from '@secagg/crypto/internal';
+import { type Bytes, type MemberIndex, type Signed, type Transcript, type VoteBody } from '@secagg/schema';
+import { type Answer, answerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
+import { signDocument } from '../src/internal';
 import { auditPresence, runSteps } from '../src/auditor/audit-round';
 import { pieceHash } from '../src/core/wire/bindings';
 import { getVoteSecret } from './support/malicious-member';

@@ -1,17 +1,10 @@
 /** An audit recomputes a round from its transcript and the authority's key alone, and detects any alteration. */
-import {
-  type Answer,
-  answerMessage,
-  contributionMessage,
-  headerMessage,
-  type MemberIndex,
-  reportMessage,
-  type Transcript,
-  transcriptMessage,
-} from '@secagg/schema';
-import { WordSum } from '@secagg/crypto';
+import { type MemberIndex, type Transcript, transcriptMessage } from '@secagg/schema';
+import { type Answer, answerMessage, contributionMessage, headerMessage, reportMessage } from '@secagg/schema/internal';
+import { WordSum } from '@secagg/crypto/internal';
 import { uniform } from '@secagg/test-support/random';
-import { auditInSteps, auditTranscript, receiveContribution, signDocument } from '../src';
+import { auditTranscript } from '../src';
+import { auditInSteps, receiveContribution, signDocument } from '../src/internal';
 import { decisionHash } from '../src/core/round/decision';
 import { pieceHash } from '../src/core/wire/bindings';
 import { MaliciousMember, getVoteSecret } from './support/malicious-member';

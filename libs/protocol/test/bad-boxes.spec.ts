@@ -2,9 +2,11 @@
  * A contribution whose boxes are unusable for some members is left out if too few members can use it. Otherwise it is
  * included, and the missing seeds are transferred.
  */
-import { sealingSuite, usableThreshold } from '@secagg/crypto';
-import { type MemberIndex, type PartyId, type SealedBox, type SubsetMask, transferMessage } from '@secagg/schema';
-import { takeTransfers, transferSeeds } from '../src';
+import { sealingSuite } from '@secagg/crypto';
+import { usableThreshold } from '@secagg/crypto/internal';
+import { type MemberIndex, type PartyId, type SubsetMask } from '@secagg/schema';
+import { type SealedBox, transferMessage } from '@secagg/schema/internal';
+import { takeTransfers, transferSeeds } from '../src/internal';
 import { boxAad, sealingInfo } from '../src/core/wire/bindings';
 import { MaliciousMember } from './support/malicious-member';
 import { decidedBy, openedBy } from './support/open-round';

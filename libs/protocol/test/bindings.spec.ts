@@ -3,20 +3,11 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  commitmentOf,
-  domainHash,
-  domainMessage,
-  generateIdentityKey,
-  type HashPart,
-  holds,
-  proofBinding,
-  sealingSuite,
-  verifyMessage,
-} from '@secagg/crypto';
+import { generateIdentityKey, sealingSuite, verifyMessage } from '@secagg/crypto';
+import { commitmentOf, domainHash, domainMessage, type HashPart, holds, proofBinding } from '@secagg/crypto/internal';
 import * as schema from '@secagg/schema';
 import * as internalSchema from '@secagg/schema/internal';
-import { configHash, epochHash, groupOf, signDocument, transferSeeds, voteAbort } from '../src';
+import { configHash, epochHash, groupOf, signDocument, transferSeeds, voteAbort } from '../src/internal';
 import { documentHash } from '../src/core/fleet/freshness';
 import { isReadSigned, parseReadProof, signRead } from '../src/core/fleet/signed-read';
 import { decisionHash, decisionOf, headerHashOf, reportsHash, verifyDecision } from '../src/core/round/decision';
@@ -208,7 +199,7 @@ describe('an abort whose votes have different reasons', () => {
 });
 
 /** Opens a box with the epoch key of the member whose index is 1. */
-function openBox(scenario: Scenario, box: schema.SealedBox, fleet: string, aad: Bytes): Bytes {
+function openBox(scenario: Scenario, box: internalSchema.SealedBox, fleet: string, aad: Bytes): Bytes {
   const { kemSecret } = scenario.fleet.members[1].state.seats.get(scenario.config.epoch)!.secrets!;
   const suite = sealingSuite(scenario.round.verified.epoch.body.sealing_suite);
   return suite.open(suite.opener(kemSecret), box.encapsulation, bindings.sealingInfo(fleet), aad, box.ciphertext);
@@ -263,7 +254,7 @@ describe('in a decided round', () => {
       { to: 1 as schema.MemberIndex, routers: [router] },
       random,
     );
-    const [{ box }] = schema.transferMessage.decode(signed.body).boxes;
+    const [{ box }] = internalSchema.transferMessage.decode(signed.body).boxes;
     const parts = [opened.round.epoch.hash, opened.round.configHash, decided.decision.hash, router, 0, 1];
     const open = (altered: HashPart[]) => openBox(scenario, box, 'local', domainMessage('transfer', ...altered));
     expect(listAccepted(parts, open)).toEqual([]);

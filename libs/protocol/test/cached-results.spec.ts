@@ -1,7 +1,9 @@
 /** Caches and fast paths return the same results as the computations that they replace. */
-import { merkleRoot } from '@secagg/crypto';
-import { encodeCanonical, type MemberIndex, proposalMessage, type Signed } from '@secagg/schema';
-import { encodeMemberViews, headersRoot, memberViews, showContribution, signDocument, voteReady } from '../src';
+import { merkleRoot } from '@secagg/crypto/internal';
+import { type MemberIndex, type Signed } from '@secagg/schema';
+import { encodeCanonical, proposalMessage } from '@secagg/schema/internal';
+import { memberViews } from '../src/core/coordinator/member-views';
+import { encodeMemberViews, headersRoot, showContribution, signDocument, voteReady } from '../src/internal';
 import { getViews, openedBy } from './support/open-round';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 import { forge } from './support/tamper';

@@ -1,6 +1,7 @@
 /** The option `privacy.decay` of the classes. Costs are computed from each announced variance, not read from a ledger. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { openRoundMessage, type RoundConfig, roundConfigMessage, transcriptMessage } from '@secagg/schema';
+import { type RoundConfig, transcriptMessage } from '@secagg/schema';
+import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
 import {
   createSecureAggregationKeys,
   parseCoordinatorKeys,

@@ -1,6 +1,6 @@
 /** Checks what the aggregator classes protect by default, and what an explicit minimum changes. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { openRoundMessage, roundConfigMessage } from '@secagg/schema';
+import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createSecureAggregationKeys,

@@ -1,6 +1,7 @@
 /** Tests the minimum of routers per pair in the aggregator classes. */
-import { pack, unpack } from '@secagg/crypto';
-import { roundConfigMessage, transcriptMessage } from '@secagg/schema';
+import { pack, unpack } from '@secagg/crypto/internal';
+import { transcriptMessage } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { createSecureAggregationKeys, type SecureAggregationOptions } from '../src';
 import { createOwnersFleet, createSignal, TRANSPORTS } from './support/owners-fleet';
 

@@ -1,15 +1,11 @@
 /** Checks that a round of the classes stays open after an early aggregation, until it has enough routers or is aborted. */
 import { randomBytes } from 'node:crypto';
-import { type Forgery } from '@secagg/crypto';
-import { ledgerBalance } from '@secagg/dp-noise';
+import { type Forgery } from '@secagg/crypto/internal';
+import { ledgerBalance } from '@secagg/dp-noise/internal';
 import { DAY_MS } from '@secagg/schema/internal';
-import {
-  buildContribution,
-  createSecureAggregationKeys,
-  SecureRewardAggregatorCoordinator,
-  SecureRewardAggregatorNode,
-  toEncryptedContribution,
-} from '../src';
+import { createSecureAggregationKeys, SecureRewardAggregatorCoordinator, SecureRewardAggregatorNode } from '../src';
+import { buildContribution } from '../src/internal';
+import { toEncryptedContribution } from '../src/local/contribution-json';
 import { createSignal, stoppedClock } from './support/owners-fleet';
 
 const PAIR = 'm:t';

@@ -1,5 +1,5 @@
 /** Tests the option `quotas` of the aggregator classes. */
-import { openRoundMessage, roundConfigMessage } from '@secagg/schema';
+import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
 import {
   createSecureAggregationKeys,
   parseRouterKeys,

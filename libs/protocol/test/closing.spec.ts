@@ -2,23 +2,17 @@
  * A member reports once, and only on the contribution list that the coordinator signed when the round closed
  * (docs/design/protocol.md, "Checking and reporting").
  */
-import {
-  type Closing,
-  closingMessage,
-  type MemberViews,
-  memberViewsMessage,
-  type PartyId,
-  type Signed,
-} from '@secagg/schema';
+import { type MemberViews, type PartyId, type Signed } from '@secagg/schema';
+import { type Closing, closingMessage, memberViewsMessage } from '@secagg/schema/internal';
+import { memberViews } from '../src/core/coordinator/member-views';
 import {
   acceptedContribution,
   checkClosing,
   type LocalCoordinator,
   type LocalMember,
-  memberViews,
   signClosing,
   signDocument,
-} from '../src';
+} from '../src/internal';
 import { getMemberIndex, openedBy, getViews } from './support/open-round';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 

@@ -1,16 +1,18 @@
 /** A parent adds up the sums of its cohorts. Neither a cohort nor the parent can tamper with the total undetected. */
 import { generateIdentityKey } from '@secagg/crypto';
+import { type CohortRound, createClusterHash, type PartyId } from '@secagg/schema';
+import { attestedOutcomeMessage, buildWatchKeys, type CohortSums, totalMessage } from '@secagg/schema/internal';
 import {
-  attestedOutcomeMessage,
-  type CohortRound,
-  type CohortSums,
-  createClusterHash,
-  type PartyId,
-  totalMessage,
-} from '@secagg/schema';
-import { buildWatchKeys } from '@secagg/schema/internal';
-import { addUp, catalogueOf, checkTotal, LocalFleet, noiseOf, openTotal, signTotal, verifyCohortRound } from '../src';
-import { listNoiseByKey } from '../src/internal';
+  addUp,
+  catalogueOf,
+  checkTotal,
+  listNoiseByKey,
+  LocalFleet,
+  noiseOf,
+  openTotal,
+  signTotal,
+  verifyCohortRound,
+} from '../src/internal';
 import { MinimumRound } from './support/minimum-round';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

@@ -1,12 +1,6 @@
 /** Violates one rule of a header, report, vote or decision at a time, in messages that have valid signatures. */
-import {
-  type Decision,
-  headerMessage,
-  type MemberIndex,
-  type Receipt,
-  reportMessage,
-  voteBodyMessage,
-} from '@secagg/schema';
+import { type Decision, type MemberIndex } from '@secagg/schema';
+import { headerMessage, type Receipt, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
 import {
   checkEnoughGroups,
   checkHeader,

@@ -1,7 +1,8 @@
 /** A decision proof can be verified by a party that knows only the authority's public key. */
-import { type DecisionProof, decisionProofMessage, type MemberIndex } from '@secagg/schema';
+import { type DecisionProof, type MemberIndex } from '@secagg/schema';
+import { decisionProofMessage } from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
-import { decisionProofOf, LocalFleet, proofOfRound, settleByProof, verifyDecisionProof } from '../src';
+import { decisionProofOf, LocalFleet, proofOfRound, settleByProof, verifyDecisionProof } from '../src/internal';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 import { flip } from './support/tamper';

@@ -1,16 +1,8 @@
 /** Violates one rule of the policy or roster at a time, in documents that the authority has really signed. */
 import { signMessage } from '@secagg/crypto';
-import {
-  type Certificate,
-  certificateMessage,
-  type FleetPolicy,
-  handOverMessage,
-  type PartyId,
-  policyMessage,
-  type Roster,
-  rosterMessage,
-} from '@secagg/schema';
-import { signDocument } from '../src';
+import { type Certificate, type FleetPolicy, type PartyId, type Roster } from '@secagg/schema';
+import { certificateMessage, handOverMessage, policyMessage, rosterMessage } from '@secagg/schema/internal';
+import { signDocument } from '../src/internal';
 import { createAuthority, handOver } from '../src/core/fleet/authority';
 import {
   certificateOf,

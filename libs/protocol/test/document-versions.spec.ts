@@ -1,5 +1,5 @@
 /** A party never rolls back its policy or its roster, whichever version of the other document accompanies it. */
-import { type FleetDocuments, updateFleet } from '../src';
+import { type FleetDocuments, updateFleet } from '../src/internal';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, quietFleet } from './support/scenario';
 

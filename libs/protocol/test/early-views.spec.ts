@@ -1,6 +1,7 @@
 /** A member can check contributions before their round closes. */
-import { type MemberIndex, type MemberView, memberViewsMessage } from '@secagg/schema';
-import { EarlyViews, openViews, viewChecker } from '../src';
+import { type MemberIndex } from '@secagg/schema';
+import { type MemberView, memberViewsMessage } from '@secagg/schema/internal';
+import { EarlyViews, openViews, viewChecker } from '../src/internal';
 import { catchCode, quietFleet, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 6);

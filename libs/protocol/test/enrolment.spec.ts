@@ -1,15 +1,7 @@
 /** Tests who can request a certificate, and that a coordinator or an attacker cannot misuse a request. */
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
-import {
-  type ClusterHash,
-  enrolmentMessage,
-  type EnrolmentRequest,
-  enrolmentRequestMessage,
-  type Invitation,
-  invitationMessage,
-  type PartyId,
-  type Role,
-} from '@secagg/schema';
+import { type ClusterHash, type EnrolmentRequest, type Invitation, type PartyId } from '@secagg/schema';
+import { enrolmentMessage, enrolmentRequestMessage, invitationMessage, type Role } from '@secagg/schema/internal';
 import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
 import {
@@ -33,7 +25,7 @@ import {
   verifyEnrolment,
   verifyFleet,
   waitingEnrolments,
-} from '../src';
+} from '../src/internal';
 import { catchCode, now, random } from './support/scenario';
 
 const HOUR_MS = 3_600_000;

@@ -1,6 +1,7 @@
 /** Violates one rule of an epoch at a time. The messages identify the checks, because most of them share a code. */
-import { type Epoch, epochMessage, type FleetPolicy, seatMessage } from '@secagg/schema';
-import { signDocument } from '../src';
+import { type Epoch, type FleetPolicy } from '@secagg/schema';
+import { epochMessage, seatMessage } from '@secagg/schema/internal';
+import { signDocument } from '../src/internal';
 import { canReach, isCurrent, minCommitteeSize, verifyEpoch } from '../src/core/epoch/verified-epoch';
 import { epochsToErase, ownEpoch, signEpoch, takeSeat } from '../src/core/member/epochs';
 import { now, quietFleet, random, Scenario } from './support/scenario';

@@ -1,16 +1,18 @@
 /** The rate limit for setups bounds the epochs that a recovery skips. */
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
+import { highestRoundNumber, nextEpochNumber } from '../src/core/coordinator/numbering';
 import {
   type CoordinatorEvent,
   learnOfAnnouncement,
+  listUsedNumbers,
   LocalCoordinator,
-  MAX_NUMBER_GAP,
+  receiveProgressProof,
   releaseEpochs,
+  resumeAfterRollback,
   resumeFromBackup,
   startEpoch,
-} from '../src';
-import { highestRoundNumber, nextEpochNumber } from '../src/core/coordinator/numbering';
-import { listUsedNumbers, receiveProgressProof, resumeAfterRollback } from '../src/internal';
+} from '../src/internal';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 4);

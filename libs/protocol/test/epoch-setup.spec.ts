@@ -1,15 +1,13 @@
 /** An epoch certificate is valid only if every member signed a list that contains its own fresh keys. */
 import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
+import { type Epoch, type FleetPolicy, type PartyId } from '@secagg/schema';
 import {
-  type Epoch,
   epochCertificateMessage,
   epochMessage,
-  type FleetPolicy,
   openRoundMessage,
-  type PartyId,
   seatMessage,
   type WorkItem,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import {
   epochsToErase,
   type LocalFleet,
@@ -21,7 +19,7 @@ import {
   takeSeat,
   verifyEpoch,
   verifyFleet,
-} from '../src';
+} from '../src/internal';
 import { MaliciousMember } from './support/malicious-member';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';

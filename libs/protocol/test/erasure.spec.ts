@@ -12,7 +12,7 @@ import {
   transferSeeds,
   viewChecker,
   wipeSeeds,
-} from '../src';
+} from '../src/internal';
 import { MinimumRound } from './support/minimum-round';
 import { decidedBy, getViews, openedBy } from './support/open-round';
 import { catchCode, now, plan, quietFleet, Scenario } from './support/scenario';

@@ -1,26 +1,23 @@
 /**
  * Evidence proves misbehaviour to any party that has the authority's public key, and never convicts an innocent party.
  */
+import { type EpochCertificate, type EvidenceKind, type MemberIndex, type Signed } from '@secagg/schema';
 import {
   answerBodyMessage,
-  type EpochCertificate,
-  evidenceMessage,
-  type EvidenceKind,
   epochMessage,
+  evidenceMessage,
   headerMessage,
-  type MemberIndex,
   proposalMessage,
   receiptMessage,
   reportMessage,
   roundConfigMessage,
   seatMessage,
-  type Signed,
   voteBodyMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
+import { type EvidenceParts, signedCertificate } from '../src/accountability/evidence/verify-evidence';
 import {
   createAuthority,
   encodeEvidence,
-  type EvidenceParts,
   evidenceOfLiars,
   evolveCoordinator,
   type LocalMember,
@@ -31,9 +28,8 @@ import {
   receiveVote,
   recordMisbehaviour,
   signDocument,
-  signedCertificate,
   verifyEvidence,
-} from '../src';
+} from '../src/internal';
 import { startEpoch } from '../src/core/coordinator/epochs';
 import { checkStanding } from '../src/core/coordinator/standing';
 import { roundBinding } from '../src/core/round/verified-round';

@@ -1,5 +1,6 @@
 /** A party's owner can extend its reach after the coordinator's numbers have moved too far. */
-import { MAX_NUMBER_GAP, memberRole, resumeFromBackup, routerRole, runCommittee, startEpoch } from '../src';
+import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
+import { memberRole, resumeFromBackup, routerRole, runCommittee, startEpoch } from '../src/internal';
 import { checkUnanswered } from '../src/core/router/check-round';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 

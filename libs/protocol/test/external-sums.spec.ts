@@ -3,8 +3,8 @@
  * journal.
  */
 import { randomBytes } from 'node:crypto';
-import { WordSum } from '@secagg/crypto';
-import { defaultFields } from '@secagg/schema';
+import { WordSum } from '@secagg/crypto/internal';
+import { defaultFields } from '@secagg/schema/internal';
 import {
   acceptedContribution,
   type CoordinatorEvent,
@@ -17,7 +17,7 @@ import {
   type RoundState,
   runCommittee,
   tickRound,
-} from '../src';
+} from '../src/internal';
 
 const now = Date.UTC(2026, 0, 1);
 type Accepted = Extract<CoordinatorEvent, { type: 'contribution-accepted' }>;

@@ -1,8 +1,8 @@
 /** Checks which published rounds a router charges after it has lost state, against the router that lost nothing. */
-import { ledgerBalance } from '@secagg/dp-noise';
-import { decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
-import { auditTranscript, evolveRouter, LocalFleet, type OpenedRound, routerRole, type RouterState } from '../src';
+import { ledgerBalance } from '@secagg/dp-noise/internal';
+import { DAY_MS, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
+import { evolveRouter, LocalFleet, type OpenedRound, routerRole, type RouterState } from '../src/internal';
 import { chargeForgottenRound } from '../src/core/router/forgotten-rounds';
 import { findMark } from '../src/core/router/mark';
 import { now, random } from './support/scenario';

@@ -1,11 +1,12 @@
 /** Tests which freshness statements parties accept, and how parties stop and resume taking part. */
 import { generateIdentityKey } from '@secagg/crypto';
-import { freshnessMessage, type FreshnessProof } from '@secagg/schema';
+import { type FreshnessProof } from '@secagg/schema';
+import { freshnessMessage } from '@secagg/schema/internal';
+import { evolveFleet } from '../src/core/fleet/update-fleet';
 import {
   announceRound,
   checkFresh,
   createAuthority,
-  evolveFleet,
   type FleetDocuments,
   freshnessOf,
   lendFreshnessKey,
@@ -18,7 +19,7 @@ import {
   startEpoch,
   takeFreshness,
   takeSeat,
-} from '../src';
+} from '../src/internal';
 import { evolveRouter, routerRole } from '../src/core/router/role';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 

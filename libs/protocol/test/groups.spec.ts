@@ -2,7 +2,7 @@
  * Groups are summed and opened separately, groups that are too small are left out, and no party can choose its group.
  */
 import { type PartyId } from '@secagg/schema';
-import { groupOf, LocalFleet, type LocalRouter, roundCost } from '../src';
+import { groupOf, LocalFleet, type LocalRouter, roundCost } from '../src/internal';
 import { drawGroups, inGroups, now, quietFleet, random, Scenario } from './support/scenario';
 
 const full = (groups: LocalRouter[][]): LocalRouter[][] => groups.filter((group) => group.length >= 3);

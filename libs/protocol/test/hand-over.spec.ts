@@ -1,7 +1,7 @@
 /** Rotating the authority's key interrupts no round, and the former key has no power afterwards. */
-import { evidenceMessage, type HandOver } from '@secagg/schema';
+import { evidenceMessage, type HandOver } from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
 import {
-  auditTranscript,
   type Authority,
   createAuthority,
   type FleetDocuments,
@@ -14,7 +14,7 @@ import {
   updateFleet,
   verifyEvidence,
   verifyFleet,
-} from '../src';
+} from '../src/internal';
 import { restoreView, storedView } from '../src/core/fleet/update-fleet';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';

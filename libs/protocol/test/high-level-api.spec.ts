@@ -4,11 +4,11 @@ import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   auditTranscript,
   createSecureAggregationKeys,
-  publishedResult,
   type SecureAggregationOptions,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
+import { publishedResult } from '../src/internal';
 
 const cluster_hash = createClusterHash('eu-west', 'a salt of the cluster');
 const clock = () => Date.UTC(2026, 0, 1);

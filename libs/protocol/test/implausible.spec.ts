@@ -3,14 +3,9 @@
  * metrics, whatever its combination.
  */
 import { type RoundConfig } from '@secagg/schema';
-import {
-  type AuditedRound,
-  LocalFleet,
-  type LocalRouter,
-  pastRounds,
-  publishedResult,
-  publishedResultBytes,
-} from '../src';
+import { type AuditedRound } from '../src';
+import { publishedResultBytes } from '../src/core/result/published-result';
+import { LocalFleet, type LocalRouter, pastRounds, publishedResult } from '../src/internal';
 import { drawGroups, inGroups, now, quietFleet, random, Scenario } from './support/scenario';
 
 const REQUESTS = 1000;

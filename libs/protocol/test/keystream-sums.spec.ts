@@ -1,7 +1,8 @@
 /** A member generates the keystreams for its answers once, although a round with a minimum has two openings. */
 import { wipe } from '@secagg/crypto';
-import { type Bytes, type Decision, decisionMessage, memberViewsMessage, type Signed } from '@secagg/schema';
-import { answer, decidedSet, type OpenedViews, openViews, wipeSeeds } from '../src';
+import { type Bytes, type Decision, type Signed } from '@secagg/schema';
+import { decisionMessage, memberViewsMessage } from '@secagg/schema/internal';
+import { answer, decidedSet, type OpenedViews, openViews, wipeSeeds } from '../src/internal';
 import { MinimumRound } from './support/minimum-round';
 import { catchCode } from './support/scenario';
 

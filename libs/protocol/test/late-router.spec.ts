@@ -1,4 +1,4 @@
-import { openRoundMessage } from '@secagg/schema';
+import { openRoundMessage } from '@secagg/schema/internal';
 import { quietFleet, now, Scenario } from './support/scenario';
 
 const MINUTE_MS = 60_000;

@@ -1,7 +1,8 @@
 /** Runs rounds with the lattice suites through every role (see docs/design/rlwe.md). */
 import { type RandomBytes, type RoundConfig, type SecaggError, transcriptMessage } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { publishedResult, auditTranscript, buildContribution, LocalFleet, runCommittee } from '../src';
+import { auditTranscript } from '../src';
+import { publishedResult, buildContribution, LocalFleet, runCommittee } from '../src/internal';
 
 const random: RandomBytes = unsafeSeededRandom('lattice suites');
 const now = Date.UTC(2026, 0, 5);

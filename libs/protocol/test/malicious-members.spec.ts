@@ -2,17 +2,10 @@
  * With as many malicious members as the committee tolerates, the round still opens the exact sum and members that
  * answer incorrectly are identified.
  */
-import {
-  type AnswerBody,
-  answerBodyMessage,
-  answerMessage,
-  type MemberIndex,
-  reportMessage,
-  voteBodyMessage,
-  type VoteBody,
-} from '@secagg/schema';
+import { type AnswerBody, type MemberIndex, type VoteBody } from '@secagg/schema';
+import { answerBodyMessage, answerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
 import { pieceHash } from '../src/core/wire/bindings';
-import { type LocalCoordinator, signDocument } from '../src';
+import { type LocalCoordinator, signDocument } from '../src/internal';
 import { MaliciousMember } from './support/malicious-member';
 import { quietFleet, random, Scenario } from './support/scenario';
 import { flip } from './support/tamper';

@@ -4,24 +4,20 @@
  * counted but not compared with the true values.
  */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { type Combination, defaultFields, type RandomBytes, type RoundConfig } from '@secagg/schema';
+import { type Combination, type RandomBytes, type RoundConfig } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
+import { type AuditedRound, auditTranscript } from '../src';
 import {
-  type AuditedRound,
-  auditTranscript,
-  combineGroups,
   evolveSuspicion,
-  examineGroups,
-  groupScores,
-  LocalFleet,
   noSuspicion,
-  publishedResult,
-  publishedResultBytes,
-  runCommittee,
   suspects,
-  suspicionEvent,
   type SuspicionState,
-} from '../src';
+} from '../src/accountability/robust/cluster-record';
+import { combineGroups } from '../src/accountability/robust/combine';
+import { examineGroups } from '../src/accountability/robust/examine';
+import { groupScores, publishedResultBytes } from '../src/core/result/published-result';
+import { LocalFleet, publishedResult, runCommittee, suspicionEvent } from '../src/internal';
 import { pooled, RoundSimulator, routerName, type SimulatedRound } from './support/round-simulator';
 import { lies, type Lie, type Signals, Traffic, encodeVector } from './support/routing-traffic';
 

@@ -1,18 +1,17 @@
 /** Violates one condition of a member's report, vote, transfer, answer or attestation at a time. */
-import { holds } from '@secagg/crypto';
+import { holds } from '@secagg/crypto/internal';
+import { type MemberIndex, type Signed } from '@secagg/schema';
 import {
   abortRequestMessage,
   closingMessage,
   decisionMessage,
   headerMessage,
-  type MemberIndex,
   proposalMessage,
   reportMessage,
-  type Signed,
   transferMessage,
   voteBodyMessage,
-} from '@secagg/schema';
-import { signDocument } from '../src';
+} from '@secagg/schema/internal';
+import { signDocument } from '../src/internal';
 import { answer, attestOutcome, takeTransfers, transferSeeds } from '../src/core/member/answer';
 import { checkClosing } from '../src/core/member/check-views';
 import { type MemberRound } from '../src/core/member/state';

@@ -3,10 +3,8 @@
  * presence in two transcripts, and learns which models the router that missed the second round uses.
  */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { accumulate } from '@secagg/schema';
-import { createSignedLayout, findPresence, HOUR_MS } from '@secagg/schema/internal';
-import { LocalFleet, type LocalRouter, publishedResult } from '../src';
-import { recommendTerms } from '../src/internal';
+import { accumulate, createSignedLayout, findPresence, HOUR_MS } from '@secagg/schema/internal';
+import { LocalFleet, type LocalRouter, publishedResult, recommendTerms } from '../src/internal';
 import { now, random, Scenario } from './support/scenario';
 
 const ROUTERS = 6;

@@ -2,7 +2,7 @@
  * Parties can rotate their keys while rounds continue, because each signs with the key from the round's own documents.
  */
 import { generateIdentityKey } from '@secagg/crypto';
-import { type Identity, type LocalFleet } from '../src';
+import { type Identity, type LocalFleet } from '../src/internal';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

@@ -1,13 +1,8 @@
 /** Over 300 rounds with noise, the errors of the published values match their reported standard errors. */
-import {
-  aggregateRewardSignals,
-  accumulate,
-  defaultFields,
-  type RewardObservation,
-  signalFromObservations,
-} from '@secagg/schema';
+import { aggregateRewardSignals, type RewardObservation, signalFromObservations } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { publishedResult, LocalFleet } from '../src';
+import { publishedResult, LocalFleet } from '../src/internal';
 import { now, Scenario } from './support/scenario';
 
 const rounds = 300;

@@ -1,6 +1,6 @@
 /** Tests which results a router accepts for rounds that it did not take part in. */
-import { attestedOutcomeMessage } from '@secagg/schema';
-import { observeAttested, observeRound, publishedResult, roundKey } from '../src';
+import { attestedOutcomeMessage } from '@secagg/schema/internal';
+import { observeAttested, observeRound, publishedResult, roundKey } from '../src/internal';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 

@@ -2,9 +2,11 @@
  * An attacker who holds all secrets of an old epoch and the current secrets of t-1 members can neither decrypt nor sign
  * anything in a later epoch.
  */
-import { type MemberIndex, memberViewsMessage, type SubsetMask, voteBodyMessage } from '@secagg/schema';
+import { type MemberIndex, type SubsetMask } from '@secagg/schema';
+import { memberViewsMessage, voteBodyMessage } from '@secagg/schema/internal';
 import { signMessage } from '@secagg/crypto';
-import { type EpochSecrets, openViews, verifyVote } from '../src';
+import { verifyVote } from '../src/core/round/decision';
+import { type EpochSecrets, openViews } from '../src/internal';
 import { catchCode, committees, now, quietFleet, Scenario } from './support/scenario';
 
 const HOUR_MS = 3_600_000;

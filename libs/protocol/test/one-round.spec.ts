@@ -1,7 +1,7 @@
 /** A complete round in one short test. Start here to learn the protocol. */
 import { randomBytes } from 'node:crypto';
-import { defaultFields, encodeObservation, requestNorm } from '@secagg/schema';
-import { publishedResult, LocalFleet, runCommittee } from '../src';
+import { defaultFields, encodeObservation, requestNorm } from '@secagg/schema/internal';
+import { publishedResult, LocalFleet, runCommittee } from '../src/internal';
 
 const now = Date.UTC(2026, 0, 1);
 const fields = defaultFields({ cost: true });

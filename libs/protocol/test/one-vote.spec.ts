@@ -2,7 +2,7 @@
  * A member votes only once per round, even after a restart, on a second proposal or configuration, or after its epoch
  * has been erased.
  */
-import { decodeCanonical, encodeCanonical, voteBodyMessage } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical, voteBodyMessage } from '@secagg/schema/internal';
 import {
   emptyMember,
   epochsToErase,
@@ -15,7 +15,7 @@ import {
   report,
   voteAbort,
   voteReady,
-} from '../src';
+} from '../src/internal';
 import { openedBy, getMemberIndex } from './support/open-round';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 

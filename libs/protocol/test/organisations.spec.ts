@@ -1,5 +1,5 @@
 /** Tests the policy's limit on committee seats per organisation. */
-import { checkEpochTerms, type FleetView, LocalFleet, serveTogether } from '../src';
+import { checkEpochTerms, type FleetView, LocalFleet, serveTogether } from '../src/internal';
 import { catchCode, now, random } from './support/scenario';
 
 const fleet = new LocalFleet({ routers: 5, committee: { size: 4, threshold: 2 }, random, nowMs: now });

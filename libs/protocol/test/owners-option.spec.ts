@@ -1,19 +1,18 @@
 /** Tests the aggregator classes with the recommended terms. */
 import { randomBytes } from 'node:crypto';
-import { type Forgery } from '@secagg/crypto';
+import { type Forgery } from '@secagg/crypto/internal';
 import { SignalAccumulator, type SignalAccumulatorOptions, transcriptMessage } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   auditTranscript,
-  buildContribution,
   createSecureAggregationKeys,
   parseRouterKeys,
-  publishedResult,
   type SecureAggregationOptions,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
-  toEncryptedContribution,
 } from '../src';
+import { buildContribution, publishedResult } from '../src/internal';
+import { toEncryptedContribution } from '../src/local/contribution-json';
 import { withSave } from './support/owners-fleet';
 
 const PAIR = 'gpt-4:code';

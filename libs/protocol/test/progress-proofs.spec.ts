@@ -1,19 +1,19 @@
 /** A coordinator without its key and database continues above the numbers that the committee has signed. */
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
-import { type Bytes, type Decision, type EpochCertificate, epochMessage, voteBodyMessage } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type Bytes, type Decision, type EpochCertificate } from '@secagg/schema';
+import { DAY_MS, epochMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
+import { highestRoundNumber, nextEpochNumber } from '../src/core/coordinator/numbering';
 import {
   epochHash,
   type FleetView,
   learnOfAnnouncement,
   LocalCoordinator,
-  MAX_NUMBER_GAP,
+  receiveProgressProof,
   resumeFromBackup,
   runCommittee,
   startEpoch,
-} from '../src';
-import { highestRoundNumber, nextEpochNumber } from '../src/core/coordinator/numbering';
-import { receiveProgressProof } from '../src/internal';
+} from '../src/internal';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 
 const fleet = quietFleet(4, 2, 4);

@@ -2,8 +2,9 @@
  * A router's ledger enforces the stricter of the policy and the router's own limits (docs/design/protocol.md,
  * "Privacy cost and ledger").
  */
-import { DAY_MS, ledgerBalance, unitsToRho } from '@secagg/dp-noise';
+import { DAY_MS, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy } from '@secagg/schema';
+import { type RouterLimits } from '../src/core/round/budget';
 import {
   breaksPromise,
   clusterBudget,
@@ -11,11 +12,10 @@ import {
   effectiveBudget,
   evolveRouter,
   protectionStatement,
-  type RouterLimits,
   routerRole,
   type RouterState,
   worstCaseUnits,
-} from '../src';
+} from '../src/internal';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 
 const limits: Parameters<typeof effectiveBudget>[0] = {

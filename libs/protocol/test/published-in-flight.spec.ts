@@ -3,8 +3,8 @@
  * under.
  */
 import { generateIdentityKey } from '@secagg/crypto';
-import { roundConfigMessage } from '@secagg/schema';
-import { type LocalFleet, roundToAbort, signDocument, verifyAnnouncement } from '../src';
+import { roundConfigMessage } from '@secagg/schema/internal';
+import { type LocalFleet, roundToAbort, signDocument, verifyAnnouncement } from '../src/internal';
 import { type Changes, distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

@@ -2,9 +2,10 @@
  * Tests how the coordinator rejects a quarantined router, and how the router responds (docs/design/protocol.md,
  * "Collecting" and "Checks by a router").
  */
-import { ledgerBalance } from '@secagg/dp-noise';
-import { quarantineMessage, SecaggError, type Signed, signedMessage } from '@secagg/schema';
-import { LocalFleet, type LocalRouter, quarantinedUntil, receiveQuarantine, signDocument } from '../src';
+import { ledgerBalance } from '@secagg/dp-noise/internal';
+import { SecaggError, type Signed } from '@secagg/schema';
+import { quarantineMessage, signedMessage } from '@secagg/schema/internal';
+import { LocalFleet, type LocalRouter, quarantinedUntil, receiveQuarantine, signDocument } from '../src/internal';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, random, Scenario } from './support/scenario';
 

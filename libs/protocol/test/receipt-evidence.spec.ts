@@ -2,17 +2,15 @@
  * Tests the evidence that a receipt was not honoured, and that no such evidence can be built against an honest
  * coordinator.
  */
+import { type PartyId, type Signed, type Transcript } from '@secagg/schema';
 import {
   headerMessage,
-  type PartyId,
   type Receipt,
+  type ReceiptEvidence,
   receiptEvidenceMessage,
   receiptMessage,
-  type ReceiptEvidence,
-  type Signed,
   type Standing,
-  type Transcript,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
 import {
   decisionProofOf,
@@ -23,7 +21,7 @@ import {
   receiveContribution,
   signDocument,
   verifyReceiptEvidence,
-} from '../src';
+} from '../src/internal';
 import { DecidedLists, even } from './support/decided-lists';
 import { MaliciousMember } from './support/malicious-member';
 import { catchCode, drawGroups, quietFleet, random, Scenario } from './support/scenario';

@@ -1,7 +1,8 @@
 /** Tests which rejected certificates still show a member that its epochs have been replaced. */
 import { generateIdentityKey } from '@secagg/crypto';
-import { type Epoch, type EpochCertificate, epochMessage } from '@secagg/schema';
-import { signDocument, verifyEpoch, verifyFleet } from '../src';
+import { type Epoch, type EpochCertificate } from '@secagg/schema';
+import { epochMessage } from '@secagg/schema/internal';
+import { signDocument, verifyEpoch, verifyFleet } from '../src/internal';
 import { MAX_NUMBER_GAP } from '../src/core/epoch/verified-epoch';
 import { provesReplacement } from '../src/core/member/replacement';
 import { type Changes, nextDocuments } from './support/rosters';

@@ -2,7 +2,8 @@
  * Replaying serialised events rebuilds each role's state, both at the end and at the points where a restart could
  * occur.
  */
-import { type Bytes, decodeCanonical, encodeCanonical } from '@secagg/schema';
+import { type Bytes } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import {
   type CoordinatorEvent,
   type CoordinatorState,
@@ -16,7 +17,7 @@ import {
   type MemberEvent,
   type RouterEvent,
   updateFleet,
-} from '../src';
+} from '../src/internal';
 import { runFullHistory } from './support/full-history';
 import { now, random } from './support/scenario';
 import { fingerprint } from './support/fingerprint';

@@ -2,7 +2,8 @@
  * A coordinator restored from a backup never reuses a number that it may have signed, and aborts rounds in which it
  * would have to sign again.
  */
-import { openRoundMessage, roundConfigMessage, type RoundNumber, type Signed } from '@secagg/schema';
+import { type RoundNumber, type Signed } from '@secagg/schema';
+import { openRoundMessage, roundConfigMessage } from '@secagg/schema/internal';
 import {
   announceRound,
   type CoordinatorEvent,
@@ -16,7 +17,7 @@ import {
   signDocument,
   type RestoredFrom,
   startEpoch,
-} from '../src';
+} from '../src/internal';
 import { applyAnnounced, nextRoundNumber } from '../src/core/coordinator/numbering';
 import { catchCode, now, plan, quietFleet, Scenario } from './support/scenario';
 

@@ -3,8 +3,9 @@
  * and one member go offline along the way.
  */
 import { randomBytes } from 'node:crypto';
-import { defaultFields } from '@secagg/schema';
-import { auditTranscript, type CommitteeDesk, LocalFleet, type LocalMember, roundOf, startEpoch } from '../src';
+import { defaultFields } from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
+import { type CommitteeDesk, LocalFleet, type LocalMember, roundOf, startEpoch } from '../src/internal';
 
 const now = Date.UTC(2026, 0, 1);
 const closed = now + 1000;

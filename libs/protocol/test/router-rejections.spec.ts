@@ -1,14 +1,7 @@
 /** Tests the rounds that a router rejects even if the announcement is validly signed. */
-import {
-  type FieldSpec,
-  type FleetPolicy,
-  openRoundMessage,
-  requestNorm,
-  type RoundConfig,
-  roundConfigMessage,
-  wordBitsFor,
-} from '@secagg/schema';
-import { evolveRouter, LocalFleet, type LocalFleetOptions, signDocument, worstCaseUnits } from '../src';
+import { type FieldSpec, type FleetPolicy, type RoundConfig } from '@secagg/schema';
+import { openRoundMessage, requestNorm, roundConfigMessage, wordBitsFor } from '@secagg/schema/internal';
+import { evolveRouter, LocalFleet, type LocalFleetOptions, signDocument, worstCaseUnits } from '../src/internal';
 import { MinimumRound, REQUESTS } from './support/minimum-round';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, plan, random, Scenario } from './support/scenario';

@@ -3,9 +3,10 @@
  * one seed of each honest router, and for any candidate vector some keystream in its place explains everything that
  * they see, including the published sums. With t members, the vector can be recovered.
  */
-import { unpack, WordSum } from '@secagg/crypto';
-import { contributionMessage, type SubsetMask } from '@secagg/schema';
-import { type LocalMember, type OpenedViews } from '../src';
+import { unpack, WordSum } from '@secagg/crypto/internal';
+import { type SubsetMask } from '@secagg/schema';
+import { contributionMessage } from '@secagg/schema/internal';
+import { type LocalMember, type OpenedViews } from '../src/internal';
 import { openedBy } from './support/open-round';
 import { quietFleet, random, Scenario } from './support/scenario';
 

@@ -1,6 +1,6 @@
-import { type Forgery } from '@secagg/crypto';
-import { accumulate, type RoundConfig, roundConfigMessage } from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout } from '@secagg/schema/internal';
+import { type Forgery } from '@secagg/crypto/internal';
+import { type RoundConfig } from '@secagg/schema';
+import { accumulate, buildWatchKeys, createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
 import {
   buildContribution,
   type LocalRouter,
@@ -9,7 +9,7 @@ import {
   sumsOfRound,
   verifyAnnouncement,
   verifyEvidence,
-} from '../src';
+} from '../src/internal';
 import { implausibility } from '../src/accountability/robust/plausibility';
 import { getPeriodMinimum } from '../src/core/round/periods';
 import { estimateProvenBytes, fitParticipants } from '../src/core/verified-inputs/capacity';

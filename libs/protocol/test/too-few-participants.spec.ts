@@ -2,9 +2,11 @@
  * With too few participants, a quorum aborts the round and nothing is opened. Routers recover their data and their
  * charge only on proof of that decision.
  */
-import { unitsToRho } from '@secagg/dp-noise';
-import { type Decision, decisionMessage, voteBodyMessage } from '@secagg/schema';
-import { auditTranscript, LocalFleet, voteAbort, worstCaseUnits } from '../src';
+import { unitsToRho } from '@secagg/dp-noise/internal';
+import { type Decision } from '@secagg/schema';
+import { decisionMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
+import { LocalFleet, voteAbort, worstCaseUnits } from '../src/internal';
 import { decidedSet } from '../src/core/member/vote';
 import { getMemberIndex, openedBy } from './support/open-round';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';

@@ -1,4 +1,5 @@
-import { accumulate, defaultFields, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { LocalFleet } from '../src/local/local-fleet';
 import { runCommittee } from '../src/local/local-member';

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type SecaggError } from '@secagg/schema';
-import { coordinatorRole, memberRole, type MemberEvent, routerRole, type Transitions } from '../src';
+import { type Transitions } from '../src/core/role';
+import { coordinatorRole, memberRole, type MemberEvent, routerRole } from '../src/internal';
 import { quietFleet, Scenario } from './support/scenario';
 
 const newFleet = () => quietFleet(4, 2, 5);

@@ -1,21 +1,18 @@
 /** The committee decrypts a model–task pair only if enough routers used it, whatever the coordinator does. */
-import { pack, unpack } from '@secagg/crypto';
+import { pack, unpack } from '@secagg/crypto/internal';
+import { type AnswerBody, type Bytes, type Decision, type Transcript, transcriptMessage } from '@secagg/schema';
 import {
   type Answer,
-  type AnswerBody,
   answerBodyMessage,
   answerMessage,
-  type Bytes,
-  type Decision,
   decisionMessage,
   epochCertificateMessage,
-  type Transcript,
-  transcriptMessage,
+  findPresence,
   type WorkItem,
   workMessage,
-} from '@secagg/schema';
-import { findPresence } from '@secagg/schema/internal';
-import { auditTranscript, evidenceOfLiars, type LocalCoordinator, settleAborted, verifyEvidence } from '../src';
+} from '@secagg/schema/internal';
+import { auditTranscript } from '../src';
+import { evidenceOfLiars, type LocalCoordinator, settleAborted, verifyEvidence } from '../src/internal';
 import { auditAfterPresence, auditPresence, runSteps } from '../src/auditor/audit-round';
 import { checkOf } from '../src/core/checks/check';
 import { getRoundTimings } from '../src/core/coordinator/round-timings';

@@ -3,17 +3,9 @@
  * that proposes both, with help from t-1 members, gets at most one of them answered, however it presents them to the
  * honest members.
  */
-import { WordSum } from '@secagg/crypto';
-import {
-  contributionMessage,
-  type Decision,
-  decisionMessage,
-  type MemberIndex,
-  proposalMessage,
-  reportMessage,
-  type Signed,
-  type Vote,
-} from '@secagg/schema';
+import { WordSum } from '@secagg/crypto/internal';
+import { type Decision, type MemberIndex, type Signed, type Vote } from '@secagg/schema';
+import { contributionMessage, decisionMessage, proposalMessage, reportMessage } from '@secagg/schema/internal';
 import {
   answer,
   decidedSet,
@@ -26,7 +18,7 @@ import {
   signDocument,
   verifyDecision,
   voteReady,
-} from '../src';
+} from '../src/internal';
 import { roundBinding } from '../src/core/round/verified-round';
 import { getVoteSecret } from './support/malicious-member';
 import { getMemberIndex, openedBy, getViews } from './support/open-round';

@@ -1,5 +1,6 @@
 /** Tests how a router handles rounds whose outcome it never receives. */
-import { chargeEndMs, decisionProofOf, routerRole, settleByProof, settleUndecided, worstCaseUnits } from '../src';
+import { chargeEndMs } from '../src/core/round/privacy';
+import { decisionProofOf, routerRole, settleByProof, settleUndecided, worstCaseUnits } from '../src/internal';
 import { now, plan, quietFleet, Scenario } from './support/scenario';
 
 const DAY_MS = 86_400_000;

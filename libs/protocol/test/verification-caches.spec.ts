@@ -1,7 +1,8 @@
 /** Warms each cache or shortcut that skips a verification, and then alters every field of the cached value in turn. */
-import { attestedOutcomeMessage, decisionMessage, rosterMessage, type Signed } from '@secagg/schema';
-import { merkleRoot } from '@secagg/crypto';
-import { decidedSet, EarlyViews, openViews, signDocument, verifyFleet, viewChecker } from '../src';
+import { type Signed } from '@secagg/schema';
+import { attestedOutcomeMessage, decisionMessage, rosterMessage } from '@secagg/schema/internal';
+import { merkleRoot } from '@secagg/crypto/internal';
+import { decidedSet, EarlyViews, openViews, signDocument, verifyFleet, viewChecker } from '../src/internal';
 import { verifyAttestedOutcome } from '../src/accountability/proofs/attested-outcome';
 import { verifyDecidedRound } from '../src/accountability/proofs/decision-proof';
 import { auditAfterPresence, runSteps } from '../src/auditor/audit-round';

@@ -1,20 +1,18 @@
-import { boxPlaintext, type Forgery, InputProofs } from '@secagg/crypto';
+import { boxPlaintext, type Forgery, InputProofs } from '@secagg/crypto/internal';
+import { type ClusterPolicy, type MemberIndex, type Report, type RoundConfig } from '@secagg/schema';
 import {
   accumulate,
-  type ClusterPolicy,
+  buildSignedFields,
   contributionMessage,
+  createSignedLayout,
   defaultFields,
   type Evidence,
   evidenceMessage,
   headerMessage,
   memberViewsMessage,
-  type MemberIndex,
-  type Report,
   reportMessage,
-  type RoundConfig,
   roundConfigMessage,
-} from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import {
   auditFiles,
   buildContribution,
@@ -29,7 +27,7 @@ import {
   splitTranscript,
   verifyAnnouncement,
   verifyEvidence,
-} from '../src';
+} from '../src/internal';
 import { implausibility } from '../src/accountability/robust/plausibility';
 import { disputedRouters } from '../src/core/coordinator/disputes';
 import { computeProvenDeviation } from '../src/core/verified-inputs/terms';

@@ -1,5 +1,6 @@
 /** A node reuses its decoded epoch and a compiled schema. Neither may hide a change from a check. */
-import { type Bytes, type OpenRound, openRoundMessage } from '@secagg/schema';
+import { type Bytes, type OpenRound } from '@secagg/schema';
+import { openRoundMessage } from '@secagg/schema/internal';
 import { createSecureAggregationKeys, SecureRewardAggregatorCoordinator, SecureRewardAggregatorNode } from '../src';
 
 const DAY_MS = 86_400_000;

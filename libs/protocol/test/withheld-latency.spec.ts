@@ -1,17 +1,13 @@
 /** Checks the kinds of round in which `latency_samples` needs special treatment. */
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { defaultFields } from '@secagg/schema';
-import { countsLatencies, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
+import { countsLatencies, defaultFields, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
 import {
   auditTranscript,
   createSecureAggregationKeys,
-  LocalFleet,
-  type OpenedRound,
-  publishedResult,
-  runCommittee,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
+import { LocalFleet, type OpenedRound, publishedResult, runCommittee } from '../src/internal';
 
 const NOW = Date.UTC(2026, 0, 1);
 const random = unsafeSeededRandom('withheld latency');

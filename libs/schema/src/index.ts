@@ -62,6 +62,3 @@ export type { AttestedOutcome, DecisionProof, InclusionProof, Transcript } from 
 export type { OpenRound, RoundPhase, RoundStatus, Work } from './messages/work';
 export type { ClusterCatalogue } from './cluster-catalogue';
 export type { SuspicionReport } from './suspicion-report';
-
-export * from './low-level';
-export * from './compat';

@@ -1,15 +1,22 @@
 /** A temporary fleet for one demo run: its documents, keys and configuration files, and one process per party. */
 import { mkdtempSync, writeFileSync } from 'node:fs';
-import { atRest, sealIdentityKey } from '@secagg/crypto';
+import { atRest } from '@secagg/crypto';
+import { sealIdentityKey } from '@secagg/crypto/internal';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { clusterTerms, type Identity } from '@secagg/protocol';
+import { clusterTerms, type Identity } from '@secagg/protocol/internal';
 import { forEachConcurrently } from '@secagg/test-support/wait';
-import { type PartyId, type Role } from '@secagg/schema';
+import { type PartyId } from '@secagg/schema';
+import {
+  DAY_MS,
+  LAYOUT_V2_ROUND_VERSION,
+  PAIRS_ROUND_VERSION,
+  type Role,
+  SIGNED_ROUND_VERSION,
+} from '@secagg/schema/internal';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { ProcessFleet, type Scripts } from '@secagg/sandbox/process-fleet';
 import { random } from '@secagg/test-support/random';
-import { DAY_MS, LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION, SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { dirname, join } from 'node:path';
 import { computePairSignal } from '@secagg/fixtures/recommended';
 import { getErrorMessage, getInstalledCommand, shellQuote } from '@secagg/host';
-import { hex } from '@secagg/protocol';
+import { hex } from '@secagg/protocol/internal';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/test-support/random';

@@ -1,4 +1,4 @@
-import { tolerance } from '@secagg/crypto';
+import { tolerance } from '@secagg/crypto/internal';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { getErrorMessage, getInstalledCommand } from '@secagg/host';
 import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';

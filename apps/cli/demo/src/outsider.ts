@@ -1,6 +1,6 @@
 /** Shows how the demo's coordinator treats a contribution from a router that is not on the roster. */
 import { generateIdentityKey } from '@secagg/crypto';
-import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
+import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
 import { type OpenRound, type PartyId, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { type Demo } from './run-round';

@@ -1,15 +1,17 @@
 /** The parameters of the demo's rounds: catalogue, bounds, resolution, noise and timing. */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
+import { type RewardObservation, signalKey } from '@secagg/schema';
 import {
+  buildSignedFields,
   costPerToken,
+  createSignedLayout,
   defaultFields,
+  KNOTS,
   MAX_WORD_BITS,
-  type RewardObservation,
-  signalKey,
+  MEASURES,
   wordBitsFor,
-} from '@secagg/schema';
-import { MEASURES, buildSignedFields, createSignedLayout, KNOTS } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 
 export type DemoPlan = ReturnType<typeof makePlan>;

@@ -1,16 +1,16 @@
 /** Runs one demo round, from posting observations to verifying the result. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { auditFiles, auditTranscript, type PublishedResult, publishedResult, splitTranscript } from '@secagg/protocol';
-import { screenResult } from '@secagg/protocol/internal';
+import { auditTranscript, type PublishedResult } from '@secagg/protocol';
+import { auditFiles, publishedResult, screenResult, splitTranscript } from '@secagg/protocol/internal';
 import {
   type FederatedRewardSignal,
   type RewardObservation,
   type RoundPhase,
   SecaggError,
   type Transcript,
-  voteBodyMessage,
 } from '@secagg/schema';
+import { voteBodyMessage } from '@secagg/schema/internal';
 import { compareSignals, type Comparison, findProblems } from './compare';
 import { type DemoFleet } from './demo-fleet';
 import { type DemoOptions } from './options';

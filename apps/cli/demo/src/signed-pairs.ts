@@ -6,8 +6,14 @@
 import { addRecommendedMinimum, createPairLayout } from '@secagg/fixtures/recommended';
 import { estimateProvenBytes } from '@secagg/protocol/internal';
 import { type Counts, count } from '@secagg/sandbox/report';
-import { type RewardObservation, signalKey, unlessRefused } from '@secagg/schema';
-import { chooseOwnLimits, REQUESTS_PER_PAIR, SCORES_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
+import { type RewardObservation, signalKey } from '@secagg/schema';
+import {
+  chooseOwnLimits,
+  REQUESTS_PER_PAIR,
+  SCORES_PER_PAIR,
+  type SignedLayout,
+  unlessRefused,
+} from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 

@@ -1,7 +1,7 @@
 /** The service `backup` of deploy/compose/coordinator.yml, which repeats the daily job because Compose has no timer. */
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { listBackups, readServiceState, writeServiceState } from '@secagg/host';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { ignoreHangup } from '../base/hangup';

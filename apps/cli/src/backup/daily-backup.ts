@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type DatabaseRecord, readDatabaseRecord } from '@secagg/host';
 import * as z from 'zod';
 import { describeFailure } from '../base/failure';

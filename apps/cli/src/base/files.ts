@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import {
   createDirectories,
   exitCodes,

@@ -1,5 +1,5 @@
 /** Parsers for option values. Each rejects invalid input with a description of what it expects. */
-import { parseServiceUrl } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import { expandHome, InvalidValueError, plainText, splitList } from '@secagg/host';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { decodeHexKey } from '@secagg/schema/internal';

@@ -7,7 +7,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listen, getPort } from '@secagg/test-support/ports';
-import { DEFAULT_TASKS } from '@secagg/schema';
+import { DEFAULT_TASKS } from '@secagg/schema/internal';
 import { initEarlierFleet } from '../../test/support/earlier-fleet';
 import { secagg } from '../../test/support/secagg';
 

@@ -1,5 +1,5 @@
 /** The options and the command that enable sampled rounds (docs/reference/without-owners.md, "Sampled rounds"). */
-import { type PolicyTerms } from '@secagg/protocol';
+import { type PolicyTerms } from '@secagg/protocol/internal';
 import { changePolicy, refreshStatement } from '../authority/signing/documents';
 import { command } from './command';
 import { oneOf } from '../base/parse';

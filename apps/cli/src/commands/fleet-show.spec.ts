@@ -1,15 +1,15 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type Signed } from '@secagg/schema';
 import {
   certificateMessage,
   freshnessMessage,
   freshnessProofMessage,
   policyMessage,
   rosterMessage,
-  type Signed,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
 let folder: string;

@@ -3,8 +3,8 @@ import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileS
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expectMode, needsPosix } from '@secagg/test-support/platform';
-import { signDocument, verifyFleet } from '@secagg/protocol';
-import { policyMessage, signedMessage } from '@secagg/schema';
+import { signDocument, verifyFleet } from '@secagg/protocol/internal';
+import { policyMessage, signedMessage } from '@secagg/schema/internal';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { json, secagg } from '../../test/support/secagg';
 import { FleetDirectory } from '../fleet-directory/fleet-directory';

@@ -7,8 +7,14 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expectMode } from '@secagg/test-support/platform';
-import { freshnessOf, takeFreshness, type VerifiedFreshness, verifyFleet, verifyFreshness } from '@secagg/protocol';
-import { freshnessProofMessage, signedMessage } from '@secagg/schema';
+import {
+  freshnessOf,
+  takeFreshness,
+  type VerifiedFreshness,
+  verifyFleet,
+  verifyFreshness,
+} from '@secagg/protocol/internal';
+import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
 import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../test/support/secagg';

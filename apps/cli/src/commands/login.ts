@@ -1,5 +1,5 @@
 /** The `login` commands, which manage dashboard logins in a coordinator's `loginsFile`. */
-import { parseServiceUrl } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import { type LoginRole, loginRoles } from '@secagg/host';
 import { command, group } from './command';
 import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';

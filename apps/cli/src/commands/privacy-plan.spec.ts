@@ -2,8 +2,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { sampledEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
-import { accumulate, decodeSums, DEFAULT_ROUND_PLAN, defaultFields, type RoundLayout } from '@secagg/schema';
-import { getChangedRequestFactor, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import {
+  accumulate,
+  decodeSums,
+  DEFAULT_ROUND_PLAN,
+  defaultFields,
+  getChangedRequestFactor,
+  TRIAL_SAMPLING_PPM,
+} from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
 interface PrivacyPlan {

@@ -2,8 +2,8 @@
  * The `privacy` commands, which calculate costs and noise (docs/design/protocol.md, "Privacy cost and ledger"). Inputs
  * without a meaningful result are rejected with an error code.
  */
-import { DpNoiseError, epsilonToRho, privacyOfSum, rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { DpNoiseError, epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_DELTA, privacyOfSum } from '@secagg/dp-noise/internal';
 import { parseRoutersPerPair } from '../authority/policy/owners/options';
 import { command, group } from './command';
 import { type CommandOutput, ErrorReport } from '../base/output';

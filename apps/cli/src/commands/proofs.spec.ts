@@ -14,8 +14,9 @@ import {
   receiveContribution,
   runCommittee,
   signDocument,
-} from '@secagg/protocol';
-import { decisionProofMessage, defaultFields, receiptMessage, type Signed } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type Signed } from '@secagg/schema';
+import { decisionProofMessage, defaultFields, receiptMessage } from '@secagg/schema/internal';
 import { listen } from '@secagg/test-support/ports';
 import { runCli } from '../program';
 

@@ -2,13 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  type ClusterHash,
-  operatorRequestMessage,
-  type RoundNumber,
-  roundStatusMessage,
-  signedMessage,
-} from '@secagg/schema';
+import { type ClusterHash, type RoundNumber } from '@secagg/schema';
+import { operatorRequestMessage, roundStatusMessage, signedMessage } from '@secagg/schema/internal';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { json, secagg } from '../../test/support/secagg';
 

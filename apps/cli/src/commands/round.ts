@@ -1,7 +1,6 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { getVectorShape, roundConfigMessage, voteBodyMessage } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { getVectorShape, isFinalPhase, roundConfigMessage, voteBodyMessage } from '@secagg/schema/internal';
 import { command, group } from './command';
 import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
 import { CommandError } from '../base/output';

@@ -1,7 +1,7 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
 import { basename } from 'node:path';
 import { shellQuote } from '@secagg/host';
-import { type InvitationToken } from '@secagg/schema';
+import { type InvitationToken } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { signNextRoster } from '../authority/signing/documents';
 import { EXECUTABLE } from '../system/layout';

@@ -2,10 +2,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sealedIdentityLength } from '@secagg/crypto';
+import { sealedIdentityLength } from '@secagg/crypto/internal';
 import { readIdentityFile, readPublicKey, readStoreKey, takeStoreKey } from '@secagg/host';
 import { decodeAuthorityKey } from '@secagg/protocol';
-import { partyId } from '@secagg/schema';
+import { partyId } from '@secagg/schema/internal';
 import { readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { readProxyKey } from '../doctor/litellm-proxy';
 import { readSecret } from '../base/files';

@@ -5,16 +5,15 @@ import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
-import { LocalFleet, runCommittee, signTotal, verifyCohortRound } from '@secagg/protocol';
+import { LocalFleet, runCommittee, signTotal, verifyCohortRound } from '@secagg/protocol/internal';
+import { type CohortRound, type PartyId } from '@secagg/schema';
 import {
   attestedOutcomeMessage,
-  type CohortRound,
   cohortRoundMessage,
   type CohortSums,
   defaultFields,
-  type PartyId,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { listen } from '@secagg/test-support/ports';
 import { runCli } from '../program';
 

@@ -1,13 +1,7 @@
 /** Creates and seals a party's signing keys, and rotates the store key that seals them. */
 import { existsSync, readFileSync } from 'node:fs';
-import {
-  type AtRest,
-  generateIdentityKey,
-  identityPublicKey,
-  openIdentityKey,
-  sealIdentityKey,
-  wipe,
-} from '@secagg/crypto';
+import { type AtRest, generateIdentityKey, wipe } from '@secagg/crypto';
+import { identityPublicKey, openIdentityKey, sealIdentityKey } from '@secagg/crypto/internal';
 import {
   isSealedKey,
   nextIdentityFile,
@@ -20,8 +14,9 @@ import {
   wipeStoreKey,
   writeNextIdentity,
 } from '@secagg/host';
-import { hex, sameBytes } from '@secagg/protocol';
-import { type PartyId, partyId } from '@secagg/schema';
+import { hex, sameBytes } from '@secagg/protocol/internal';
+import { type PartyId } from '@secagg/schema';
+import { partyId } from '@secagg/schema/internal';
 import { readSecret, writeSecret, checkFilePath, withFileLock } from '../base/files';
 import { CommandError, UsageError } from '../base/output';
 import { checkOldKeyUnused } from './key-promotion';

@@ -5,12 +5,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
-import { identityPublicKey, wipe } from '@secagg/crypto';
+import { wipe } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { nextIdentityFile, readCertificates, readCoordinatorTrust, settingName } from '@secagg/host';
-import { type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
-import { signRead } from '@secagg/protocol/internal';
-import { type PartyId, partyId, SecaggError } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { type FleetView, hex, sameBytes, signRead, verifyFleet } from '@secagg/protocol/internal';
+import { type PartyId, SecaggError } from '@secagg/schema';
+import { isFinalPhase, partyId } from '@secagg/schema/internal';
 import { FleetDirectory, readAuthorityKey, readCertificate } from '../fleet-directory/fleet-directory';
 import { CommandError } from '../base/output';
 import { findReaderKeys } from '../requests/reader-keys';

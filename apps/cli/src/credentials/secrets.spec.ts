@@ -3,7 +3,8 @@ import fs, { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
-import { operatorRequestMessage, type PartyId, SecaggError } from '@secagg/schema';
+import { type PartyId, SecaggError } from '@secagg/schema';
+import { operatorRequestMessage } from '@secagg/schema/internal';
 import { isWiped } from '@secagg/test-support/memory';
 import { withSeededPlatform } from '@secagg/test-support/platform-random';
 import { random } from '@secagg/test-support/random';
@@ -35,7 +36,8 @@ function mockKeySources(module: string, ...names: string[]): object {
     };
   return { ...actual, ...Object.fromEntries(names.map((name) => [name, record(name)])) };
 }
-jest.mock('@secagg/crypto', () => mockKeySources('@secagg/crypto', 'generateIdentityKey', 'openIdentityKey'));
+jest.mock('@secagg/crypto', () => mockKeySources('@secagg/crypto', 'generateIdentityKey'));
+jest.mock('@secagg/crypto/internal', () => mockKeySources('@secagg/crypto/internal', 'openIdentityKey'));
 jest.mock('@secagg/host', () => mockKeySources('@secagg/host', 'readStoreKey', 'takeStoreKey', 'readIdentityFile'));
 jest.mock('../base/files', () => mockKeySources('../base/files', 'readSecret'));
 

@@ -18,10 +18,10 @@ import {
   freshnessOf,
   type Identity,
   nameProblems,
+  signRead,
   verifyFleet,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
-import { signRead } from '@secagg/protocol/internal';
 import { isReadDenied } from '@secagg/schema/internal';
 import { listFleetProblems, listFleetRoles } from '../status/problems';
 import { findReaderKeys } from '../requests/reader-keys';

@@ -1,4 +1,4 @@
-import { type Due } from '@secagg/client';
+import { type Due } from '@secagg/coordinator-api';
 import { findTarget } from '../../test/support/secagg';
 import { buildReport, toReportedFindings } from './finding';
 

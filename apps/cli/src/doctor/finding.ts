@@ -1,5 +1,5 @@
 /** The results of the doctor's checks, and the report that lists them. */
-import { type Due } from '@secagg/client';
+import { type Due } from '@secagg/coordinator-api';
 import {
   type Actor,
   type Condition,

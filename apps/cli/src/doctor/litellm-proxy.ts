@@ -1,8 +1,7 @@
 /** Sends the doctor's requests to a LiteLLM proxy. */
 import { randomUUID } from 'node:crypto';
-import { parseServiceUrl } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { ConnectionPool } from '@secagg/coordinator-api';
+import { ConnectionPool, parseServiceUrl } from '@secagg/coordinator-api';
 import { readKeyFile } from '@secagg/host';
 import { decodeKeyText } from '@secagg/schema/internal';
 import { SecaggError } from '@secagg/schema';

@@ -1,5 +1,6 @@
 /** Follows one call through a LiteLLM proxy and its node, by comparing the node's counters before and after the call. */
-import { parseServiceUrl, pause, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
+import { RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
+import { parseServiceUrl, pause } from '@secagg/coordinator-api';
 import { SecaggError } from '@secagg/schema';
 import { listNodeProblems } from '../status/problems';
 import { type NodeAddress, withClient } from '../requests/clients';

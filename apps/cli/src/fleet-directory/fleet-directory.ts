@@ -20,24 +20,22 @@
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentityKey, identityPublicKey } from '@secagg/crypto';
+import { generateIdentityKey } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { renameFile, systemRandom } from '@secagg/host';
-import { type Authority, decodeAuthorityKey, type FleetDocuments, handOver, hex, signDocument } from '@secagg/protocol';
+import { decodeAuthorityKey } from '@secagg/protocol';
+import { type Authority, type FleetDocuments, handOver, hex, signDocument } from '@secagg/protocol/internal';
+import { type Certificate, type FleetPolicy, type FreshnessProof, SecaggError, type Signed } from '@secagg/schema';
 import {
-  type Certificate,
   certificateMessage,
   decodeCanonical,
   encodeCanonical,
-  type FleetPolicy,
-  type FreshnessProof,
   freshnessProofMessage,
   type HandOver,
   policyMessage,
   rosterMessage,
-  SecaggError,
-  type Signed,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import type * as z from 'zod';
 import { INVITATION_DIRECTORY, INVITATION_FILE } from '../invitation-format/invitation-file';
 import {

@@ -2,8 +2,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatSuggestion } from '@secagg/host';
-import { type FleetDocuments, sameBytes } from '@secagg/protocol';
-import { type ClusterHash, clusterHash, handOverMessage } from '@secagg/schema';
+import { type FleetDocuments, sameBytes } from '@secagg/protocol/internal';
+import { type ClusterHash } from '@secagg/schema';
+import { clusterHash, handOverMessage } from '@secagg/schema/internal';
 import { InvalidArgumentError } from 'commander';
 import { type FleetDirectory } from './fleet-directory';
 import { type FleetRecord } from './fleet-record';

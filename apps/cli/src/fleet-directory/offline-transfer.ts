@@ -2,16 +2,14 @@
  * Files that are transferred between an online machine and the authority's offline machine: requests in one direction
  * and signed documents in the other. Both are JSON with base64-encoded messages, which the reader verifies.
  */
-import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol';
+import { type FleetDocuments, type FleetView, verifyFleet } from '@secagg/protocol/internal';
+import { type EnrolmentRequest, type FreshnessProof, type Signed } from '@secagg/schema';
 import {
   enrolmentMessage,
-  type EnrolmentRequest,
   enrolmentRequestMessage,
-  type FreshnessProof,
   freshnessProofMessage,
-  type Signed,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../base/files';
 import { type FleetDirectory } from './fleet-directory';

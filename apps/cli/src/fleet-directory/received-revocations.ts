@@ -1,7 +1,6 @@
 /** Applies the revocations that have arrived in another copy's fleet.json or revocation-history.json. */
 import { existsSync } from 'node:fs';
-import { hex } from '@secagg/protocol';
-import { BACKDATED_MS } from '@secagg/protocol/internal';
+import { BACKDATED_MS, hex } from '@secagg/protocol/internal';
 import { type Certificate } from '@secagg/schema';
 import { type FleetDirectory } from './fleet-directory';
 import { normaliseSerials } from './own-record';

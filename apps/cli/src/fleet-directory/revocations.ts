@@ -1,8 +1,8 @@
 /** Records which parties are revoked, and decides whether another copy of the directory has admitted one again. */
 import { randomInt } from 'node:crypto';
-import { type FleetView, hex, sameBytes } from '@secagg/protocol';
-import { BACKDATED_MS } from '@secagg/protocol/internal';
-import { type Certificate, freshnessKeyMessage, rosterMessage } from '@secagg/schema';
+import { BACKDATED_MS, type FleetView, hex, sameBytes } from '@secagg/protocol/internal';
+import { type Certificate } from '@secagg/schema';
+import { freshnessKeyMessage, rosterMessage } from '@secagg/schema/internal';
 import { type FleetDirectory } from './fleet-directory';
 import { normaliseSerials } from './own-record';
 import { applyReceived } from './received-revocations';

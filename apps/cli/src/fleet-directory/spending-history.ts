@@ -14,10 +14,17 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { sameDocument } from '@secagg/protocol';
-import { BACKDATED_MS, getLatestChargeDate, limitsSpending } from '@secagg/protocol/internal';
-import { certificateMessage, type FleetPolicy, policyMessage, rosterMessage, type Signed } from '@secagg/schema';
-import { DAY_MS, type Predecessor, type SpendingTerms, spendingTermsSchema } from '@secagg/schema/internal';
+import { BACKDATED_MS, getLatestChargeDate, limitsSpending, sameDocument } from '@secagg/protocol/internal';
+import { type FleetPolicy, type Signed } from '@secagg/schema';
+import {
+  certificateMessage,
+  DAY_MS,
+  policyMessage,
+  type Predecessor,
+  rosterMessage,
+  type SpendingTerms,
+  spendingTermsSchema,
+} from '@secagg/schema/internal';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../base/files';
 

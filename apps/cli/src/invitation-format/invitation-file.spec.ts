@@ -1,8 +1,8 @@
 /** Tests invitation files as people save them. */
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
-import { invitationText, invite } from '@secagg/protocol';
-import { clusterHash, type InvitationToken, partyId } from '@secagg/schema';
+import { invitationText, invite } from '@secagg/protocol/internal';
+import { clusterHash, type InvitationToken, partyId } from '@secagg/schema/internal';
 import fc from 'fast-check';
 import { parseInvitations } from './invitation-file';
 import { formatShortInvitation } from './short-invitation';

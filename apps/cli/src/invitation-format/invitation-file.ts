@@ -1,8 +1,8 @@
 /** A file with one invitation per line, from which every node of a fleet selects its own. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { invitationText } from '@secagg/protocol';
-import { invitationMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
+import { invitationText } from '@secagg/protocol/internal';
+import { invitationMessage, type InvitationToken, unlessRefused } from '@secagg/schema/internal';
 import { readBytes, replaceSecret } from '../base/files';
 import { CommandError } from '../base/output';
 import { parseAnyInvitation } from './short-invitation';

@@ -1,7 +1,7 @@
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
-import { invitationText, invite } from '@secagg/protocol';
-import { clusterHash, partyId } from '@secagg/schema';
+import { invitationText, invite } from '@secagg/protocol/internal';
+import { clusterHash, partyId } from '@secagg/schema/internal';
 import { codePoint } from '@secagg/test-support/code-point';
 import fc from 'fast-check';
 import { formatShortInvitation, parseAnyInvitation } from './short-invitation';

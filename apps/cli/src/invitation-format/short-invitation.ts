@@ -3,18 +3,16 @@
  * expands to the same signed token as the long form. It omits the field names and the public key, which the secret
  * determines.
  */
-import { identityPublicKey } from '@secagg/crypto';
-import { hex, invitationText, parseInvitation } from '@secagg/protocol';
+import { identityPublicKey } from '@secagg/crypto/internal';
+import { hex, invitationText, parseInvitation } from '@secagg/protocol/internal';
+import { type Bytes, type Invitation, SecaggError } from '@secagg/schema';
 import {
-  type Bytes,
   decodeCanonical,
   encodeCanonical,
-  type Invitation,
   invitationMessage,
   type InvitationToken,
   invitationTokenMessage,
-  SecaggError,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 
 const PREFIX = 'secagg2-';
 const LONG_PREFIX = 'secagg1-';

@@ -2,8 +2,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
-import { askToEnrol, hex } from '@secagg/protocol';
-import { enrolmentMessage, type EnrolmentRequest, enrolmentRequestMessage } from '@secagg/schema';
+import { askToEnrol, hex } from '@secagg/protocol/internal';
+import { type EnrolmentRequest } from '@secagg/schema';
+import { enrolmentMessage, enrolmentRequestMessage } from '@secagg/schema/internal';
 import { isCertified } from '../authority/membership/approve';
 import { ignoreSecretsInGit, makeDirectory, replaceFile } from '../base/files';
 import { isStandalone, readStandaloneKey } from '../node/node-directory';

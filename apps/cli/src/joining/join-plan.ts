@@ -1,16 +1,11 @@
 /** The first step of `join`, which checks the invitation and the options against the fleet. It writes nothing. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CoordinatorClient, parseServiceUrl } from '@secagg/client';
-import { authorityKeysOf, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol';
-import {
-  type ClusterPolicy,
-  type Invitation,
-  invitationMessage,
-  type InvitationToken,
-  SecaggError,
-} from '@secagg/schema';
-import { type SignalDeclarations } from '@secagg/schema/internal';
+import { type CoordinatorClient } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
+import { authorityKeysOf, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol/internal';
+import { type ClusterPolicy, type Invitation, SecaggError } from '@secagg/schema';
+import { invitationMessage, type InvitationToken, type SignalDeclarations } from '@secagg/schema/internal';
 import { readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { DirectoryConflict } from '../node/directory-conflict';
 import {

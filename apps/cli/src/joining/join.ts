@@ -1,11 +1,12 @@
 /** Creates a node's configuration from an invitation. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { type CoordinatorClient, pause } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { locateGuarantee } from '@secagg/host';
-import { hex } from '@secagg/protocol';
-import { type InvitationToken, SecaggError } from '@secagg/schema';
-import { parseWatchKeys, type WatchList } from '@secagg/schema/internal';
+import { hex } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { type InvitationToken, parseWatchKeys, type WatchList } from '@secagg/schema/internal';
 import { isOutcomeUnknown } from '../base/failure';
 import { describeSharing } from '../features/sharing/describe-sharing';
 import {

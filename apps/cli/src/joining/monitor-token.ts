@@ -1,6 +1,6 @@
 /** Keeps a new node's monitor port from showing results that only the fleet's members may read. */
 import { join } from 'node:path';
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { isWritten, writeSecret } from '../base/files';
 import { type NodeSettings } from '../node/node-directory';
 import { generateToken } from '../node/node-token';

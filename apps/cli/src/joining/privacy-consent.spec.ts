@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { LocalFleet } from '@secagg/protocol';
+import { LocalFleet } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';

@@ -1,8 +1,13 @@
 /** States the privacy guarantee of the fleet that a node joins, and records what the node's owner accepts. */
-import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { clusterBudget, type FleetView, protectionStatement } from '@secagg/protocol';
-import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
+import {
+  clusterBudget,
+  DEFAULT_NODE_LIMITS,
+  type FleetView,
+  getDrawnEpsilonLimit,
+  protectionStatement,
+} from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getLimitFactor, MAX_CHANGED_FACTOR, type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';

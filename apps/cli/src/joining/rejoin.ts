@@ -1,10 +1,11 @@
 /** Handles a `join` under a name that is already on the roster. */
 import { join } from 'node:path';
-import { generateIdentityKey, identityPublicKey, sealIdentityKey } from '@secagg/crypto';
+import { generateIdentityKey } from '@secagg/crypto';
+import { identityPublicKey, sealIdentityKey } from '@secagg/crypto/internal';
 import { promoteNextIdentity, readIdentityFile, readStoreKey, systemRandom, writeNextIdentity } from '@secagg/host';
-import { type FleetView, sameBytes } from '@secagg/protocol';
-import { type Certificate, type Invitation, invitationMessage, type PartyId, SecaggError } from '@secagg/schema';
-import { predates } from '@secagg/protocol/internal';
+import { type FleetView, predates, sameBytes } from '@secagg/protocol/internal';
+import { type Certificate, type Invitation, type PartyId, SecaggError } from '@secagg/schema';
+import { invitationMessage } from '@secagg/schema/internal';
 import { partyKey } from '../node/party-key';
 import { readUsedInvitation } from './join-source';
 

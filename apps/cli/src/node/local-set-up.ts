@@ -8,7 +8,7 @@ import {
   readTokenFile,
   settingName,
 } from '@secagg/host';
-import { partyId } from '@secagg/schema';
+import { partyId } from '@secagg/schema/internal';
 import * as z from 'zod';
 import { readSecretVariables } from '../base/secret-variables';
 

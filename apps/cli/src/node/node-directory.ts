@@ -1,7 +1,7 @@
 /** The directory with a node's keys, configuration and data, which `secagg start` or `secagg join` creates. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { sealIdentityKey } from '@secagg/crypto';
+import { sealIdentityKey } from '@secagg/crypto/internal';
 import {
   type Environment,
   HostFault,
@@ -11,7 +11,8 @@ import {
   STANDALONE_ID,
 } from '@secagg/host';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
-import { type PartyId, partyId, withoutNulls } from '@secagg/schema';
+import { type PartyId } from '@secagg/schema';
+import { partyId, withoutNulls } from '@secagg/schema/internal';
 import { isLocked, jsonText, makeDirectory, readJson, replaceSecret } from '../base/files';
 import { CommandError } from '../base/output';
 import { isConfigured, isNode, readServiceSetUp, type SetUp } from './local-set-up';

@@ -1,7 +1,7 @@
 /** Creates the token that a node's clients must send, and formats the commands that give it to a gateway. */
 import { join } from 'node:path';
 import { detectShell, formatSetVariable, type Shell, shellQuote, systemRandom } from '@secagg/host';
-import { hex } from '@secagg/protocol';
+import { hex } from '@secagg/protocol/internal';
 import { isWritten, writeSecret } from '../base/files';
 import { ROLES } from '../system/layout';
 

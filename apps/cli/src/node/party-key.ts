@@ -1,6 +1,7 @@
 /** Loads a party's identity.key, which is sealed under store.key. Creates either file if it is missing. */
 import { join } from 'node:path';
-import { generateIdentityKey, sealIdentityKey } from '@secagg/crypto';
+import { generateIdentityKey } from '@secagg/crypto';
+import { sealIdentityKey } from '@secagg/crypto/internal';
 import { readIdentityFile, readStoreKey, systemRandom } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
 import { isWritten, writeSecret } from '../base/files';

@@ -1,5 +1,5 @@
 /** Explains a privacy budget to a reader who does not know how epsilons combine. */
-import { type RouterPrivacy } from '@secagg/client';
+import { type RouterPrivacy } from '@secagg/coordinator-api';
 import { pluralise } from '../base/output';
 import { roundUpCost } from './round-up';
 

@@ -1,44 +1,38 @@
 /** Estimates a round's noise and standard errors, and checks a schedule against a budget. */
-import {
-  type Budget,
-  costOfRound,
-  DAY_MS,
-  epsilonToRho,
-  evenUnits,
-  fitSchedule,
-  planNoise,
-  rhoToBudgetUnits,
-  rhoToEpsilon,
-  unitsToRho,
-} from '@secagg/dp-noise';
-import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
+import { type Budget, epsilonToRho, planNoise, rhoToBudgetUnits, rhoToEpsilon } from '@secagg/dp-noise';
+import { costOfRound, DAY_MS, evenUnits, fitSchedule, unitsToRho } from '@secagg/dp-noise/internal';
 import {
   ASSUMED_ROUTERS,
   HONEST_BY_DEFAULT,
   type Owners,
   planPairMinimum,
+  protectionStatement,
   recommendCommittee,
   recommendTerms,
+  scheduleAdvice,
 } from '@secagg/protocol/internal';
-import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
 import {
-  getDenominator,
-  MEASURES,
-  type MeasureSpec,
-  toRecord,
   boundChangedRequest,
   buildSignedFields,
+  chooseRequestsPerPair,
   createSignedLayout,
+  DEFAULT_ROUND_PLAN,
+  DEFAULT_WITHHOLD_BELOW,
+  defaultFields,
+  findHighestLimit,
   findScoreLimit,
   fitsQuotas,
+  getDenominator,
   MAX_CHANGED_FACTOR,
   MAX_REQUESTS_PER_PAIR,
   MAX_STORED_REQUESTS,
+  MEASURES,
+  type MeasureSpec,
   MIN_QUOTA,
-  chooseRequestsPerPair,
-  findHighestLimit,
+  requestNorm,
   type SignedLayout,
   type SignedPairs,
+  toRecord,
 } from '@secagg/schema/internal';
 import { DEFAULT_OWNERS } from '../authority/policy/owners/recommended-options';
 import { UsageError, pluralise } from '../base/output';

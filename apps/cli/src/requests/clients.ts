@@ -1,5 +1,6 @@
 /** Helpers that make requests to a service and then close the connection. */
-import { CoordinatorClient, type CoordinatorClientOptions, parseServiceUrl, RouterNodeClient } from '@secagg/client';
+import { CoordinatorClient, type CoordinatorClientOptions, RouterNodeClient } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import { wipe } from '@secagg/crypto';
 import { readCoordinatorTrust, readTokenFile, type TypedOption } from '@secagg/host';
 import { signRead } from '@secagg/protocol/internal';

@@ -1,8 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { emptyCoordinator, verifyFleet } from '@secagg/protocol';
-import { signRead, verifyReader } from '@secagg/protocol/internal';
+import { emptyCoordinator, signRead, verifyFleet, verifyReader } from '@secagg/protocol/internal';
 import { json } from '../../test/support/secagg';
 import { FleetDirectory } from '../fleet-directory/fleet-directory';
 import { findReaderKeys } from './reader-keys';

@@ -1,6 +1,7 @@
 /** Reads the committee's active epoch, and starts the next one. */
-import { type CallOptions, type CoordinatorClient, pause } from '@secagg/client';
-import { epochMessage } from '@secagg/schema';
+import { type CallOptions, type CoordinatorClient } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
+import { epochMessage } from '@secagg/schema/internal';
 import { CommandError } from '../base/output';
 import { signRequest } from '../authority/signing/operator';
 import { PollRetries } from './poll-retries';

@@ -1,7 +1,8 @@
 /** The waiting that `round start --wait` does before and after the announcement. */
-import { type CoordinatorClient, pause } from '@secagg/client';
-import { type RoundConfig, SecaggError, voteBodyMessage } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { type CoordinatorClient } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
+import { type RoundConfig, SecaggError } from '@secagg/schema';
+import { MINUTE_MS, voteBodyMessage } from '@secagg/schema/internal';
 import { CommandError, pluralise } from '../base/output';
 import { PollRetries } from './poll-retries';
 

@@ -3,8 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { auditTranscript, LocalFleet, publishedResult, runCommittee, splitTranscript } from '@secagg/protocol';
-import { defaultFields } from '@secagg/schema';
+import { auditTranscript } from '@secagg/protocol';
+import { LocalFleet, publishedResult, runCommittee, splitTranscript } from '@secagg/protocol/internal';
+import { defaultFields } from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
 const now = Date.UTC(2026, 0, 1);

@@ -1,6 +1,7 @@
 /** Names the routers that are missing from a round with signed pairs, and are proven to have sent an invalid input. */
 import { type CoordinatorClient } from '@secagg/client';
-import { type AuditedRound, clusterPolicy, isClusterMember, sameBytes, verifyEvidence } from '@secagg/protocol';
+import { type AuditedRound } from '@secagg/protocol';
+import { clusterPolicy, isClusterMember, sameBytes, verifyEvidence } from '@secagg/protocol/internal';
 import { type PartyId, SecaggError } from '@secagg/schema';
 
 export type EvidenceClient = Pick<CoordinatorClient, 'evidence' | 'evidenceList'>;

@@ -1,7 +1,8 @@
 /** Tests the commands that wait for the coordinator, behind a proxy that rejects some polls. */
 import { createServer, type ServerResponse } from 'node:http';
 import { CoordinatorClient } from '@secagg/client';
-import { type ClusterHash, type RoundConfig, type RoundNumber, roundStatusMessage, SecaggError } from '@secagg/schema';
+import { type ClusterHash, type RoundConfig, type RoundNumber, SecaggError } from '@secagg/schema';
+import { roundStatusMessage } from '@secagg/schema/internal';
 import { listen } from '@secagg/test-support/ports';
 import { followRound } from './follow-round';
 import { PollRetries } from './poll-retries';

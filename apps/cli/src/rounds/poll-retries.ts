@@ -1,6 +1,6 @@
 /** Lets a command that waits for the coordinator continue through an outage, because the awaited work continues too. */
-import { backoffDelay, type CallOptions, pause, waitAfter } from '@secagg/client';
-import { limitWait } from '@secagg/coordinator-api';
+import { type CallOptions } from '@secagg/client';
+import { backoffDelay, limitWait, pause, waitAfter } from '@secagg/coordinator-api';
 import { isTlsCode } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { isOutcomeUnknown } from '../base/failure';

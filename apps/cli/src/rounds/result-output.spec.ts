@@ -1,7 +1,7 @@
 import { type PublishedSignal } from '@secagg/client';
 import { serveSignal } from '@secagg/coordinator-api';
-import { accumulate, defaultFields, type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { type RewardSignal, type RoundLayout } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { RESULT_COLUMNS } from './result-columns';
 import { formatResultCsv } from './result-csv';
 import { formatResultTable } from './result-output';

@@ -1,6 +1,7 @@
 /** The output of the commands that report on a round without showing its result. */
 import { type CoordinatorClient } from '@secagg/client';
-import { type ClusterHash, type getVectorShape } from '@secagg/schema';
+import { type ClusterHash } from '@secagg/schema';
+import { type getVectorShape } from '@secagg/schema/internal';
 
 type ServedStatus = NonNullable<Awaited<ReturnType<CoordinatorClient['roundStatus']>>>;
 type NextRound = NonNullable<NonNullable<Awaited<ReturnType<CoordinatorClient['latestRound']>>>['next']>;

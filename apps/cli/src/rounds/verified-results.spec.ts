@@ -1,6 +1,7 @@
 import { type FleetRegressions } from '@secagg/client';
-import { LocalFleet, runCommittee } from '@secagg/protocol';
-import { accumulate, defaultFields, SecaggError, type Transcript } from '@secagg/schema';
+import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import { SecaggError, type Transcript } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { fetchResults, type ResultSource, serveResult } from './verified-results';
 

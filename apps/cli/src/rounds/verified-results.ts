@@ -1,7 +1,8 @@
 /** Recomputes the results of `round result` from transcripts, without trusting the coordinator. */
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
 import { serveSignal } from '@secagg/coordinator-api';
-import { auditTranscript, type PublishedResult, publishedResult, roundEvidence } from '@secagg/protocol';
+import { auditTranscript, type PublishedResult } from '@secagg/protocol';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal';
 import { type ClusterHash, type RoundLayout, SecaggError, type Transcript } from '@secagg/schema';
 import { addBounds, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../base/output';

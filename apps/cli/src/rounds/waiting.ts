@@ -1,5 +1,6 @@
 /** Finds a round and waits for it to finish. */
-import { type CoordinatorClient, pause } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type ClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { CommandError } from '../base/output';

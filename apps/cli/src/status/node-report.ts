@@ -1,5 +1,6 @@
 /** Reports the status of a node. */
-import { parseServiceUrl, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
+import { RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import {
   describeEligibility,
   describeSpending,

@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Due, type Overview, type RouterNodeStatus } from '@secagg/client';
+import { type Overview, type RouterNodeStatus } from '@secagg/client';
+import { type Due } from '@secagg/coordinator-api';
 import { formatAction } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { mockNpx } from '../../test/support/npx';

@@ -1,6 +1,7 @@
 /** Lists a service's problems for `status` and `doctor`, with the remedies worded for the person who reads them. */
 import { existsSync } from 'node:fs';
-import { type Due, type Overview, type RouterNodeStatus } from '@secagg/client';
+import { type Overview, type RouterNodeStatus } from '@secagg/client';
+import { type Due } from '@secagg/coordinator-api';
 import { type Actor, type Remedy, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { clusterName } from '../fleet-directory/fleet-lookup';

@@ -1,5 +1,6 @@
 /** The parts that the status reports of all services share. */
-import { type Due, type Overview } from '@secagg/client';
+import { type Overview } from '@secagg/client';
+import { type Due } from '@secagg/coordinator-api';
 import { formatAction, getVerdict } from '@secagg/conditions';
 import { CommandResult, ExitWithStatus } from '../base/output';
 import { withExecutable } from './problems';

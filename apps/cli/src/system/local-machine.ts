@@ -1,7 +1,7 @@
 /** The machine on which this process runs. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { fetchServedChain } from '@secagg/host';
 import { type Account, type Machine, NOT_FOUND, type Outcome, type RunOptions, SYSTEM_PATH } from './machine';
 

@@ -1,11 +1,12 @@
 /** Protects the maintainer's fleet from a change that was meant for a trial, and reports a change that misses it. */
 import { closeSync, constants, openSync, readSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseServiceUrl } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import { shellQuote } from '@secagg/host';
-import { decodeAuthorityKey, type FleetDocuments, verifyFleet } from '@secagg/protocol';
-import { SecaggError, unlessRefused } from '@secagg/schema';
-import { isReadDenied } from '@secagg/schema/internal';
+import { decodeAuthorityKey } from '@secagg/protocol';
+import { type FleetDocuments, verifyFleet } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { isReadDenied, unlessRefused } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { hasAuthority } from '../fleet-directory/fleet-lookup';
 import { verifyUnderFormerKey } from '../authority/publishing/former-roster';

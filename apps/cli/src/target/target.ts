@@ -5,9 +5,9 @@
 import { existsSync } from 'node:fs';
 import { type CoordinatorClient, type RouterNodeClient } from '@secagg/client';
 import { type Environment, formatWithVariable, readCertificates, settingName } from '@secagg/host';
-import { isSignedBy } from '@secagg/protocol';
-import { type ClusterHash, clusterHash, policyMessage, SecaggError } from '@secagg/schema';
-import { isReadDenied } from '@secagg/schema/internal';
+import { isSignedBy } from '@secagg/protocol/internal';
+import { type ClusterHash, SecaggError } from '@secagg/schema';
+import { clusterHash, isReadDenied, policyMessage } from '@secagg/schema/internal';
 import { FleetDirectory, readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { findOnlyCluster, type KeyFinder, listFormerKeys } from '../fleet-directory/fleet-lookup';
 import { type FleetRecord } from '../fleet-directory/fleet-record';

@@ -1,6 +1,6 @@
 import { buildRegressionReport, type RoundSummary, summariseRound, trackRegressions } from '@secagg/regressions';
-import { accumulate, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { verifyReport } from './audit-regressions';
 
 const fields = buildSignedFields(createSignedLayout({ pairs: { models: ['a'], maxRequests: 2500 } }));

@@ -1,6 +1,7 @@
 /** Recomputes a cluster's regressions from the transcripts, and compares them with the coordinator's report. */
 import { type CoordinatorClient } from '@secagg/client';
-import { auditTranscript, publishedResult, roundEvidence } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { publishedResult, roundEvidence } from '@secagg/protocol/internal';
 import {
   buildRegressionReport,
   describeDetection,

@@ -1,15 +1,7 @@
 /** Audits a round's transcript, and describes the verdict. */
 import { exitCodes, HostFault } from '@secagg/host';
-import {
-  auditFiles,
-  type AuditedRound,
-  auditTranscript,
-  falselyAttested,
-  hex,
-  type OpenedRound,
-  type PublishedResult,
-  publishedResult,
-} from '@secagg/protocol';
+import { type AuditedRound, auditTranscript, type PublishedResult } from '@secagg/protocol';
+import { auditFiles, falselyAttested, hex, type OpenedRound, publishedResult } from '@secagg/protocol/internal';
 import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } from '@secagg/schema';
 import { readTree } from '../base/files';
 import { readAuthorityKey } from '../fleet-directory/fleet-directory';

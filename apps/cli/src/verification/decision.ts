@@ -1,7 +1,8 @@
 /** Verifies a round's decision proof, and optionally saves it or delivers it to a node. */
-import { parseServiceUrl } from '@secagg/client';
-import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
-import { type ClusterHash, decisionProofMessage, SecaggError } from '@secagg/schema';
+import { parseServiceUrl } from '@secagg/coordinator-api';
+import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol/internal';
+import { type ClusterHash, SecaggError } from '@secagg/schema';
+import { decisionProofMessage } from '@secagg/schema/internal';
 import { replaceFile } from '../base/files';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { isUrl } from '../base/parameter-roles';

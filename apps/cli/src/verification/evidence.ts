@@ -6,8 +6,9 @@ import {
   verifyEvidence,
   verifyFleet,
   verifyReceiptEvidence,
-} from '@secagg/protocol';
-import { decodeCanonical, SecaggError } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { decodeCanonical } from '@secagg/schema/internal';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { CommandResult, UsageError } from '../base/output';
 import { serviceUrl } from '../base/parse';

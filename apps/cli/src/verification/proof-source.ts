@@ -1,7 +1,7 @@
 /** Loads proofs from a file, standard input or a service. */
 import { readFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { parseServiceUrl } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import { type ClusterHash } from '@secagg/schema';
 import { isUrl, withRole } from '../base/parameter-roles';
 import { readBytes } from '../base/files';

@@ -1,7 +1,8 @@
 /** Recomputes a parent's totals from the proofs of its cohorts' rounds. */
 import { type ParentClient } from '@secagg/client';
-import { checkTotal, openTotal } from '@secagg/protocol';
-import { SecaggError, type Total } from '@secagg/schema';
+import { checkTotal, openTotal } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { type Total } from '@secagg/schema/internal';
 import { pluralise } from '../base/output';
 import { type Verdict } from './verdict';
 

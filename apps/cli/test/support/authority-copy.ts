@@ -2,9 +2,10 @@
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
-import { identityPublicKey } from '@secagg/crypto';
-import { askToEnrol, type FleetDocuments, hex, verifyFleet } from '@secagg/protocol';
-import { type EnrolmentRequest, type PartyId, rosterMessage } from '@secagg/schema';
+import { identityPublicKey } from '@secagg/crypto/internal';
+import { askToEnrol, type FleetDocuments, hex, verifyFleet } from '@secagg/protocol/internal';
+import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
+import { rosterMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { FleetDirectory } from '../../src/fleet-directory/fleet-directory';
 import { readOnlineKeySerial, revokeOnlineSerial } from '../../src/fleet-directory/revocations';

@@ -1,8 +1,8 @@
 /** Logs failed authentications at a limited rate, so that an operator can find the cause of their alert. */
 import { type IncomingHttpHeaders } from 'node:http';
 import { parseReadProof } from '@secagg/protocol/internal';
-import { problems, SecaggError } from '@secagg/schema';
-import { isReadDenied, MINUTE_MS, READ_HEADER } from '@secagg/schema/internal';
+import { SecaggError } from '@secagg/schema';
+import { isReadDenied, MINUTE_MS, problems, READ_HEADER } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 
 const WINDOW_MS = 10 * MINUTE_MS;

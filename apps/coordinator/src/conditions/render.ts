@@ -2,7 +2,7 @@
 import { type Condition, formatAction, listProblems, type Reader, renderCondition } from '@secagg/conditions';
 import { type Due } from '@secagg/coordinator-api';
 import { shellQuote } from '@secagg/host';
-import { type NotReady } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema/internal';
 
 const READER: Reader = { actors: ['operator', 'authority'], quote: shellQuote };
 

@@ -1,7 +1,7 @@
 /** Determines when each node last contacted any replica, also before this process started. */
 import { isDeepStrictEqual } from 'node:util';
 import { type Part } from '@secagg/host';
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { type RuntimeState } from '../state/runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';

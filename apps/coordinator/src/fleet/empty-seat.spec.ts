@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { epochInForce, LocalFleet, newestEpoch } from '@secagg/protocol';
+import { epochInForce, LocalFleet, newestEpoch } from '@secagg/protocol/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../state/runtime-state';
 import { AutoEpochs } from './epochs';

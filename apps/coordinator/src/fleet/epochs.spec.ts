@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { identityPublicKey } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { Changes } from '@secagg/http';
 import {
   type CoordinatorState,
@@ -9,8 +9,9 @@ import {
   signPolicy,
   signRoster,
   updateFleet,
-} from '@secagg/protocol';
-import { certificateMessage, policyMessage, rosterMessage, type Signed } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type Signed } from '@secagg/schema';
+import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../state/runtime-state';
 import { AutoEpochs, epochNeeded } from './epochs';

@@ -6,11 +6,13 @@ import {
   certificateOf,
   type CoordinatorState,
   type EpochState,
+  findPendingSetup,
   isCurrent,
+  isSkippedEpoch,
+  proposeWithEmptySeat,
   startEpoch,
   verifyEpoch,
-} from '@secagg/protocol';
-import { findPendingSetup, isSkippedEpoch, proposeWithEmptySeat } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { type RuntimeState } from '../state/runtime-state';
 import { type MemberLiveness } from './member-liveness';

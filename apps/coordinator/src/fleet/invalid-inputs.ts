@@ -1,5 +1,5 @@
 /** Finds the routers that are proven to have sent an invalid input (docs/reference/malicious-routers.md). */
-import { type CoordinatorState, isClusterMember, sameBytes } from '@secagg/protocol';
+import { type CoordinatorState, isClusterMember, sameBytes } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 
 /**

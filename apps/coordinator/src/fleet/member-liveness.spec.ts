@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { type CoordinatorState, LocalFleet, startEpoch } from '@secagg/protocol';
-import { defaultFields, type FleetPolicy } from '@secagg/schema';
+import { type CoordinatorState, LocalFleet, startEpoch } from '@secagg/protocol/internal';
+import { type FleetPolicy } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { MemberLiveness } from './member-liveness';
 
 const start = Date.UTC(2026, 0, 1);

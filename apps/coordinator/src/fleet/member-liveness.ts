@@ -1,7 +1,13 @@
 /** Tracks when each committee member last polled for work. In a fleet that anyone can read, this is only a hint. */
 import { type CommitteeFigures } from '@secagg/metrics';
-import { type CoordinatorState, epochInForce, serveTogether } from '@secagg/protocol';
-import { findPendingSetup, listEligibleCandidates, minCommitteeSize } from '@secagg/protocol/internal';
+import {
+  type CoordinatorState,
+  epochInForce,
+  findPendingSetup,
+  listEligibleCandidates,
+  minCommitteeSize,
+  serveTogether,
+} from '@secagg/protocol/internal';
 import { type MemberIndex } from '@secagg/schema';
 import { waitOfPhase } from '../state/live-rounds';
 

@@ -1,6 +1,6 @@
 /** Publishes rounds in a local fleet, and checks what the status reports about the routers that they lack. */
-import { LocalFleet, type RoundState } from '@secagg/protocol';
-import { defaultFields } from '@secagg/schema';
+import { LocalFleet, type RoundState } from '@secagg/protocol/internal';
+import { defaultFields } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { type AttendanceHistory, NO_ATTENDANCE } from '../store/attendance-store';
 import { addRound, checkRoundAttendance } from './round-attendance';

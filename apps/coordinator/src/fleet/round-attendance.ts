@@ -4,8 +4,7 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { type RoundAttendance } from '@secagg/coordinator-api';
-import { type RoundState } from '@secagg/protocol';
-import { listRouters } from '@secagg/protocol/internal';
+import { listRouters, type RoundState } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { roundLacksRouters, routersMissRounds } from '../conditions/router-conditions';
 import { type AttendanceHistory, type RouterHistory } from '../store/attendance-store';

@@ -7,8 +7,8 @@
  * `ACTIVE_WINDOW_MS`. The route applies this rule to its own polls (routes/rounds.ts), and `merge` applies it to the
  * polls that other replicas have served.
  */
-import { problems, type SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { type SecaggError } from '@secagg/schema';
+import { MINUTE_MS, problems } from '@secagg/schema/internal';
 import { extendSeries, type MarkSeries, type PolledMark, selectMark } from './polled-marks';
 import { parseUserAgent, type UserAgent } from './user-agent';
 

@@ -1,5 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { type ClusterRecord, type FleetView, LocalFleet, noRounds, type SuspicionEvent } from '@secagg/protocol';
+import {
+  type ClusterRecord,
+  type FleetView,
+  LocalFleet,
+  noRounds,
+  type SuspicionEvent,
+} from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { type RoundStore } from '../store/round-store';
 import { countRound, Scores, suspicionReport } from './scores';

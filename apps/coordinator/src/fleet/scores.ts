@@ -14,7 +14,7 @@ import {
   recordOf,
   recordRound,
   type SuspicionEvent,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type ClusterHash, type PartyId, type SuspicionReport } from '@secagg/schema';
 import { type CountRound, type RoundStore } from '../store/round-store';
 import { eligibleRouters } from './routers';

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { whenUnlocked } from '@secagg/journal/sqlite';
-import { LocalFleet, startEpoch } from '@secagg/protocol';
+import { LocalFleet, startEpoch } from '@secagg/protocol/internal';
 import { until } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { openJournal, type StorageOptions } from '../storage-backend';

@@ -1,7 +1,8 @@
 /** Runs the steps that share one journal transaction, and writes their events and side effects. */
 import { type Journal } from '@secagg/journal';
-import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol';
-import { encodeCanonical, SecaggError } from '@secagg/schema';
+import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { encodeCanonical } from '@secagg/schema/internal';
 import { failpoint } from '../failpoint';
 import { encodeEntry, getRoundKey, listDeletedKeys, roundsClosedBy } from '../store/journal-entries';
 import { type JournalEntry, type JournalTransaction, type TaskChange, type UsedNonce } from '../store/journal-log';

@@ -5,13 +5,15 @@
 import {
   type CoordinatorEvent,
   type CoordinatorState,
+  hasSkipped,
+  listUsedNumbers,
   ofRoundKey,
+  resumeAfterRollback,
   resumeFromBackup,
   takeFreshness,
   updateFleet,
-} from '@secagg/protocol';
-import { hasSkipped, listUsedNumbers, resumeAfterRollback } from '@secagg/protocol/internal';
-import { unlessRefused } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { unlessRefused } from '@secagg/schema/internal';
 import { type CoordinatorRole, type Decide, JournalBatch } from './journal-batch';
 import { parseEpochKey } from '../store/journal-entries';
 import { type ReplayedJournal, replayJournal } from './journal-replay';

@@ -1,7 +1,8 @@
 /** Rebuilds the coordinator's state from the journal's entries. */
 import { getErrorMessage } from '@secagg/host';
 import { Journal } from '@secagg/journal';
-import { type Bytes, decodeCanonical, SecaggError } from '@secagg/schema';
+import { type Bytes, SecaggError } from '@secagg/schema';
+import { decodeCanonical } from '@secagg/schema/internal';
 import { type CoordinatorRole, type Memory } from './journal-batch';
 import { decodeEntry, getEntryKey } from '../store/journal-entries';
 import { advancePosition, EMPTY_POSITION, type JournalPosition } from '../store/checkpoint';

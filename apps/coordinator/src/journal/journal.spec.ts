@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { emptyCoordinator, LocalFleet, startEpoch } from '@secagg/protocol';
+import { emptyCoordinator, LocalFleet, startEpoch } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { memoryJournal, memoryLog } from '../../test/support/memory-journal';

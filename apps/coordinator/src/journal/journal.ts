@@ -9,7 +9,7 @@
  *
  * journal-follower.ts holds the state, applies other replicas' entries and rebuilds the state.
  */
-import { type CoordinatorEvent, type CoordinatorState, type Step } from '@secagg/protocol';
+import { type CoordinatorEvent, type CoordinatorState, type Step } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 import { type Decide, type JournalBatch } from './journal-batch';

@@ -2,14 +2,10 @@
 import { failureFields } from '@secagg/host';
 import { asSecaggError } from '@secagg/http';
 import { type CoordinatorMetrics } from '@secagg/metrics';
-import {
-  type CoordinatorEvent,
-  type CoordinatorState,
-  ofRoundKey,
-  type PublishedResult,
-  type RoundState,
-} from '@secagg/protocol';
-import { type SecaggError, voteBodyMessage } from '@secagg/schema';
+import { type PublishedResult } from '@secagg/protocol';
+import { type CoordinatorEvent, type CoordinatorState, ofRoundKey, type RoundState } from '@secagg/protocol/internal';
+import { type SecaggError } from '@secagg/schema';
+import { voteBodyMessage } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { EVENT_MESSAGES } from './event-messages';
 import { type RuntimeState } from '../state/runtime-state';

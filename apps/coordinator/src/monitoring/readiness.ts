@@ -12,8 +12,8 @@ import {
   type FleetView,
   freshnessOf,
   nameProblems,
-} from '@secagg/protocol';
-import { type CoordinatorReason, type NotReady } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type CoordinatorReason, type NotReady } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { summarise } from '../conditions/render';

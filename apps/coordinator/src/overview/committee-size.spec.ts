@@ -1,5 +1,4 @@
-import { type FleetView, LocalFleet } from '@secagg/protocol';
-import { recommendTerms } from '@secagg/protocol/internal';
+import { type FleetView, LocalFleet, recommendTerms } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { checkCommitteeSize } from './committee-size';

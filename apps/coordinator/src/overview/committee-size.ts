@@ -1,7 +1,6 @@
 /** Detects a fleet of several owners that has outgrown its committee, which never grows automatically. */
 import { type Condition } from '@secagg/conditions';
-import { type FleetView, leastColluders } from '@secagg/protocol';
-import { listEligibleRouters, recommendCommittee } from '@secagg/protocol/internal';
+import { type FleetView, leastColluders, listEligibleRouters, recommendCommittee } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { smallCommittee } from '../conditions/fleet-conditions';

@@ -1,5 +1,5 @@
 import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState } from '@secagg/protocol';
+import { type CoordinatorState } from '@secagg/protocol/internal';
 import { fleetForming, noRouters } from '../conditions/fleet-conditions';
 import { listRosterRouters } from '../fleet/routers';
 

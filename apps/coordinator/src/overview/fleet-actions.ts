@@ -1,9 +1,15 @@
 /** Detects the conditions of the fleet's committee and documents. */
 import { type Condition } from '@secagg/conditions';
 import { type Overview } from '@secagg/coordinator-api';
-import { certificateOf, type FleetView, type FreshnessStatus, isRenewalDue } from '@secagg/protocol';
-import { minCommitteeSize } from '@secagg/protocol/internal';
-import { type Certificate, type FreshnessKey, unlessRefused } from '@secagg/schema';
+import {
+  certificateOf,
+  type FleetView,
+  type FreshnessStatus,
+  isRenewalDue,
+  minCommitteeSize,
+} from '@secagg/protocol/internal';
+import { type Certificate, type FreshnessKey } from '@secagg/schema';
+import { unlessRefused } from '@secagg/schema/internal';
 import {
   approval,
   certificateEnds,

@@ -4,9 +4,17 @@
  */
 import { type Condition, getVerdict } from '@secagg/conditions';
 import { type Overview } from '@secagg/coordinator-api';
-import { quorum } from '@secagg/crypto';
-import { type CoordinatorState, epochInForce, freshnessOf, pastRounds, waitingEnrolments } from '@secagg/protocol';
-import { countRouters, findOnlineKey, isSkippedEpoch } from '@secagg/protocol/internal';
+import { quorum } from '@secagg/crypto/internal';
+import {
+  type CoordinatorState,
+  countRouters,
+  epochInForce,
+  findOnlineKey,
+  freshnessOf,
+  isSkippedEpoch,
+  pastRounds,
+  waitingEnrolments,
+} from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';

@@ -1,8 +1,7 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
 import { type Condition } from '@secagg/conditions';
 import { type ClusterBudget, type Overview } from '@secagg/coordinator-api';
-import { type CoordinatorState, documentsReport, pastRounds } from '@secagg/protocol';
-import { listAbsent } from '@secagg/protocol/internal';
+import { type CoordinatorState, documentsReport, listAbsent, pastRounds } from '@secagg/protocol/internal';
 import { LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';

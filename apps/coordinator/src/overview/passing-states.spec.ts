@@ -1,8 +1,8 @@
 import { type Overview } from '@secagg/coordinator-api';
-import { type CoordinatorState, pastRounds, waitingEnrolments } from '@secagg/protocol';
+import { type CoordinatorState, pastRounds, waitingEnrolments } from '@secagg/protocol/internal';
 import { omitPassingStates } from './passing-states';
 
-jest.mock('@secagg/protocol', () => ({ pastRounds: jest.fn(), waitingEnrolments: jest.fn() }));
+jest.mock('@secagg/protocol/internal', () => ({ pastRounds: jest.fn(), waitingEnrolments: jest.fn() }));
 
 const RESULT_MS = 1000;
 const router = { atMs: RESULT_MS, invitation: { roles: ['router', 'committee'], cluster: 'a' } };

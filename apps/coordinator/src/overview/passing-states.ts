@@ -1,6 +1,6 @@
 /** Recognises the problems that a healthy fleet passes through, during which the operator can only wait. See ADR 292. */
 import { type Due, type Overview } from '@secagg/coordinator-api';
-import { type CoordinatorState, pastRounds, type WaitingEnrolment, waitingEnrolments } from '@secagg/protocol';
+import { type CoordinatorState, pastRounds, type WaitingEnrolment, waitingEnrolments } from '@secagg/protocol/internal';
 
 const FORMING = ['no_routers', 'fleet_forming'];
 

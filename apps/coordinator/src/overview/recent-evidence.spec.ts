@@ -1,6 +1,6 @@
-import { type CoordinatorState, LocalFleet } from '@secagg/protocol';
-import { type EvidenceKind, partyId } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type CoordinatorState, LocalFleet } from '@secagg/protocol/internal';
+import { type EvidenceKind } from '@secagg/schema';
+import { DAY_MS, partyId } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { checkEvidence } from './recent-evidence';
 

@@ -1,6 +1,6 @@
 /** Reports recent evidence of misbehaviour, other than invalid inputs, which have their own condition. */
 import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState, sameBytes } from '@secagg/protocol';
+import { type CoordinatorState, sameBytes } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { misbehaviourProven } from '../conditions/router-conditions';

@@ -1,7 +1,7 @@
 /** Adds a cluster's regressions, and any lack of history, to the overview. */
 import { type Condition } from '@secagg/conditions';
 import { type Overview } from '@secagg/coordinator-api';
-import { type CoordinatorState } from '@secagg/protocol';
+import { type CoordinatorState } from '@secagg/protocol/internal';
 import {
   getRegressionStatus,
   listHistoryConditions,

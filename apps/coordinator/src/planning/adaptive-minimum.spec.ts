@@ -1,6 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { coordinatorRole, LocalFleet, runCommittee } from '@secagg/protocol';
-import { accumulate, decodeCanonical, defaultFields, encodeCanonical, getAdaptiveMinimum } from '@secagg/schema';
+import { coordinatorRole, LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import {
+  accumulate,
+  decodeCanonical,
+  defaultFields,
+  encodeCanonical,
+  getAdaptiveMinimum,
+} from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withTargetCost } from './round-cost';

@@ -4,8 +4,8 @@
  *
  * Privacy is unchanged, because participation is public and nodes compute the cost from the announcement.
  */
-import { type CoordinatorState, pastRounds } from '@secagg/protocol';
-import { getAdaptiveMinimum } from '@secagg/schema';
+import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
+import { getAdaptiveMinimum } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 

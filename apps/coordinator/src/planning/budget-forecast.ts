@@ -1,9 +1,16 @@
 /** Predicts how a cluster's plan will spend the budget, for the coordinator's own outlook and for those of its nodes. */
 import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
-import { type Balance, type Budget, type LedgerState, rhoToBudgetUnits, unitsToRho, windowMs } from '@secagg/dp-noise';
-import { computeBudgetOutlook, countRemainingRounds, type Schedule } from '@secagg/dp-noise/internal';
-import { type CoordinatorState, pastRounds } from '@secagg/protocol';
-import { unlessRefused } from '@secagg/schema';
+import { type Budget, type LedgerState, rhoToBudgetUnits } from '@secagg/dp-noise';
+import {
+  type Balance,
+  computeBudgetOutlook,
+  countRemainingRounds,
+  type Schedule,
+  unitsToRho,
+  windowMs,
+} from '@secagg/dp-noise/internal';
+import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
+import { unlessRefused } from '@secagg/schema/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { estimateCost, estimateNextCost, withTargetCost } from './round-cost';
 import { withActiveInterval } from './sampling';

@@ -6,16 +6,8 @@
  * of the next round, and budget-forecast.ts predicts how long the budget will last.
  */
 import { type ClusterBudget } from '@secagg/coordinator-api';
-import {
-  type Balance,
-  type Budget,
-  ledgerBalance,
-  type LedgerState,
-  rhoToBudgetUnits,
-  rhoToEpsilon,
-  unitsToRho,
-} from '@secagg/dp-noise';
-import { getSecondsUntilDay } from '@secagg/dp-noise/internal';
+import { type Budget, type LedgerState, rhoToBudgetUnits, rhoToEpsilon } from '@secagg/dp-noise';
+import { type Balance, getSecondsUntilDay, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
 import { type BudgetFigures } from '@secagg/metrics';
 import {
   breaksPromise,
@@ -23,11 +15,13 @@ import {
   clusterBudget,
   clusterLedger,
   type CoordinatorState,
+  describeSampling,
   pastRounds,
   type PastRounds,
   protectionStatement,
-} from '@secagg/protocol';
-import { describeSampling, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
+  whileCounted,
+  windowEpsilon,
+} from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { findCluster, requireCluster } from '../fleet/routers';

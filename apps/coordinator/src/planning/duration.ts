@@ -1,14 +1,13 @@
 /** Lets a round's deadline follow the roster and the signed pairs (docs/reference/rounds.md, "When a router sends"). */
-import { type FleetView } from '@secagg/protocol';
 import {
   COORDINATOR_BYTES_PER_MS,
   estimateProvenBytes,
   findQuotaRowsMs,
+  type FleetView,
   NODE_BYTES_PER_MS,
   PREPARATION_MS,
 } from '@secagg/protocol/internal';
-import { unlessRefused } from '@secagg/schema';
-import { ROWS_PER_NODE, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { ROWS_PER_NODE, SCORES_PER_PAIR, unlessRefused } from '@secagg/schema/internal';
 import { type ClusterPlan, DEFAULT_REQUESTS_PER_ROUTER } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { withRosterLimit } from './participant-limit';

@@ -6,8 +6,8 @@
  * value is honoured, because closing a round early can be deliberate.
  */
 import { type Condition } from '@secagg/conditions';
-import { type FleetView } from '@secagg/protocol';
-import { unlessRefused } from '@secagg/schema';
+import { type FleetView } from '@secagg/protocol/internal';
+import { unlessRefused } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { roundTooSmall } from '../conditions/service-conditions';
 import { eligibleRouters } from '../fleet/routers';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { LocalFleet, pastRounds } from '@secagg/protocol';
+import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type ClusterPlan } from '../cluster-config';

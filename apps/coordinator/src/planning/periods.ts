@@ -6,8 +6,7 @@
  * A period normally starts at the last published round. If too few nodes accept that, the coordinator selects the
  * earliest start that enough nodes accept, and moves it up to ten minutes later to include more.
  */
-import { type CoordinatorState, type FleetView, pastRounds } from '@secagg/protocol';
-import { getPeriodMinimum } from '@secagg/protocol/internal';
+import { type CoordinatorState, type FleetView, getPeriodMinimum, pastRounds } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { LocalFleet } from '@secagg/protocol';
-import { type ClusterHash, type ClusterPolicy, defaultFields } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { LocalFleet } from '@secagg/protocol/internal';
+import { type ClusterHash, type ClusterPolicy } from '@secagg/schema';
+import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { buildBudgetReport } from './budget';
 import { listWarnings, planProblems, planProblemText, assertPlanAllowed } from './plan-problems';

@@ -3,17 +3,19 @@
  * and warns about schedules that do not fit. This lets operators see problems before a round is due.
  */
 import { type Condition } from '@secagg/conditions';
-import { DAY_MS, rhoToEpsilon, unitsToRho, windowMs } from '@secagg/dp-noise';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { DAY_MS, unitsToRho, windowMs } from '@secagg/dp-noise/internal';
 import { ConfigError } from '@secagg/host';
 import {
   type CheckName,
   clusterBudget,
   clusterLedger,
   type CoordinatorState,
+  findScheduleProblem,
   type FleetView,
+  getHighestMinimum,
   leastColluders,
-} from '@secagg/protocol';
-import { findScheduleProblem, getHighestMinimum } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { summarise } from '../conditions/render';

@@ -8,17 +8,8 @@
  *   of routers contribute and the assumed colluders among them add no noise. It never exceeds the target.
  * - The final cost replaces the charge once the round is published. It is lower if more routers added their noise.
  */
-import {
-  costOfRound,
-  type DayTotal,
-  honestQuorum,
-  type LedgerState,
-  type NoisePlan,
-  planNoise,
-  rhoToBudgetUnits,
-  unitsToRho,
-} from '@secagg/dp-noise';
-import { amplifiedUnits, sumDays } from '@secagg/dp-noise/internal';
+import { type DayTotal, type LedgerState, type NoisePlan, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { amplifiedUnits, costOfRound, honestQuorum, sumDays, unitsToRho } from '@secagg/dp-noise/internal';
 import {
   allocatedRho,
   clusterBudget,
@@ -26,13 +17,15 @@ import {
   clusterPolicy,
   type CoordinatorState,
   type FleetView,
+  getNoiseUnits,
   leastColluders,
   planLayout,
+  PPM,
   type RoundPlan,
   withPrivacyErrors,
-} from '@secagg/protocol';
-import { getNoiseUnits, PPM } from '@secagg/protocol/internal';
-import { type FleetPolicy, unlessRefused } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type FleetPolicy } from '@secagg/schema';
+import { unlessRefused } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { getSamplingPpm, withActiveFields } from './sampling';
 

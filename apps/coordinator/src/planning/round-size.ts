@@ -6,10 +6,18 @@
  * fields, the fields and the cost determine the noise, the noise determines the width of a word, and that width
  * determines the cipher suite.
  */
-import { pieces, suiteHasRoom } from '@secagg/crypto';
-import { chooseSuite, clusterPolicy, type FleetView, noiseStdDevUnits, planInputs, planLayout } from '@secagg/protocol';
-import { countRouters, fitParticipants } from '@secagg/protocol/internal';
-import { requiredWordBits } from '@secagg/schema';
+import { pieces, suiteHasRoom } from '@secagg/crypto/internal';
+import {
+  chooseSuite,
+  clusterPolicy,
+  countRouters,
+  fitParticipants,
+  type FleetView,
+  noiseStdDevUnits,
+  planInputs,
+  planLayout,
+} from '@secagg/protocol/internal';
+import { requiredWordBits } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { getAssumedColluders, getTargetUnits, planRoundNoise, type RoundNoise } from './round-cost';
 import { getSamplingPpm, withActiveFields } from './sampling';

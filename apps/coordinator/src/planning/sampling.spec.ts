@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { LocalFleet, runCommittee, worstCaseUnits } from '@secagg/protocol';
+import { LocalFleet, runCommittee, worstCaseUnits } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { cluster } from '../cluster-config';
 import { estimateNextCost, withTargetCost } from './round-cost';

@@ -1,7 +1,11 @@
 /** Decides whether a cluster's rounds are sampled. This follows the active policy, so it can change without a reload. */
 import { type Condition } from '@secagg/conditions';
-import { type FleetView } from '@secagg/protocol';
-import { allowsSampledRounds, applySignedLayout, findSamplingObstacle } from '@secagg/protocol/internal';
+import {
+  allowsSampledRounds,
+  applySignedLayout,
+  findSamplingObstacle,
+  type FleetView,
+} from '@secagg/protocol/internal';
 import {
   MIN_ROUTERS_WITHOUT_SAMPLING,
   SAMPLED_ROUND_INTERVAL_MS,

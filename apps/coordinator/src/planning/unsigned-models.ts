@@ -2,7 +2,7 @@
  * Warns about configured models that rounds omit, because the policy's signed list takes precedence. This is not a
  * lasting problem, because the authority removes a model without editing the coordinator's file.
  */
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { type Logger } from 'pino';

@@ -1,5 +1,5 @@
 import { createTasks } from '@secagg/fixtures/tasks';
-import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol';
+import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol/internal';
 import { type CoordinatorJournal, type EventListener } from '../journal/journal';
 import { followScores } from './sharing';
 

@@ -4,7 +4,7 @@
  */
 import { isArrayBuffer } from 'node:util/types';
 import { openSqlite } from '@secagg/journal/sqlite';
-import { acceptedContribution } from '@secagg/protocol';
+import { acceptedContribution } from '@secagg/protocol/internal';
 import { type Kysely, sql } from 'kysely';
 import type Libsql from 'libsql';
 import { encodeEntry } from '../store/journal-entries';

@@ -4,9 +4,9 @@
  * statement that locks one lane and succeeds only if that lane exists. Closing the round deletes the lanes, so it waits
  * for batches in progress, sees every earlier contribution and excludes all later ones.
  */
-import { type Bytes, decodeCanonical, encodeCanonical, type PartyId, SecaggError, type Signed } from '@secagg/schema';
+import { type Bytes, type PartyId, SecaggError, type Signed } from '@secagg/schema';
+import { clamp, decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import { type Pool, type PoolClient } from 'pg';
-import { clamp } from '@secagg/schema/internal';
 import { type SharedTransaction } from '../store/journal-log';
 
 export interface NewContribution {

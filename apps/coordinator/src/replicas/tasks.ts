@@ -1,5 +1,5 @@
 /** Background tasks that any replica can run. They are queued in the same transaction as the event that causes them. */
-import { type CiphertextSum } from '@secagg/crypto';
+import { type CiphertextSum } from '@secagg/crypto/internal';
 import { type Part } from '@secagg/host';
 import {
   acceptedContribution,
@@ -7,7 +7,7 @@ import {
   type CoordinatorState,
   isOpenable,
   type RoundState,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { sql } from 'kysely';
 import { type RuntimeState } from '../state/runtime-state';

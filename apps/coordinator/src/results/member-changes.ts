@@ -1,6 +1,6 @@
 /** Finds the changes of a cluster's members in the participants that its published results list. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { MemberTracker } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type MemberChange } from '@secagg/schema/internal';

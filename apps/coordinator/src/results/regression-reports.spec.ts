@@ -1,9 +1,10 @@
 import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { auditTranscript, LocalFleet, type OpenedRound, publishedResult, runCommittee } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { LocalFleet, type OpenedRound, publishedResult, runCommittee } from '@secagg/protocol/internal';
 import { RegressionFollower } from '@secagg/regressions';
-import { accumulate, transcriptMessage } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { transcriptMessage } from '@secagg/schema';
+import { accumulate, createSignedLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { findUsualInterval, RegressionReports } from './regression-reports';

@@ -1,7 +1,7 @@
 /** Caches each cluster's regression report, and recomputes it only if the stored rounds have changed. */
 import { type FleetRegressions, type PublishedSignal } from '@secagg/coordinator-api';
 import { failureFields, type Part } from '@secagg/host';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { addMemberChanges, RegressionFollower, type RoundSummary } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type StoredRound } from '@secagg/schema/internal';

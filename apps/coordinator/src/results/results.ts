@@ -7,9 +7,8 @@ import {
   withheldKeys,
 } from '@secagg/coordinator-api';
 import { type CoordinatorMetrics } from '@secagg/metrics';
-import { type CoordinatorState, roundKey } from '@secagg/protocol';
-import { decisionMessage, voteBodyMessage } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { type CoordinatorState, roundKey } from '@secagg/protocol/internal';
+import { decisionMessage, isFinalPhase, voteBodyMessage } from '@secagg/schema/internal';
 import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundStore } from '../store/round-store';

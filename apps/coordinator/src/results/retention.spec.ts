@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { type Part } from '@secagg/host';
-import { type CoordinatorState, emptyCoordinator, LocalFleet } from '@secagg/protocol';
-import { getAttestationTimes } from '@secagg/protocol/internal';
-import { defaultFields } from '@secagg/schema';
+import { type CoordinatorState, emptyCoordinator, getAttestationTimes, LocalFleet } from '@secagg/protocol/internal';
+import { defaultFields } from '@secagg/schema/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../state/runtime-state';
 import { createRetentionTask, RetentionClock } from './retention';

@@ -3,8 +3,14 @@
  * finally its record.
  */
 import { type Part } from '@secagg/host';
-import { type CoordinatorState, releaseEpochs, type RoundState } from '@secagg/protocol';
-import { countDecided, getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
+import {
+  type CoordinatorState,
+  countDecided,
+  getAttestationTimes,
+  MIN_ATTESTATION_MS,
+  releaseEpochs,
+  type RoundState,
+} from '@secagg/protocol/internal';
 import { clamp, isFinalPhase, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type RuntimeState } from '../state/runtime-state';

@@ -1,14 +1,13 @@
 /** Creates the summary that is stored with each published round, because a signal lacks the withheld sums. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import { type AuditedRound, type PublishedResult } from '@secagg/protocol';
 import {
-  type AuditedRound,
   auditInSteps,
   authorityKeysOf,
   type OpenedRound,
-  type PublishedResult,
   publishedResult,
   roundEvidence,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type RoundSummary, summariseWithinLimit } from '@secagg/regressions';
 import { transcriptMessage } from '@secagg/schema';
 import { type PoolableRound, type StoredRound } from '@secagg/schema/internal';

@@ -1,4 +1,4 @@
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { type RuntimeState } from '../state/runtime-state';
 import { ServedSignals } from './results';
 

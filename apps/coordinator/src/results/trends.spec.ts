@@ -1,6 +1,5 @@
 import { createSignedRoundLayout, sumRows } from '@secagg/fixtures/noisy-round';
-import { decodeSums } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, decodeSums } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { buildTrends } from './trends';
 

@@ -1,4 +1,4 @@
-import { encodeCanonical } from '@secagg/schema';
+import { encodeCanonical } from '@secagg/schema/internal';
 import { claimedRouter } from '../state/contributions';
 
 const body = (router: unknown): Buffer =>

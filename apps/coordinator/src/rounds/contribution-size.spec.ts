@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet } from '@secagg/protocol';
-import { defaultFields, type FleetPolicy } from '@secagg/schema';
+import { LocalFleet } from '@secagg/protocol/internal';
+import { type FleetPolicy } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { HARD_CAP_BYTES, largestContribution } from '../state/contributions';
 
 const now = Date.UTC(2026, 0, 1);

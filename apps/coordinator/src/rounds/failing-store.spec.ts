@@ -2,8 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { Changes } from '@secagg/http';
-import { LocalFleet } from '@secagg/protocol';
-import { type Bytes, defaultFields, type PartyId } from '@secagg/schema';
+import { LocalFleet } from '@secagg/protocol/internal';
+import { type Bytes, type PartyId } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { RouterActivity } from '../fleet/router-activity';

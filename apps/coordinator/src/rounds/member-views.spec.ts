@@ -1,5 +1,6 @@
-import { type RoundState } from '@secagg/protocol';
-import { decodeCanonical, encodeCanonical, type MemberIndex, type MemberViews, type PartyId } from '@secagg/schema';
+import { type RoundState } from '@secagg/protocol/internal';
+import { type MemberIndex, type MemberViews, type PartyId } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import { ViewSource } from './proofs';
 
 const router = 'router-0' as PartyId;

@@ -1,6 +1,7 @@
 import { createTasks } from '@secagg/fixtures/tasks';
-import { buildContribution, LocalFleet, verifyEvidence } from '@secagg/protocol';
-import { defaultFields, SecaggError } from '@secagg/schema';
+import { buildContribution, LocalFleet, verifyEvidence } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { pino } from 'pino';
 import { memoryJournal } from '../../test/support/memory-journal';

@@ -14,7 +14,7 @@ import {
   ProvenMisbehaviour,
   recordMisbehaviour,
   verifyEvidence,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type Bytes, type EvidenceKind } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../state/runtime-state';

@@ -16,13 +16,10 @@ import {
   type RoundState,
   showContribution,
   type ShownContribution,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import {
   type Bytes,
   type ClusterHash,
-  decisionProofMessage,
-  decodeCanonical,
-  encodeCanonical,
   type InclusionProof,
   type MemberIndex,
   type MemberViews,
@@ -31,9 +28,14 @@ import {
   SecaggError,
   type Signed,
   transcriptMessage,
-  voteBodyMessage,
 } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import {
+  decisionProofMessage,
+  decodeCanonical,
+  encodeCanonical,
+  isFinalPhase,
+  voteBodyMessage,
+} from '@secagg/schema/internal';
 import { type RuntimeState } from '../state/runtime-state';
 import { recordedStatus } from '../state/live-rounds';
 import { type RoundStore } from '../store/round-store';

@@ -10,7 +10,7 @@
  *
  * round-finisher.ts stores the outcome afterwards.
  */
-import { type CiphertextSum } from '@secagg/crypto';
+import { type CiphertextSum } from '@secagg/crypto/internal';
 import { type Part } from '@secagg/host';
 import {
   answerTurn,
@@ -21,7 +21,7 @@ import {
   type RoundState,
   type StoredContributions,
   tickRound,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { getRoundKey } from '../store/journal-entries';

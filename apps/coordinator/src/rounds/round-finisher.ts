@@ -8,21 +8,21 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { countPublished } from '@secagg/coordinator-api';
-import { WordSum } from '@secagg/crypto';
+import { WordSum } from '@secagg/crypto/internal';
+import { type PublishedResult } from '@secagg/protocol';
 import {
   type CoordinatorState,
   headerHash,
   type OpenedRound,
-  type PublishedResult,
   publishedResult,
   roundCost,
   type RoundState,
   suspicionEvent,
   type SuspicionEvent,
   type VerifiedDecision,
-} from '@secagg/protocol';
-import { decisionMessage, SecaggError } from '@secagg/schema';
-import { addBounds, isFinalPhase, omitWatchKeys } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { addBounds, decisionMessage, isFinalPhase, omitWatchKeys } from '@secagg/schema/internal';
 import { addRound, type PollRecords } from '../fleet/round-attendance';
 import { countRound } from '../fleet/scores';
 import { encodeSummary } from '../results/round-summaries';

@@ -3,7 +3,7 @@
  * members report, vote, answer with their pieces, and audit the result. Each step lists the parties that it waits for.
  */
 import { type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
-import { type RoundState } from '@secagg/protocol';
+import { type RoundState } from '@secagg/protocol/internal';
 import { type MemberIndex, type PartyId } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { formatTime } from '../conditions/format';

@@ -1,6 +1,6 @@
 /** Emits an OpenTelemetry span at the end of each phase of a round, and another at the end of the whole round. */
 import { type Traces } from '@secagg/host';
-import { type RoundState } from '@secagg/protocol';
+import { type RoundState } from '@secagg/protocol/internal';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { getRoundKey } from '../store/journal-entries';
 import { type RuntimeState } from '../state/runtime-state';

@@ -5,7 +5,7 @@
  * A round counts as unstored until this process has read its record from the database. A restarted coordinator and
  * every replica therefore pause too, although they have not seen the write fail.
  */
-import { type CoordinatorState, isOpenable, type RoundState } from '@secagg/protocol';
+import { type CoordinatorState, isOpenable, type RoundState } from '@secagg/protocol/internal';
 import { type RoundPhase, SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type Logger } from 'pino';

@@ -10,16 +10,9 @@ import {
   signPolicy,
   signRoster,
   verifyFleet,
-} from '@secagg/protocol';
-import {
-  type ClusterHash,
-  type OperatorRequest,
-  operatorRequestMessage,
-  type PartyId,
-  type Role,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type ClusterHash, type PartyId, SecaggError, type Signed } from '@secagg/schema';
+import { type OperatorRequest, operatorRequestMessage, type Role } from '@secagg/schema/internal';
 import { ReplayCutoff } from '../access/replay-cutoff';
 import { verifyOperatorRequest } from './operator-requests';
 

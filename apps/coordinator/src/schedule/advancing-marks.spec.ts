@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, pastRounds } from '@secagg/protocol';
+import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { RouterActivity } from '../fleet/router-activity';

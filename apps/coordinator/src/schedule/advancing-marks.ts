@@ -3,7 +3,7 @@
  * with the clock, so the next round never becomes due. The result is only reported, and never changes the schedule.
  */
 import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState, pastRounds } from '@secagg/protocol';
+import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { nodesRetainTooLittle } from '../conditions/router-conditions';
 import { type RouterActivity } from '../fleet/router-activity';

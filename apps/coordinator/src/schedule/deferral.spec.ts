@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { clusterLedger, coordinatorRole, LocalFleet, pastRounds, runCommittee } from '@secagg/protocol';
-import { accumulate, type ClusterPolicy, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema';
+import { clusterLedger, coordinatorRole, LocalFleet, pastRounds, runCommittee } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import { accumulate, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { type Interval, nextDue, type Deferral, findDeferral } from './next-round';
 import { getSamplingPpm } from '../planning/sampling';

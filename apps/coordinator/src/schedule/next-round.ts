@@ -12,9 +12,9 @@
  * A round is not skipped merely because few routers are waiting. They may be between polls, and a failed round costs no
  * budget.
  */
-import { availableAt, windowMs } from '@secagg/dp-noise';
+import { availableAt, windowMs } from '@secagg/dp-noise/internal';
 import { type RoundWait } from '@secagg/metrics';
-import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol';
+import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol/internal';
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 import { findCluster } from '../fleet/routers';

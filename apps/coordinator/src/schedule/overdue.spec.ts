@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type Fruitless, LocalFleet } from '@secagg/protocol';
+import { type Fruitless, LocalFleet } from '@secagg/protocol/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { checkOverdue } from './overdue';
 

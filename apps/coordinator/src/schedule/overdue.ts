@@ -1,6 +1,6 @@
 /** Detects a late result from the journal, so that every replica agrees and a restart changes nothing. */
 import { type Condition } from '@secagg/conditions';
-import { type CoordinatorState, pastRounds } from '@secagg/protocol';
+import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { resultOverdue } from '../conditions/schedule-conditions';

@@ -6,7 +6,7 @@
  * still return that round's period to the nodes ({@link PeriodWaits.findSettlementEnd}). The waits are stored, so that
  * nodes cannot restart them by changing their marks.
  */
-import { type CoordinatorState, pastRounds } from '@secagg/protocol';
+import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { ACTIVE_WINDOW_MS } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';

@@ -4,9 +4,15 @@
  * that rounds have published.
  */
 import { type Condition } from '@secagg/conditions';
-import { DAY_MS } from '@secagg/dp-noise';
-import { type CoordinatorState, pastRounds } from '@secagg/protocol';
-import { isAsLong, type PairTraffic, type Traffic, wouldOpen } from '@secagg/protocol/internal';
+import { DAY_MS } from '@secagg/dp-noise/internal';
+import {
+  type CoordinatorState,
+  isAsLong,
+  type PairTraffic,
+  pastRounds,
+  type Traffic,
+  wouldOpen,
+} from '@secagg/protocol/internal';
 import { type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { formatLength } from '../conditions/format';

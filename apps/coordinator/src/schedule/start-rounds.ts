@@ -3,9 +3,15 @@
  * {@link RoundTriggers.findStart} decides when the next round starts, for both the timer and the status.
  */
 import { asSecaggError } from '@secagg/http';
-import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
-import { type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
-import { clamp, isFinalPhase } from '@secagg/schema/internal';
+import {
+  announceRound,
+  type CoordinatorEvent,
+  type CoordinatorState,
+  pastRounds,
+  type Step,
+} from '@secagg/protocol/internal';
+import { type ProblemCode, type SecaggError, type Signed } from '@secagg/schema';
+import { clamp, isFinalPhase, roundConfigMessage } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../state/runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { Changes } from '@secagg/http';
-import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol';
-import { accumulate, defaultFields, type SecaggError } from '@secagg/schema';
+import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol/internal';
+import { type SecaggError } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type Trigger } from '../cluster-config';
 import { type RuntimeState } from '../state/runtime-state';

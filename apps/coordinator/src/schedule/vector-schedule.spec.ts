@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
-import { coordinatorRole, LocalFleet, pastRounds, roundKey, runCommittee } from '@secagg/protocol';
+import { coordinatorRole, LocalFleet, pastRounds, roundKey, runCommittee } from '@secagg/protocol/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { cluster } from '../cluster-config';
 import { WaitingRouters } from '../fleet/waiting-routers';

@@ -5,7 +5,7 @@
  * A node without a vector sends zeros, so the coordinator cannot know whether vectors are ready. The interval therefore
  * starts at the previous result. `maxRounds` counts published rounds, because round numbers include aborts.
  */
-import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol';
+import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol/internal';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 

@@ -1,7 +1,7 @@
 /** Reads the keys and signed documents needed at startup. Every error names the setting and the file. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityPublicKey } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import {
   ConfigError,
   Faults,
@@ -11,8 +11,9 @@ import {
   readPublicFile,
   readPublicKey,
 } from '@secagg/host';
-import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol';
-import { type Bytes, freshnessProofMessage, type Message, SecaggError, signedMessage } from '@secagg/schema';
+import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol/internal';
+import { type Bytes, type Message, SecaggError } from '@secagg/schema';
+import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
 import { type Config, formatSetting } from '../config';
 import { checkPlans } from '../planning/plan-problems';
 

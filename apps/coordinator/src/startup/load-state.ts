@@ -15,8 +15,9 @@ import {
 } from '@secagg/host';
 import { Changes } from '@secagg/http';
 import { whenUnlocked } from '@secagg/journal/sqlite';
-import { type FleetView, takeFreshness, type VerifiedFreshness } from '@secagg/protocol';
-import { freshnessMessage, type FreshnessProof, SecaggError, unlessRefused } from '@secagg/schema';
+import { type FleetView, takeFreshness, type VerifiedFreshness } from '@secagg/protocol/internal';
+import { type FreshnessProof, SecaggError } from '@secagg/schema';
+import { freshnessMessage, unlessRefused } from '@secagg/schema/internal';
 import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
 import { type Config, formatSetting } from '../config';
 import { type RuntimeState, wakeOnEvents } from '../state/runtime-state';

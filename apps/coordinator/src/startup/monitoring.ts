@@ -1,7 +1,13 @@
 /** Creates the readiness checks, and updates the gauges before each scrape. */
 import { FreshnessLog, type Part } from '@secagg/host';
-import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
-import { findOnlineKey, measureLifetimes } from '@secagg/protocol/internal';
+import {
+  findOnlineKey,
+  freshnessOf,
+  freshnessProblem,
+  measureLifetimes,
+  secondsLeft,
+  waitingEnrolments,
+} from '@secagg/protocol/internal';
 import { listNodes } from '../fleet/contacts';
 import { listDueCertificates } from '../overview/fleet-actions';
 import { assessHealth } from '../overview/health';

@@ -12,7 +12,7 @@ import {
   type RoundState,
   type Step,
   type VerifiedRound,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type Bytes, type Signed } from '@secagg/schema';
 import { type CoordinatorJournal } from '../journal/journal';
 

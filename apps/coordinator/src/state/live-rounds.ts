@@ -1,14 +1,14 @@
 /** Looks up rounds in memory and reports their status. Rounds that have left memory are read from their records. */
-import { type CoordinatorState, highestRoundNumber, roundKey, type RoundState } from '@secagg/protocol';
+import { type CoordinatorState, highestRoundNumber, roundKey, type RoundState } from '@secagg/protocol/internal';
 import {
   type ClusterHash,
-  decisionMessage,
   type OpenRound,
   type RoundNumber,
   type RoundPhase,
   type RoundStatus,
   SecaggError,
 } from '@secagg/schema';
+import { decisionMessage } from '@secagg/schema/internal';
 import { type CoordinatorJournal } from '../journal/journal';
 import { type RoundStore } from '../store/round-store';
 import { type ContributionStore } from './contributions';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { Changes, poll } from '@secagg/http';
-import { type CoordinatorEvent, emptyCoordinator, LocalFleet } from '@secagg/protocol';
+import { type CoordinatorEvent, emptyCoordinator, LocalFleet } from '@secagg/protocol/internal';
 import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { pollState, wakeOnEvents } from './runtime-state';
 import { type EventListener } from '../journal/journal';

@@ -1,6 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { type CoordinatorEvent, emptyCoordinator, evolveCoordinator, LocalFleet, runCommittee } from '@secagg/protocol';
-import { defaultFields } from '@secagg/schema';
+import {
+  type CoordinatorEvent,
+  emptyCoordinator,
+  evolveCoordinator,
+  LocalFleet,
+  runCommittee,
+} from '@secagg/protocol/internal';
+import { defaultFields } from '@secagg/schema/internal';
 import { encodeEntry, decodeEntry, getRoundKey } from './journal-entries';
 
 const now = Date.UTC(2026, 0, 1);

@@ -1,13 +1,7 @@
 /** Converts between coordinator events and journal entries. */
-import { type CoordinatorEvent, type CoordinatorState, roundKey } from '@secagg/protocol';
-import {
-  decodeCanonical,
-  encodeCanonical,
-  roundConfigMessage,
-  seatMessage,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
+import { type CoordinatorEvent, type CoordinatorState, roundKey } from '@secagg/protocol/internal';
+import { SecaggError, type Signed } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical, roundConfigMessage, seatMessage } from '@secagg/schema/internal';
 import { SEPARATE_CONTRIBUTIONS, TRANSCRIPTS_IN_PARTS, type JournalEntry } from './journal-log';
 
 /** Returns the key of an event's round, or undefined for fleet and epoch events, which outlive all rounds. */

@@ -1,7 +1,8 @@
 /** Schema migrations for both databases. Never change a released migration; add a new one instead. */
 import { ConfigError } from '@secagg/host';
-import { type CoordinatorEvent } from '@secagg/protocol';
-import { type Bytes, decodeCanonical, encodeCanonical } from '@secagg/schema';
+import { type CoordinatorEvent } from '@secagg/protocol/internal';
+import { type Bytes } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import { type Kysely, sql } from 'kysely';
 import { getEntryKey } from './journal-entries';
 import { failpoint } from '../failpoint';

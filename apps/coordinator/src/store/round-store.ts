@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type ClusterRecord, type KeptRecord } from '@secagg/protocol';
+import { type ClusterRecord, type KeptRecord } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { failpoint } from '../failpoint';

@@ -4,17 +4,15 @@
  * ciphertext yields the canonical encoding of the whole transcript.
  */
 import { type Download } from '@secagg/http';
-import { acceptedParts, type CoordinatorState, roundOf } from '@secagg/protocol';
-import { assemblePresence, assembleTranscript } from '@secagg/protocol/internal';
 import {
-  type Bytes,
-  decodeCanonical,
-  encodeCanonical,
-  itemsIn,
-  type PartyId,
-  SecaggError,
-  transcriptMessage,
-} from '@secagg/schema';
+  acceptedParts,
+  assemblePresence,
+  assembleTranscript,
+  type CoordinatorState,
+  roundOf,
+} from '@secagg/protocol/internal';
+import { type Bytes, type PartyId, SecaggError, transcriptMessage } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical, itemsIn } from '@secagg/schema/internal';
 import { type StoredContribution } from './journal-log';
 
 /** The approximate number of bytes per query, and the maximum length of a part's framing. */

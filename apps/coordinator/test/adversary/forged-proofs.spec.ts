@@ -3,9 +3,11 @@
  * publish the exact sum of the valid contributions, and evidence against exactly the attackers.
  */
 import { type CoordinatorClient } from '@secagg/coordinator-api';
-import { type Forgery } from '@secagg/crypto';
-import { auditTranscript, buildContribution, checkRound, signDocument, verifyEvidence } from '@secagg/protocol';
-import { type Bytes, type Report, reportMessage, type SecaggError, type WorkItem } from '@secagg/schema';
+import { type Forgery } from '@secagg/crypto/internal';
+import { auditTranscript } from '@secagg/protocol';
+import { buildContribution, checkRound, signDocument, verifyEvidence } from '@secagg/protocol/internal';
+import { type Bytes, type Report, type SecaggError } from '@secagg/schema';
+import { reportMessage, type WorkItem } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';

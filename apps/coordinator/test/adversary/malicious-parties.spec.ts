@@ -5,9 +5,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/coordinator-api';
-import { domainHash, packedLength } from '@secagg/crypto';
+import { domainHash, packedLength } from '@secagg/crypto/internal';
+import { auditTranscript } from '@secagg/protocol';
 import {
-  auditTranscript,
   buildContribution,
   checkRound,
   groupOf,
@@ -15,20 +15,16 @@ import {
   signDocument,
   type VerifiedRound,
   verifyEvidence,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import {
-  type Answer,
   type AnswerBody,
-  answerMessage,
   type Bytes,
   type ContributionHeader,
-  contributionMessage,
-  headerMessage,
   type OpenRound,
   type PartyId,
   SecaggError,
-  type WorkItem,
 } from '@secagg/schema';
+import { type Answer, answerMessage, contributionMessage, headerMessage, type WorkItem } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';

@@ -1,14 +1,9 @@
 /** Fails over to a real standby that lacks the last commits of a round, while the coordinators keep running. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { auditTranscript, deriveEpoch, roundKey, settleAborted } from '@secagg/protocol';
-import {
-  type Decision,
-  type OpenRound,
-  type RoundConfig,
-  roundConfigMessage,
-  SecaggError,
-  type WorkItem,
-} from '@secagg/schema';
+import { auditTranscript } from '@secagg/protocol';
+import { deriveEpoch, roundKey, settleAborted } from '@secagg/protocol/internal';
+import { type Decision, type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
+import { roundConfigMessage, type WorkItem } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from '../support/fleet';

@@ -4,8 +4,9 @@
  */
 import { type CoordinatorClient } from '@secagg/coordinator-api';
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
-import { type Identity, signDocument, verifyEvidence } from '@secagg/protocol';
-import { epochMessage, reportMessage, type Vote, voteBodyMessage, type WorkItem } from '@secagg/schema';
+import { type Identity, signDocument, verifyEvidence } from '@secagg/protocol/internal';
+import { type Vote } from '@secagg/schema';
+import { epochMessage, reportMessage, voteBodyMessage, type WorkItem } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet, type Store } from '../support/fleet';

@@ -1,6 +1,7 @@
 /** Tests how rounds end if routers or members are missing. */
-import { settleAborted } from '@secagg/protocol';
-import { roundConfigMessage, SecaggError, transcriptMessage } from '@secagg/schema';
+import { settleAborted } from '@secagg/protocol/internal';
+import { SecaggError, transcriptMessage } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { holdRounds } from '../support/held-rounds';

@@ -2,7 +2,8 @@
  * Tests plans that violate the fleet policy, both at process startup and when a running coordinator receives a new
  * policy.
  */
-import { type ClusterPolicy, type coordinatorReasons, createClusterHash, defaultFields, partyId } from '@secagg/schema';
+import { type ClusterPolicy, createClusterHash } from '@secagg/schema';
+import { type coordinatorReasons, defaultFields, partyId } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { toStartupFault } from '@secagg/host';

@@ -1,6 +1,7 @@
 /** Tests the decision and inclusion proofs that a coordinator serves, including after a round has left memory. */
-import { deriveEpoch, deriveRound, verifyDecisionProof, verifyInclusionProof } from '@secagg/protocol';
-import { decisionProofMessage, inclusionProofMessage, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { deriveEpoch, deriveRound, verifyDecisionProof, verifyInclusionProof } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { decisionProofMessage, inclusionProofMessage, roundConfigMessage } from '@secagg/schema/internal';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { holdRounds } from '../support/held-rounds';
 import { TestCoordinator } from '../support/test-coordinator';

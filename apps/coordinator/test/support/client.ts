@@ -2,7 +2,7 @@
 import { type CallOptions, CoordinatorClient } from '@secagg/coordinator-api';
 import { type OpenRound, type Signed } from '@secagg/schema';
 import { READ_HEADER } from '@secagg/schema/internal';
-import { type Identity } from '@secagg/protocol';
+import { type Identity } from '@secagg/protocol/internal';
 import { type CoordinatorFleet } from './fleet';
 
 const LONG_POLL_MS = 50_000;

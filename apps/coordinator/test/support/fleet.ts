@@ -14,7 +14,7 @@ import {
   type PresetTerms,
 } from '@secagg/fixtures/policy-presets';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
-import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
+import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
 import { listSignedKeys } from '@secagg/schema/internal';
 

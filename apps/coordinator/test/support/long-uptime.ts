@@ -15,8 +15,9 @@ import {
   runCommittee,
   signRoster,
   updateFleet,
-} from '@secagg/protocol';
-import { contributionMessage, defaultFields, enrolmentRequestMessage, type Signed } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type Signed } from '@secagg/schema';
+import { contributionMessage, defaultFields, enrolmentRequestMessage } from '@secagg/schema/internal';
 import { pino } from 'pino';
 import { type StorageBackend } from '../../src/storage-backend';
 import { type Config } from '../../src/config';

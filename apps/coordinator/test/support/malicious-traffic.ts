@@ -2,7 +2,8 @@
  * Generates traffic for heterogeneous routers, and the values that malicious routers send instead. The output depends
  * only on the supplied random numbers.
  */
-import { encodeSignal, type RandomBytes, type RewardSignal, type RoundLayout } from '@secagg/schema';
+import { type RandomBytes, type RewardSignal, type RoundLayout } from '@secagg/schema';
+import { encodeSignal } from '@secagg/schema/internal';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 
 export type Signals = Record<string, RewardSignal>;

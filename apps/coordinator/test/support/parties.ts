@@ -1,12 +1,12 @@
 /** Test routers and members that talk to a coordinator over HTTP and hold their state in memory. */
 import { CoordinatorClient } from '@secagg/coordinator-api';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
+import { type AuditedRound, auditTranscript } from '@secagg/protocol';
 import {
   answer,
   askedToAbort,
   attestOutcome,
-  type AuditedRound,
-  auditTranscript,
+  auditPresence,
   checkClosing,
   checkRound,
   contribute,
@@ -35,29 +35,31 @@ import {
   signEpoch,
   type Step,
   takeSeat,
+  type VerifiedPresence,
   type VerifiedRound,
   verifyAnnouncement,
   voteAbort,
   voteReady,
-} from '@secagg/protocol';
-import { auditPresence, type VerifiedPresence } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import {
-  accumulate,
   type Bytes,
   type ClusterHash,
-  epochCertificateMessage,
-  epochMessage,
   type MemberIndex,
   type OpenRound,
-  operatorRequestMessage,
   type RandomBytes,
-  roundConfigMessage,
   SecaggError,
   type Signed,
   type Transcript,
-  type WorkItem,
 } from '@secagg/schema';
-import { limitPresence } from '@secagg/schema/internal';
+import {
+  accumulate,
+  epochCertificateMessage,
+  epochMessage,
+  limitPresence,
+  operatorRequestMessage,
+  roundConfigMessage,
+  type WorkItem,
+} from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { type CoordinatorFleet } from './fleet';
 

@@ -1,5 +1,5 @@
-import { LocalFleet, runCommittee } from '@secagg/protocol';
-import { defaultFields } from '@secagg/schema';
+import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import { defaultFields } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { type FinishedRound } from '../../src/store/round-store';
 import { encodeOutline } from '../../src/store/transcript-parts';

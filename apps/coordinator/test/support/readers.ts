@@ -1,9 +1,9 @@
 /** Creates callers with various credentials for a coordinator. */
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
-import { askToEnrol, type Identity, invite } from '@secagg/protocol';
-import { type ReaderKeys, signRead } from '@secagg/protocol/internal';
-import { type EnrolmentRequest, partyId } from '@secagg/schema';
+import { askToEnrol, type Identity, invite, type ReaderKeys, signRead } from '@secagg/protocol/internal';
+import { type EnrolmentRequest } from '@secagg/schema';
+import { partyId } from '@secagg/schema/internal';
 import { request } from 'undici';
 import { type CoordinatorFleet } from './fleet';
 

@@ -3,18 +3,18 @@
  * the journal are real. To save CPU time, most rounds skip the encryption and the committee.
  */
 import { createTasks } from '@secagg/fixtures/tasks';
-import { WordSum } from '@secagg/crypto';
+import { WordSum } from '@secagg/crypto/internal';
 import { sumRows } from '@secagg/fixtures/noisy-round';
 import {
   buildContribution,
   type CoordinatorEvent,
+  listOpenPairs,
   LocalFleet,
   roundKey,
   roundOf,
   type RoundState,
   runCommittee,
-} from '@secagg/protocol';
-import { listOpenPairs } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import { type FleetPolicy, type RandomBytes, type RoundConfig } from '@secagg/schema';
 import { findPresence, isClosed, limitPresence } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';

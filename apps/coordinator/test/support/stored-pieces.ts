@@ -1,4 +1,5 @@
-import { answerBodyMessage, type Bytes, decodeCanonical } from '@secagg/schema';
+import { type Bytes } from '@secagg/schema';
+import { answerBodyMessage, decodeCanonical } from '@secagg/schema/internal';
 import { openSqlite } from '../../src/store/sqlite';
 
 /** Returns every keystream sum that a member has sent, because the journal stores each of them. */

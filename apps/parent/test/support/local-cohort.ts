@@ -1,18 +1,15 @@
 /** Serves the rounds of a `LocalFleet` to a parent, through direct calls or over HTTP. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
-import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol';
+import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol/internal';
+import { type ClusterPolicy, createClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
 import {
   attestedOutcomeMessage,
-  type ClusterPolicy,
-  createClusterHash,
   decisionProofMessage,
   defaultFields,
-  type RoundStatus,
+  findPresence,
   roundStatusMessage,
-  SecaggError,
-} from '@secagg/schema';
-import { findPresence } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type CohortDependencies } from '../../src/cohort';
 import { type CohortConfig } from '../../src/config';
 

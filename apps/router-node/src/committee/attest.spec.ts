@@ -1,7 +1,8 @@
 /** Tests a member that is repeatedly asked to attest a round. */
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, roundOf } from '@secagg/protocol';
-import { defaultFields, type MemberIndex, type Signed, type Transcript, type WorkItem } from '@secagg/schema';
+import { LocalFleet, roundOf } from '@secagg/protocol/internal';
+import { type MemberIndex, type Signed, type Transcript } from '@secagg/schema';
+import { defaultFields, type WorkItem } from '@secagg/schema/internal';
 import { Downloads } from './downloads';
 import { type Member } from './member';
 import { type OpenedRounds } from './opened-rounds';

@@ -1,4 +1,4 @@
-import { type VerifiedRound } from '@secagg/protocol';
+import { type VerifiedRound } from '@secagg/protocol/internal';
 import { SecaggError, type Transcript } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
 

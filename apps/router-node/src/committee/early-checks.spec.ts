@@ -1,8 +1,9 @@
 /** Tests the limits on the work and memory that a coordinator can cause during an open round. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { LocalFleet, roundOf } from '@secagg/protocol';
-import { defaultFields, type MemberIndex, type MemberViews, memberViewsMessage } from '@secagg/schema';
+import { LocalFleet, roundOf } from '@secagg/protocol/internal';
+import { type MemberIndex, type MemberViews } from '@secagg/schema';
+import { defaultFields, memberViewsMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { EarlyChecks } from './early-checks';
 import { type Member } from './member';

@@ -3,8 +3,8 @@
  * Errors are only logged here, because the check after the close finds and reports them.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { pause } from '@secagg/client';
-import { EarlyViews, type VerifiedRound, viewChecker } from '@secagg/protocol';
+import { pause } from '@secagg/coordinator-api';
+import { EarlyViews, type VerifiedRound, viewChecker } from '@secagg/protocol/internal';
 import { type MemberIndex, type RoundConfig, SecaggError } from '@secagg/schema';
 import { clamp, MINUTE_MS } from '@secagg/schema/internal';
 import { preparationMs } from '../rounds/slot';

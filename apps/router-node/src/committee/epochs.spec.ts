@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, type MemberEvent } from '@secagg/protocol';
+import { LocalFleet, type MemberEvent } from '@secagg/protocol/internal';
 import { EpochManager } from './epochs';
 import { type Member } from './member';
 

@@ -7,9 +7,9 @@ import {
   roundOf,
   type Step,
   type viewChecker,
-} from '@secagg/protocol';
-import { defaultFields, memberViewsMessage, SecaggError, type Transcript } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal';
+import { SecaggError, type Transcript } from '@secagg/schema';
+import { DAY_MS, defaultFields, memberViewsMessage } from '@secagg/schema/internal';
 import { isWiped } from '@secagg/test-support/memory';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
@@ -22,9 +22,9 @@ import { OpenedRounds } from './opened-rounds';
 
 /** The seeds that the member has decrypted. */
 let mockSeeds: Uint8Array[];
-jest.mock('@secagg/protocol', () => {
+jest.mock('@secagg/protocol/internal', () => {
   const actual = jest.requireActual<{ openViews: typeof openViews; viewChecker: typeof viewChecker }>(
-    '@secagg/protocol',
+    '@secagg/protocol/internal',
   );
   const recording: typeof actual = {
     openViews(...args) {

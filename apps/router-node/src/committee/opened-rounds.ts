@@ -9,6 +9,8 @@ import {
   configHash,
   deriveEpoch,
   epochHash,
+  getAttestationTimes,
+  MIN_ATTESTATION_MS,
   namedView,
   type OpenedViews,
   openViews,
@@ -20,17 +22,9 @@ import {
   type VerifiedRound,
   verifyAnnouncement,
   wipeSeeds,
-} from '@secagg/protocol';
-import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
-import {
-  type EpochCertificate,
-  type MemberIndex,
-  type RoundConfig,
-  roundConfigMessage,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal';
+import { type EpochCertificate, type MemberIndex, type RoundConfig, SecaggError, type Signed } from '@secagg/schema';
+import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
 import { Downloads } from './downloads';
 import { EarlyChecks } from './early-checks';
 import { getEpochSecrets } from './epochs';

@@ -8,19 +8,16 @@ import {
   openViews,
   roundOf,
   type Step,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type MemberIndex, type RoundNumber, SecaggError, type Vote } from '@secagg/schema';
 import {
   defaultFields,
-  type MemberIndex,
   memberViewsMessage,
   roundConfigMessage,
-  type RoundNumber,
-  SecaggError,
-  type Vote,
   voteBodyMessage,
   type WorkItem,
   workMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { type Member } from './member';
 import { type OpenedRounds } from './opened-rounds';
 import { RoundWork } from './round-work';

@@ -1,5 +1,6 @@
-import { type FleetView } from '@secagg/protocol';
-import { type Epoch, type WorkItem } from '@secagg/schema';
+import { type FleetView } from '@secagg/protocol/internal';
+import { type Epoch } from '@secagg/schema';
+import { type WorkItem } from '@secagg/schema/internal';
 import { type RejectedSeat } from '../conditions/number-conditions';
 import { SeatOffers } from './seat-offers';
 

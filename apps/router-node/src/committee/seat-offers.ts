@@ -1,6 +1,7 @@
 /** Tracks the seat that this member last rejected. Offers are unsigned, so the result is only a hint for the status. */
-import { type MemberState } from '@secagg/protocol';
-import { type Epoch, type WorkItem } from '@secagg/schema';
+import { type MemberState } from '@secagg/protocol/internal';
+import { type Epoch } from '@secagg/schema';
+import { type WorkItem } from '@secagg/schema/internal';
 import { type RejectedSeat } from '../conditions/number-conditions';
 
 type KnownState = Pick<MemberState, 'view' | 'highestEpoch'>;

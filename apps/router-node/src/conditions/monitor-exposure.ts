@@ -1,6 +1,6 @@
 /** Notes that the monitor port shows results that only the fleet's members may read. */
 import { type Condition } from '@secagg/conditions';
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { type Config } from '../config';
 import { monitorShowsResults } from './network-conditions';
 

@@ -1,6 +1,6 @@
 import { type Condition, formatAction, type Reader, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
-import { type NotReady } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 
 /** The party that reads a node's status and log. It runs both the node and the gateway. */

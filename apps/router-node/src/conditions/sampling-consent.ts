@@ -1,7 +1,6 @@
 /** Warns if the fleet's sampled rounds have an epsilon that the node's owner has not accepted. */
 import { type Condition } from '@secagg/conditions';
-import { type FleetView } from '@secagg/protocol';
-import { getDrawnEpsilonLimit } from '@secagg/protocol/internal';
+import { type FleetView, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
 import { type Config } from '../config';
 import { drawnEpsilonNotAccepted } from './round-conditions';
 

@@ -1,7 +1,7 @@
 import { utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTermsRecord, locateTermsRecord } from '@secagg/host';
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { DEFAULT_MEASURES, describePairMinimum } from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
 import { checkWeakerPolicy, logUnreadableTerms, logWeakerPolicy } from './weaker-policy';

@@ -12,7 +12,7 @@ import {
   readAcceptedTerms,
   type Terms,
 } from '@secagg/host';
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { candidatesChanged, minimumLowered, quotasRemoved, speedAdded, termsWeakened } from './policy-conditions';

@@ -1,5 +1,5 @@
 /** Runs several polling loops on a simulated clock, against a coordinator that rejects the node. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { type ProblemCode, SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';

@@ -17,7 +17,7 @@ import {
   type VerifiedFreshness,
   verifyFleet,
   verifyFreshness,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type FreshnessProof, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { isReadDenied } from '@secagg/schema/internal';

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, runCommittee } from '@secagg/protocol';
-import { defaultFields, transcriptMessage } from '@secagg/schema';
+import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import { transcriptMessage } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { audit } from './audit';
 
 const NOW_MS = Date.UTC(2026, 0, 1);

@@ -1,6 +1,8 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type AuditedRound, auditInSteps, authorityOfRecord, type FleetView } from '@secagg/protocol';
-import { type Bytes, roundConfigMessage, SecaggError, type Transcript } from '@secagg/schema';
+import { type AuditedRound } from '@secagg/protocol';
+import { auditInSteps, authorityOfRecord, type FleetView } from '@secagg/protocol/internal';
+import { type Bytes, SecaggError, type Transcript } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 
 interface RoundName {
   readonly cluster: string;

@@ -1,7 +1,8 @@
 import { renameSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { needsPosix } from '@secagg/test-support/platform';
-import { SecaggError, signedMessage } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { signedMessage } from '@secagg/schema/internal';
 import { pino } from 'pino';
 import { useTestFolder } from '../../test/support/test-directory';
 import { DocumentsDirectory } from './documents-directory';

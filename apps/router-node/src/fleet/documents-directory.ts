@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type FreshnessProof, freshnessProofMessage, SecaggError, type Signed, signedMessage } from '@secagg/schema';
+import { type FreshnessProof, SecaggError, type Signed } from '@secagg/schema';
+import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { fileVersion } from '@secagg/host';
 

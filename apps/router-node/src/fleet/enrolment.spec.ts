@@ -1,9 +1,9 @@
 import { generateIdentityKey } from '@secagg/crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { systemRandom } from '@secagg/host';
-import { invite, LocalFleet } from '@secagg/protocol';
-import { createClusterHash, partyId, SecaggError, type Signed } from '@secagg/schema';
-import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { invite, LocalFleet } from '@secagg/protocol/internal';
+import { createClusterHash, SecaggError, type Signed } from '@secagg/schema';
+import { HOUR_MS, MINUTE_MS, partyId } from '@secagg/schema/internal';
 import { pino } from 'pino';
 import { CoordinatorContact } from '../connection/coordinator-contact';
 import { FleetTracker } from '../connection/fleet-tracker';

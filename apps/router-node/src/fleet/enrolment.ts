@@ -1,18 +1,18 @@
 /** Requests this node's certificate, and renews it well before it expires (docs/design/protocol.md, "Enrolment"). */
 import { readFileSync } from 'node:fs';
-import { pause } from '@secagg/client';
-import { identityPublicKey } from '@secagg/crypto';
+import { pause } from '@secagg/coordinator-api';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { JOINING_MS } from '@secagg/host';
-import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol';
+import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol/internal';
+import { type EnrolmentRequest, SecaggError } from '@secagg/schema';
 import {
-  type EnrolmentRequest,
   enrolmentRequestMessage,
+  HOUR_MS,
   invitationMessage,
+  MINUTE_MS,
   type NotReady,
-  SecaggError,
   unlessRefused,
-} from '@secagg/schema';
-import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { describe } from '../connection/fleet-tracker';

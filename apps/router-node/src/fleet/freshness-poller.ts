@@ -1,7 +1,7 @@
 /** Renews the freshness statement, and logs when this node stops or resumes participating because of its age. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { FreshnessLog } from '@secagg/host';
-import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
+import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol/internal';
 import { clamp, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';

@@ -1,13 +1,13 @@
 /** Stores evidence of other parties' misbehaviour, and checks whether the policy excludes a party because of it. */
 import { type BackgroundTasks, failureFields } from '@secagg/host';
 import {
+  canBeAccidental,
   type FleetView,
   type Misbehaviour,
   misbehaviourKey,
   ProvenMisbehaviour,
   verifyEvidence,
-} from '@secagg/protocol';
-import { canBeAccidental } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import { type EvidenceKind, type PartyId, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RouterNodeMetrics } from '@secagg/metrics';

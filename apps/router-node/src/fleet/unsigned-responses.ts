@@ -2,7 +2,7 @@
  * Handles the coordinator's unsigned responses (docs/design/protocol.md, "Unsigned answers"). None of them is treated
  * as final.
  */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type RoundStatus } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type Node } from '../node';

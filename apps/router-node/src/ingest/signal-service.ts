@@ -2,8 +2,7 @@
 import { type SignalReceipt } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { type SignalStatus } from '@secagg/coordinator-api';
-import { type FleetView } from '@secagg/protocol';
-import { allowsSampledRounds } from '@secagg/protocol/internal';
+import { allowsSampledRounds, type FleetView } from '@secagg/protocol/internal';
 import { SecaggError, type ClusterPolicy } from '@secagg/schema';
 import { findConflict, getModes } from '@secagg/schema/internal';
 import { type Node } from '../node';

@@ -1,8 +1,8 @@
 import { type OptionalValue } from '@secagg/gateway-formats/rows';
 import { countValues, DEFAULT_BOUNDS, getBounds } from '@secagg/gateway-formats/value-counts';
 import { createMetrics } from '@secagg/metrics';
-import { defaultFields, type RewardObservation } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { type RewardObservation } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { ValueLog } from './values';
 
 const row = (change: Partial<RewardObservation> = {}, dropped: OptionalValue[] = []) => ({

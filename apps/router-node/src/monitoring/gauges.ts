@@ -1,7 +1,6 @@
-import { type PublishedSignal, signalSummary } from '@secagg/client';
-import { serveSignal } from '@secagg/coordinator-api';
-import { secondsLeft } from '@secagg/protocol';
-import { measureLifetimes } from '@secagg/protocol/internal';
+import { type PublishedSignal } from '@secagg/client';
+import { serveSignal, signalSummary } from '@secagg/coordinator-api';
+import { measureLifetimes, secondsLeft } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { listPublishedKeys, readDisplayedValue } from '@secagg/schema/internal';
 import { updateBudgetGauges } from '../rounds/budget';

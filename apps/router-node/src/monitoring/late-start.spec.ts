@@ -1,4 +1,4 @@
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { predictLateStart } from './late-start';
 
 const MINUTE_MS = 60_000;

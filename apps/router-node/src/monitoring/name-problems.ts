@@ -1,6 +1,6 @@
 /** Distinguishes names that should match the catalogue from models that only this member uses. */
 import { type Condition } from '@secagg/conditions';
-import { type Participation } from '@secagg/protocol';
+import { type Participation } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { type StoreStatus } from '../worker/messages';
 import { namesUnlisted } from '../conditions/name-conditions';

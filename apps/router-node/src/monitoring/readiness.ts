@@ -4,7 +4,7 @@
  * Readiness relies partly on unsigned responses, so the node's behaviour must never depend on it. Otherwise, an
  * attacker could silence a node by disrupting a few requests.
  */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type Condition } from '@secagg/conditions';
 import { JOINING_MS, ReadinessLog, toFleetCondition } from '@secagg/host';
 import {
@@ -14,8 +14,9 @@ import {
   documentProblems,
   type FleetView,
   nameProblems,
-} from '@secagg/protocol';
-import { type NotReady, SecaggError } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema/internal';
 import { named } from '../config';
 import { isAwaitingApproval } from '../fleet/enrolment';
 import { type Participant } from '../rounds/participant';

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { identityPublicKey, sealIdentityKey } from '@secagg/crypto';
+import { identityPublicKey, sealIdentityKey } from '@secagg/crypto/internal';
 import { createStoreKey, readIdentityFile } from '@secagg/host';
 import { Database } from '@secagg/journal/sqlite';
 import { type PartyId } from '@secagg/schema';

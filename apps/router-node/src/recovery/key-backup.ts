@@ -8,11 +8,12 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type AtRest, identityPublicKey, openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto';
+import { type AtRest } from '@secagg/crypto';
+import { identityPublicKey, openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal';
 import { getErrorMessage, nextIdentityFile, replaceKeyFile, writeNextIdentity } from '@secagg/host';
 import { Database } from '@secagg/journal/sqlite';
-import { sameBytes } from '@secagg/protocol';
-import { unlessRefused } from '@secagg/schema';
+import { sameBytes } from '@secagg/protocol/internal';
+import { unlessRefused } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type KeyList } from '../secrets/key-files';
 import { routerMigrations } from '../store/router/router-migrations';

@@ -1,7 +1,7 @@
 /** Opens the node's databases and recovers the state that the previous run left. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { unitsToRho } from '@secagg/dp-noise';
+import { unitsToRho } from '@secagg/dp-noise/internal';
 import {
   checkStoredAuthority,
   closeAll,
@@ -14,7 +14,7 @@ import {
   type StoreKey,
   type ThreadHost,
 } from '@secagg/host';
-import { type Participation } from '@secagg/protocol';
+import { type Participation } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { named } from '../config';
 import { type StartFiles } from '../secrets/key-files';

@@ -1,14 +1,13 @@
 /** Compares the forecast with the decisions of a real ledger. */
+import { type Budget, type LedgerState } from '@secagg/dp-noise';
 import {
   applyLedgerEvent,
-  type Budget,
   DAY_MS,
   decideCharge,
   decideCorrection,
   emptyLedger,
   ledgerBalance,
-  type LedgerState,
-} from '@secagg/dp-noise';
+} from '@secagg/dp-noise/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { checkBudgetEnd, predictBudgetEnd, type SpendingPlan } from './budget-forecast';
 

@@ -2,19 +2,21 @@
  * Predicts when the node's own ledger will block a round. The costs and the interval of future rounds come from the
  * coordinator's budget report. That report is unverified, so it affects only the status and the metrics.
  */
-import { type ClusterBudget, pause } from '@secagg/client';
+import { type ClusterBudget } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type Condition } from '@secagg/conditions';
+import { type Budget, type LedgerState } from '@secagg/dp-noise';
 import {
   availableAt,
   type Balance,
-  type Budget,
+  computeBudgetOutlook,
+  countRemainingRounds,
   DAY_MS,
+  getSecondsUntilDay,
   ledgerBalance,
-  type LedgerState,
   unitsToRho,
-} from '@secagg/dp-noise';
-import { computeBudgetOutlook, countRemainingRounds, getSecondsUntilDay } from '@secagg/dp-noise/internal';
-import { certificateProblem, clusterBudget } from '@secagg/protocol';
+} from '@secagg/dp-noise/internal';
+import { certificateProblem, clusterBudget } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { isTransient } from '../connection/coordinator-contact';

@@ -1,8 +1,15 @@
 /** Summarises the privacy ledger for the operator. */
-import { type RouterPrivacy } from '@secagg/client';
-import { type Budget, ledgerBalance, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { breaksPromise, effectiveBudget, protectionStatement } from '@secagg/protocol';
-import { describeSampling, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
+import { type RouterPrivacy } from '@secagg/coordinator-api';
+import { type Budget, rhoToEpsilon } from '@secagg/dp-noise';
+import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import {
+  breaksPromise,
+  describeSampling,
+  effectiveBudget,
+  protectionStatement,
+  whileCounted,
+  windowEpsilon,
+} from '@secagg/protocol/internal';
 import { type RouterParts, getRouterState } from './router-parts';
 
 export type BudgetSources = Pick<RouterParts, 'config' | 'context' | 'now' | 'store'>;

@@ -5,11 +5,11 @@
  * A rejection does not settle the round, because the coordinator's errors are unsigned. Only the verified outcome shows
  * whether the contribution counted (follow-round.ts).
  */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { failureFields } from '@secagg/host';
-import { receiveQuarantine, receiveReceipt } from '@secagg/protocol';
-import { roundConfigMessage, type SecaggError } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { receiveQuarantine, receiveReceipt } from '@secagg/protocol/internal';
+import { type SecaggError } from '@secagg/schema';
+import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { getRejectionDelayMs, isRejectionFinal } from '../fleet/unsigned-responses';
 import { getRouterState, type RouterParts } from './router-parts';

@@ -5,6 +5,7 @@
 import { failureFields } from '@secagg/host';
 import {
   answeredRound,
+  countDecided,
   isHonoured,
   namedView,
   ofRoundKey,
@@ -15,8 +16,7 @@ import {
   settleUndecided,
   type VerifiedInclusion,
   verifyInclusionProof,
-} from '@secagg/protocol';
-import { countDecided } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';

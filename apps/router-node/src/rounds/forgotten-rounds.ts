@@ -4,8 +4,13 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { failureFields } from '@secagg/host';
-import { type OpenedRound, type OpenedSums, type RouterState, verifyInclusionProof } from '@secagg/protocol';
-import { chargeForgottenRound } from '@secagg/protocol/internal';
+import {
+  chargeForgottenRound,
+  type OpenedRound,
+  type OpenedSums,
+  type RouterState,
+  verifyInclusionProof,
+} from '@secagg/protocol/internal';
 import { DAY_MS } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { roundForgotten } from '../conditions/round-conditions';

@@ -2,10 +2,11 @@
  * Joins a round. The node checks the announcement, the observation store claims the data and builds the contribution,
  * and the node charges the budget and records it. All of this is durable before anything is sent.
  */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { isDiskFault } from '@secagg/host';
-import { checkRound, ownKey, recordContribution, roundKey, type VerifiedRound } from '@secagg/protocol';
-import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { checkRound, ownKey, recordContribution, roundKey, type VerifiedRound } from '@secagg/protocol/internal';
+import { type OpenRound, SecaggError } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { type Prepared } from '../worker/messages';
 import { updateBudgetGauges } from './budget';
 import { findChargedLimits } from './privacy-bound';

@@ -1,5 +1,6 @@
 /** Verifies and stores the result of one round that this node did not join. */
 import {
+  countDecided,
   decisionProofOf,
   observeAttested,
   observeRound as verifyObserved,
@@ -7,16 +8,9 @@ import {
   type OpenedSums,
   proofOfRound,
   verifyDecidedRound,
-} from '@secagg/protocol';
-import { countDecided } from '@secagg/protocol/internal';
-import {
-  type AttestedOutcome,
-  certificateMessage,
-  type DecisionProof,
-  rosterMessage,
-  roundConfigMessage,
-  type Signed,
-} from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type AttestedOutcome, type DecisionProof, type Signed } from '@secagg/schema';
+import { certificateMessage, rosterMessage, roundConfigMessage } from '@secagg/schema/internal';
 import { audit } from '../fleet/audit';
 import { chargeIfForgotten, isProvenAbsent } from './forgotten-rounds';
 import { OutcomeWait, type RoundSize } from './outcome-wait';

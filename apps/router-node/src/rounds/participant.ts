@@ -19,8 +19,9 @@ import {
   isAnnounced,
   ofRoundKey,
   openAnnouncement,
-} from '@secagg/protocol';
-import { type OpenRound, type RoundConfig, roundConfigMessage, SecaggError, unlessRefused } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
+import { roundConfigMessage, unlessRefused } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
 import { type NumberGap } from '../conditions/number-conditions';

@@ -1,9 +1,8 @@
 /** Adds the limits of this node's store to its mark, and tells the store the policy's periods and pairs. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { ensure } from '@secagg/protocol';
-import { checkMark, findMark } from '@secagg/protocol/internal';
-import { type ClusterPolicy, type RoundConfig, roundConfigMessage } from '@secagg/schema';
-import { MINUTE_MS, type SignedPairs } from '@secagg/schema/internal';
+import { checkMark, ensure, findMark } from '@secagg/protocol/internal';
+import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
+import { MINUTE_MS, roundConfigMessage, type SignedPairs } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { HOUR_MS } from '../store/retention-limits';

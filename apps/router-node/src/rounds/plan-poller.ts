@@ -1,4 +1,4 @@
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { SecaggError } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { isTransient } from '../connection/coordinator-contact';

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import { applyLedgerEvent, emptyLedger, epsilonToRho, type LedgerEvent, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { epsilonToRho, type LedgerEvent, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { applyLedgerEvent, emptyLedger } from '@secagg/dp-noise/internal';
 import { Database } from '@secagg/journal/sqlite';
-import { type FleetView, type RouterEvent, type RouterState, type VerifiedRound } from '@secagg/protocol';
+import { type FleetView, type RouterEvent, type RouterState, type VerifiedRound } from '@secagg/protocol/internal';
 import { createSignedLayout, DAY_MS, SIGNED_MEASURES } from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
 import { type Config } from '../config';

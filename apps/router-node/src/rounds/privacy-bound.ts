@@ -3,9 +3,9 @@
  * whether the store was full, so only the status contains it, and no decision depends on it.
  */
 import { type RouterNodeStatus } from '@secagg/client';
-import { ledgerBalance, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { type FleetView, type VerifiedRound } from '@secagg/protocol';
-import { whileCounted, windowEpsilon } from '@secagg/protocol/internal';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { type FleetView, type VerifiedRound, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type Config } from '../config';
 import { findRoundLimits, NO_LIMITS, type RoundLimits, selectWeaker } from '../store/router/round-limits';

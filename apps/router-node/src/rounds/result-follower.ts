@@ -3,7 +3,7 @@
  * The coordinator's responses are unsigned, so a failed lookup is never remembered permanently.
  */
 import { failureFields } from '@secagg/host';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { type RoundStatus, SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';

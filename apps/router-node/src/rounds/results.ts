@@ -2,7 +2,7 @@
 import { type PublishedSignal } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol';
+import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol/internal';
 import { type AttestedOutcome } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';

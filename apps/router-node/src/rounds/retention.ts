@@ -1,5 +1,5 @@
 /** Deletes data that is past its retention period, also while the coordinator is unreachable. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { CLEANUP_INTERVAL_MS } from '../store/retention-limits';
 import { TASKS } from '../tasks';
 import { bindingBudget } from './budget';

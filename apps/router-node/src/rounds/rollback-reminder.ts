@@ -3,7 +3,7 @@
  * The node sends the announcement back, so that the coordinator never signs the same round number twice
  * (docs/design/protocol.md, "Numbers and backups"). A coordinator with a new key receives a decision instead.
  */
-import { type Participation } from '@secagg/protocol';
+import { type Participation } from '@secagg/protocol/internal';
 import { type Signed } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
 import { type NumberGap } from '../conditions/number-conditions';

@@ -1,6 +1,6 @@
 /** Sends verified rounds to the store's thread, where the trial and the features read them. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { ofRoundKey, roundKey } from '@secagg/protocol';
+import { ofRoundKey, roundKey } from '@secagg/protocol/internal';
 import { TOTALS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';

@@ -4,8 +4,7 @@
  * show who is absent. The requests depend only on public values.
  */
 import { EventEmitter, once } from 'node:events';
-import { type OpenedSums, verifyInclusionProof } from '@secagg/protocol';
-import { listEligibleRouters } from '@secagg/protocol/internal';
+import { listEligibleRouters, type OpenedSums, verifyInclusionProof } from '@secagg/protocol/internal';
 import { buildMemberHistory } from '@secagg/regressions';
 import { type PartyId } from '@secagg/schema';
 import { type MemberHistory } from '@secagg/schema/internal';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { evolveRouter, LocalFleet, type RouterEvent, routerRole } from '@secagg/protocol';
-import { decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema';
+import { evolveRouter, LocalFleet, type RouterEvent, routerRole } from '@secagg/protocol/internal';
+import { decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema/internal';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
 const startMs = 1_800_000_000_000;

@@ -1,9 +1,9 @@
 /** The dependencies of the router role. See participant.ts for how they are used. */
 import { type Condition } from '@secagg/conditions';
-import { type Balance } from '@secagg/dp-noise';
+import { type Balance } from '@secagg/dp-noise/internal';
 import { type Names } from '@secagg/gateway-formats/names';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
-import { type RouterState } from '@secagg/protocol';
+import { type RouterState } from '@secagg/protocol/internal';
 import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type Node } from '../node';
 import { type IngestParts } from '../ingest/ingest-body';

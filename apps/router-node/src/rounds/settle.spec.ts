@@ -1,4 +1,5 @@
-import { type AbortReason, type VoteBody, voteBodyMessage } from '@secagg/schema';
+import { type AbortReason, type VoteBody } from '@secagg/schema';
+import { voteBodyMessage } from '@secagg/schema/internal';
 import { pino } from 'pino';
 import { checkOneDecision } from './settle';
 import { type RouterParts } from './router-parts';

@@ -7,8 +7,10 @@ import { failureFields } from '@secagg/host';
 import {
   answeredRound,
   authorityOfRecord,
+  chargeForgottenRound,
   decisionProofOf,
   inclusionProof,
+  isSameDecision,
   listOfTranscript,
   namedView,
   ofRoundKey,
@@ -21,19 +23,17 @@ import {
   type VerifiedInclusion,
   verifyDecision,
   verifyReceiptEvidence,
-} from '@secagg/protocol';
-import { chargeForgottenRound, isSameDecision } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
 import {
   type AttestedOutcome,
   type Decision,
   type DecisionProof,
-  decisionProofMessage,
   SecaggError,
   type Signed,
-  type Standing,
   type Transcript,
   type VoteBody,
 } from '@secagg/schema';
+import { decisionProofMessage, type Standing } from '@secagg/schema/internal';
 import { audit } from '../fleet/audit';
 import { updateBudgetGauges } from './budget';
 import { logForgottenRound } from './forgotten-rounds';

@@ -1,5 +1,5 @@
-import { defaultFields, type RoundConfig } from '@secagg/schema';
-import { createSignedLayout, listSignedKeys } from '@secagg/schema/internal';
+import { type RoundConfig } from '@secagg/schema';
+import { createSignedLayout, defaultFields, listSignedKeys } from '@secagg/schema/internal';
 import { chooseSlot, preparationMs, readyBySlot, toLocalSendTime, chooseResumedSlot } from './slot';
 
 describe('the announced time', () => {

@@ -2,11 +2,10 @@
  * Chooses when to send a contribution. The time is fixed before the data is read, so that it does not reveal how long
  * preparation took (docs/design/protocol.md, "The slot").
  */
-import { pause } from '@secagg/client';
-import { ensure } from '@secagg/protocol';
-import { findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
-import { layoutDimension, type RoundConfig } from '@secagg/schema';
-import { type SignedPairs } from '@secagg/schema/internal';
+import { pause } from '@secagg/coordinator-api';
+import { ensure, findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
+import { type RoundConfig } from '@secagg/schema';
+import { layoutDimension, type SignedPairs } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { getSampleLimits } from '../store/observations/sample/sample-limits';
 import { getRequestLimit } from '../worker/messages';

@@ -7,8 +7,8 @@
  */
 import { type RankingNote } from '@secagg/node-feature/core-types';
 import { type Trial } from '@secagg/node-feature/main';
-import { type PriorOptions, priorOptionsSchema } from '@secagg/priors';
-import { drawTrial, type PublishedPriors, type TrialRequest } from '@secagg/priors/internal';
+import { type PriorOptions, priorOptionsSchema, type PublishedPriors } from '@secagg/priors';
+import { drawTrial, type TrialRequest } from '@secagg/priors/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { drawUniform } from '../secrets/secret-random';

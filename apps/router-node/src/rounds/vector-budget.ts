@@ -1,6 +1,7 @@
 /** Determines whether the privacy budget prevents further vector rounds, so that a trainer does not wait in vain. */
 import { type ClusterBudget } from '@secagg/client';
-import { availableAt, ledgerBalance, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { rhoToBudgetUnits } from '@secagg/dp-noise';
+import { availableAt, ledgerBalance } from '@secagg/dp-noise/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { bindingBudget, type BudgetSources } from './budget';
 import { getRouterState } from './router-parts';

@@ -1,5 +1,6 @@
-import { roundKey } from '@secagg/protocol';
-import { type ClusterHash, voteBodyMessage } from '@secagg/schema';
+import { roundKey } from '@secagg/protocol/internal';
+import { type ClusterHash } from '@secagg/schema';
+import { voteBodyMessage } from '@secagg/schema/internal';
 import { type RouterParts } from './router-parts';
 import { findMinVectorAfter } from './vector-rounds';
 import { VectorService } from './vector-service';

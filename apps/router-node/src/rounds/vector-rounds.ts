@@ -1,8 +1,8 @@
 /** The steps in which a vector round differs from other rounds: which vector it may use, and what the node stores. */
-import { pause } from '@secagg/client';
-import { decodeVectorSum, type OpenedResult, type OpenedSums } from '@secagg/protocol';
-import { roundConfigMessage } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { pause } from '@secagg/coordinator-api';
+import { type OpenedResult } from '@secagg/protocol';
+import { decodeVectorSum, type OpenedSums } from '@secagg/protocol/internal';
+import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
 import { type StoredVectorResult } from '../store/router/vector-results';
 import { getRouterState, type RouterParts } from './router-parts';
 

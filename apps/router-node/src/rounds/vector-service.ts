@@ -5,23 +5,22 @@
  */
 import {
   type ClusterBudget,
-  createVectorResult,
   type VectorAggregate,
   type VectorOptions,
   type VectorResult,
   type VectorSubmission,
 } from '@secagg/client';
+import { createVectorResult } from '@secagg/client/internal';
 import { Changes } from '@secagg/http';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
+import { SecaggError, type VectorShape } from '@secagg/schema';
 import {
   getVectorShape,
   measureVector,
   parseVector,
-  SecaggError,
   type VectorLayout,
-  type VectorShape,
   voteBodyMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { type RouterStore } from '../store/router/router-store';

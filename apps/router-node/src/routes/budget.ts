@@ -1,5 +1,6 @@
-import { type BudgetHistoryPage, budgetHistorySchema } from '@secagg/client';
-import { unitsToRho } from '@secagg/dp-noise';
+import { type BudgetHistoryPage } from '@secagg/client';
+import { budgetHistorySchema } from '@secagg/client/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal';
 import { defineOperation, integerText, json, jsonReply, type Operation, describeReply } from '@secagg/http';
 import { routerPrivacy } from '../rounds/budget';
 import { type RouterParts } from '../rounds/router-parts';

@@ -1,4 +1,4 @@
-import { acceptedDecisionSchema } from '@secagg/client';
+import { acceptedDecisionSchema } from '@secagg/client/internal';
 import {
   bytesReply,
   cbor,
@@ -9,8 +9,9 @@ import {
   type Operation,
   describeReply,
 } from '@secagg/http';
-import { roundKey } from '@secagg/protocol';
-import { decisionProofMessage, SecaggError } from '@secagg/schema';
+import { roundKey } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { decisionProofMessage } from '@secagg/schema/internal';
 import { type RouterParts } from '../rounds/router-parts';
 import { acceptDecision } from '../rounds/settle';
 

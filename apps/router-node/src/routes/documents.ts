@@ -1,6 +1,6 @@
 /** Accepts fleet documents from sources other than the coordinator. The documents' signatures authenticate them. */
 import { cbor, defineOperation, noContent, type Operation, readMessage } from '@secagg/http';
-import { fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema';
+import { fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema/internal';
 import { type FleetTracker } from '../connection/fleet-tracker';
 
 export const documentRoutes = (fleet: FleetTracker): Operation[] => [

@@ -1,5 +1,5 @@
 /** Reports which model and task names of waiting observations are in the catalogue, and previews aliases. */
-import { nameReportSchema } from '@secagg/client';
+import { nameReportSchema } from '@secagg/client/internal';
 import { aliasRules } from '@secagg/gateway-formats/aliases';
 import { defineOperation, describeReply, json, JSON_TYPE, type Operation, type Reply } from '@secagg/http';
 import { type RouterParts } from '../rounds/router-parts';

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { atRest, identityPublicKey, sealIdentityKey } from '@secagg/crypto';
+import { atRest } from '@secagg/crypto';
+import { identityPublicKey, sealIdentityKey } from '@secagg/crypto/internal';
 import { readIdentityFile } from '@secagg/host';
-import { type FleetView } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { useTestFolder } from '../../test/support/test-directory';
 import { OwnIdentity } from './key-files';

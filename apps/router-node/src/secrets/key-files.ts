@@ -1,7 +1,8 @@
 /** Reads the keys and other files that the node needs at start-up. Every error names the setting and the file. */
 import { randomFillSync } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { type AtRest, generateIdentityKey, sealIdentityKey, secretBytes } from '@secagg/crypto';
+import { type AtRest, generateIdentityKey } from '@secagg/crypto';
+import { sealIdentityKey, secretBytes } from '@secagg/crypto/internal';
 import { type AliasRules, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import {
   ConfigError,
@@ -23,8 +24,9 @@ import {
   writeNextIdentity,
   describeFileError,
 } from '@secagg/host';
-import { type FleetView, type Identity, ownKey, sameBytes } from '@secagg/protocol';
-import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
+import { type FleetView, type Identity, ownKey, sameBytes } from '@secagg/protocol/internal';
+import { type PartyId, SecaggError } from '@secagg/schema';
+import { withoutNulls } from '@secagg/schema/internal';
 import { type Config, named } from '../config';
 import { createTokenLogins } from './token-file';
 

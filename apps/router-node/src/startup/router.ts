@@ -2,7 +2,7 @@
 import { type Condition } from '@secagg/conditions';
 import { createNames } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
-import { authorityKeysOf } from '@secagg/protocol';
+import { authorityKeysOf } from '@secagg/protocol/internal';
 import { MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { RejectedBatches } from '../ingest/rejected-batches';
 import { SignalService } from '../ingest/signal-service';

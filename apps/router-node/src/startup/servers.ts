@@ -1,7 +1,8 @@
 /** Creates the node's HTTP servers, with their logins and operations. */
 import { type IncomingHttpHeaders } from 'node:http';
 import { type HttpServers, httpServers, Logins, readBearerToken } from '@secagg/http';
-import { fleetDocumentsMessage, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { fleetDocumentsMessage } from '@secagg/schema/internal';
 import { checkRejection, INGEST_SOURCES } from '../monitoring/setup-warnings';
 import { type RouterParts } from '../rounds/router-parts';
 import { createOperations } from '../routes';

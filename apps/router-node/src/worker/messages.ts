@@ -7,7 +7,7 @@ import { type UnknownNameCounts } from '@secagg/gateway-formats/unknown-names';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
 import { type SerializedError } from '@secagg/host';
 import { type Condition } from '@secagg/conditions';
-import { type BuiltContribution, type Identity } from '@secagg/protocol';
+import { type BuiltContribution, type Identity } from '@secagg/protocol/internal';
 import { type OpenRound, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
 import { type RequestCounts } from './account/request-counts';

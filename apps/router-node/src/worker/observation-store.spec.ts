@@ -5,15 +5,15 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type StoreEvent } from '@secagg/node-feature/worker';
-import { LocalFleet, roundKey, type RoundPlan, type RoundState } from '@secagg/protocol';
+import { LocalFleet, roundKey, type RoundPlan, type RoundState } from '@secagg/protocol/internal';
+import { type OpenRound, type RewardObservation } from '@secagg/schema';
 import {
   contributionMessage,
+  createSignedLayout,
   defaultFields,
   headerMessage,
-  type OpenRound,
-  type RewardObservation,
-} from '@secagg/schema';
-import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
+  HOUR_MS,
+} from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationSettings, type ObservationStoreOptions } from './messages';
 import { type ObservationStore, openObservationStore } from './observation-store';

@@ -2,7 +2,7 @@
 import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
 import { Jobs } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { type ObservationTables } from '../store/observations/observation-tables';
 import { Account } from './account/account';
 import { WaitingNames } from './diagnostics/waiting-names';

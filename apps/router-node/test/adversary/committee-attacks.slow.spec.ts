@@ -12,23 +12,15 @@ import {
   evidenceOfTwo,
   groupOf,
   type Identity,
-  openViews,
   type OpenedViews,
+  openViews,
   transferSeeds,
   type VerifiedRound,
   verifyDecision,
   verifyEvidence,
-} from '@secagg/protocol';
-import {
-  answerBodyMessage,
-  answerMessage,
-  type Decision,
-  decisionMessage,
-  type PartyId,
-  type Signed,
-  signedMessage,
-  voteMessage,
-} from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type Decision, type PartyId, type Signed } from '@secagg/schema';
+import { answerBodyMessage, answerMessage, decisionMessage, signedMessage, voteMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { emptyContribution, reheaded, withBadBoxes } from './support/forge';

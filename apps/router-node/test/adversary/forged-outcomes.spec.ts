@@ -4,25 +4,22 @@
  */
 import './support/without-checks';
 import { type LogLine } from '@secagg/fixtures/logged-process';
+import { auditTranscript } from '@secagg/protocol';
 import {
-  auditTranscript,
-  inRound,
   publishedResult,
+  roundBinding,
   roundKey,
   type VerifiedRound,
   verifyReceiptEvidence,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type Bytes, type Decision, type Transcript, transcriptMessage } from '@secagg/schema';
 import {
-  type Bytes,
   contributionMessage,
-  type Decision,
   roundStatusMessage,
   signedMessage,
-  type Transcript,
-  transcriptMessage,
   voteBodyMessage,
   voteMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { keystreamSum, openSum } from './support/open-sum';
@@ -113,7 +110,7 @@ const aborts: Record<string, Attack> = {
     layers: ['decision.quorum'],
     run: async () => {
       const round = await victimsRound();
-      const body = voteBodyMessage.encode({ ...inRound(round), kind: 'abort', reason: 'policy' });
+      const body = voteBodyMessage.encode({ ...roundBinding(round), kind: 'abort', reason: 'policy' });
       const { member, signature } = harness.accompliceVote(round, body);
       return claimAborted(round, { body, votes: [{ member, signature }] });
     },

@@ -3,21 +3,17 @@
  * stop each attack at a specific check.
  */
 import './support/without-checks';
-import { type Forgery, type Seeds, seedsFromPlaintext } from '@secagg/crypto';
+import { type Forgery, type Seeds, seedsFromPlaintext } from '@secagg/crypto/internal';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
-import { buildContribution, type Identity, type VerifiedRound } from '@secagg/protocol';
+import { buildContribution, type Identity, type VerifiedRound } from '@secagg/protocol/internal';
+import { type Bytes, type Contribution, type PartyId, type RoundConfig, type Signed } from '@secagg/schema';
 import {
-  type Bytes,
-  type Contribution,
   contributionMessage,
+  createSignedLayout,
   defaultFields,
   headerMessage,
-  type PartyId,
   reportMessage,
-  type RoundConfig,
-  type Signed,
-} from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';

@@ -4,19 +4,18 @@
  */
 import './support/without-checks';
 import { type ServerResponse } from 'node:http';
+import { type MemberViews, type RoundConfig } from '@secagg/schema';
 import {
-  quarantineMessage,
   memberViewsMessage,
-  type MemberViews,
   openRoundMessage,
-  type RoundConfig,
+  quarantineMessage,
   roundConfigMessage,
   roundStatusMessage,
   signedMessage,
   voteBodyMessage,
   workMessage,
-} from '@secagg/schema';
-import { deriveRound, signDocument, type VerifiedRound } from '@secagg/protocol';
+} from '@secagg/schema/internal';
+import { deriveRound, signDocument, type VerifiedRound } from '@secagg/protocol/internal';
 import { pollUntil, eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { type Attack, expectLayers, quietly } from './support/attack';

@@ -5,19 +5,16 @@
 import './support/without-checks';
 import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
-import { epochHash, openViews, type VerifiedRound, verifyEvidence } from '@secagg/protocol';
+import { epochHash, openViews, type VerifiedRound, verifyEvidence } from '@secagg/protocol/internal';
 import {
   type Bytes,
   type Contribution,
   type Epoch,
   type EpochCertificate,
-  epochMessage,
-  epochSignatureMessage,
   type MemberIndex,
   type RoundConfig,
-  seatMessage,
-  signedMessage,
 } from '@secagg/schema';
+import { epochMessage, epochSignatureMessage, seatMessage, signedMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';

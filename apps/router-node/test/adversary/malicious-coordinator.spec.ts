@@ -3,21 +3,23 @@
  * receives, computed from the announcements alone, must equal the ledger's charges and never exceed the budget.
  */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
-import { configHash, headerHash, signDocument } from '@secagg/protocol';
+import { configHash, headerHash, signDocument } from '@secagg/protocol/internal';
 import {
   type ClusterHash,
-  contributionMessage,
   createClusterHash,
-  decisionMessage,
   type EpochCertificate,
+  type RoundConfig,
+  transcriptMessage,
+} from '@secagg/schema';
+import {
+  contributionMessage,
+  decisionMessage,
   headerMessage,
   openRoundMessage,
   problems,
-  type RoundConfig,
   roundConfigMessage,
   roundStatusMessage,
-  transcriptMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -12,7 +12,7 @@ import { startRegressions } from '@secagg/node-regressions/main';
 import { openRegressions } from '@secagg/node-regressions/worker';
 import { buildRegressionReport, RETAINED_ROUNDS, summariseRound } from '@secagg/regressions';
 import { until } from '@secagg/test-support/wait';
-import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema/internal';
 import { observationMigrations } from '../../src/store/observations/observation-migrations';
 
 const FIRST_DEGRADED = 12;

@@ -1,11 +1,12 @@
 /** Checks the bounds in docs/design/privacy-analysis.md, "A request that counts twice". */
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
-import { requestNorm, SignalAccumulator } from '@secagg/schema';
+import { SignalAccumulator } from '@secagg/schema';
 import {
   buildSignedFields,
   createSignedLayout,
   encodeAndReport,
   getChangedRequestFactor,
+  requestNorm,
   sumRequestSignal,
 } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';

@@ -1,7 +1,6 @@
 /** Changes each request in turn, and checks the bounds in docs/design/annex.md, "A limit per pair". */
 import { createHash } from 'node:crypto';
-import { requestNorm } from '@secagg/schema';
-import { getChangedRequestFactor } from '@secagg/schema/internal';
+import { getChangedRequestFactor, requestNorm } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type DrawnRequest, type PairLimits, PairStore } from '../support/pair-store';
 import { useTestFolder } from '../support/test-directory';

@@ -1,11 +1,11 @@
 /** Checks that each of the node's secrets comes from the platform's generator. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityPublicKey } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { createStoreKey, systemRandom } from '@secagg/host';
 import { Database } from '@secagg/journal/sqlite';
 import { drawTrial } from '@secagg/priors/internal';
-import { type FleetView, prepareContribution, takeSeat } from '@secagg/protocol';
+import { type FleetView, prepareContribution, takeSeat } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { encodeAndReport } from '@secagg/schema/internal';
 import { createPayload } from '@secagg/test-support/mock-gateway';
@@ -31,7 +31,9 @@ function mockExports(module: string, ...names: string[]): object {
   const actual = jest.requireActual<Record<string, () => unknown>>(module);
   return { ...actual, ...Object.fromEntries(names.map((name) => [name, jest.fn(actual[name])])) };
 }
-jest.mock('@secagg/protocol', () => mockExports('@secagg/protocol', 'prepareContribution', 'takeSeat'));
+jest.mock('@secagg/protocol/internal', () =>
+  mockExports('@secagg/protocol/internal', 'prepareContribution', 'takeSeat'),
+);
 jest.mock('@secagg/schema/internal', () => mockExports('@secagg/schema/internal', 'encodeAndReport'));
 jest.mock('@secagg/priors/internal', () => mockExports('@secagg/priors/internal', 'drawTrial'));
 beforeEach(() => jest.clearAllMocks());

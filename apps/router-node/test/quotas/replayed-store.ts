@@ -6,8 +6,14 @@ import { hash } from 'node:crypto';
 import { type AliasRules } from '@secagg/gateway-formats/aliases';
 import { type IncomingRow } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
-import { requestNorm, type RoundConfig } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
+import { type RoundConfig } from '@secagg/schema';
+import {
+  buildSignedFields,
+  createSignedLayout,
+  listSignedKeys,
+  requestNorm,
+  sumPairLimits,
+} from '@secagg/schema/internal';
 import { evictClaimSurplus } from '../../src/store/observations/claims/claim-surplus';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { deleteExpiredChunk, releaseExpiredRows } from '../../src/store/observations/expiry';

@@ -1,6 +1,6 @@
 /** Runs rounds with quotas through the store's services, with their queue, transactions and account. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { checkScores } from '../../src/monitoring/problems';
 import { ObservationTable } from '../../src/store/observations/rows/observations';

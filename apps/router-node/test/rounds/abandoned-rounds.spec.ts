@@ -1,7 +1,8 @@
 /** Tests a round whose outcome never arrives. The node eventually deletes its observations and retains its charge. */
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RewardObservation, roundStatusMessage } from '@secagg/schema';
+import { type RewardObservation } from '@secagg/schema';
+import { roundStatusMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';

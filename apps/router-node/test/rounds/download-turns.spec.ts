@@ -1,5 +1,5 @@
 /** Tests that a download which keeps failing does not block the downloads of other rounds. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { SecaggError } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
 import { SlowMember } from '../support/slow-member';

@@ -4,8 +4,9 @@
  */
 import { copyFileSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createAuthority, type FleetDocuments, signFreshness, verifyEvidence } from '@secagg/protocol';
-import { type FreshnessProof, freshnessProofMessage, SecaggError, signedMessage } from '@secagg/schema';
+import { createAuthority, type FleetDocuments, signFreshness, verifyEvidence } from '@secagg/protocol/internal';
+import { type FreshnessProof, SecaggError } from '@secagg/schema';
+import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { freePort } from '@secagg/test-support/ports';

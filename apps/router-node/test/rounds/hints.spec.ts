@@ -4,17 +4,15 @@
  */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
 import { computeFleetEtag } from '@secagg/coordinator-api';
-import { signDocument } from '@secagg/protocol';
+import { signDocument } from '@secagg/protocol/internal';
+import { type Bytes, type RewardObservation, type RoundConfig } from '@secagg/schema';
 import {
-  type Bytes,
   memberViewsMessage,
   openRoundMessage,
-  type RewardObservation,
-  type RoundConfig,
   roundConfigMessage,
   roundStatusMessage,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -2,8 +2,15 @@
  * Tests GET /v1/signal after a round whose result is impossible for an honest fleet. It must return the last usable
  * result and explain why there is no newer one.
  */
-import { emptyRouter, evolveRouter, checkRound, contribute, takeFreshness, type RouterContext } from '@secagg/protocol';
-import { openRoundMessage } from '@secagg/schema';
+import {
+  checkRound,
+  contribute,
+  emptyRouter,
+  evolveRouter,
+  type RouterContext,
+  takeFreshness,
+} from '@secagg/protocol/internal';
+import { openRoundMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';
 import { request } from 'undici';

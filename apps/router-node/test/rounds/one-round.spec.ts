@@ -1,6 +1,7 @@
 /** Runs complete rounds with four real nodes. All are on the committee, and any one of them may be absent. */
 import { computePairSignal } from '@secagg/fixtures/recommended';
-import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
 import { type RewardObservation, signalFromObservations, splitSignalKey } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { catalogue, CoordinatorDouble } from '../support/coordinator-double';

@@ -1,6 +1,6 @@
 /** Tests how long a router waits for an attested outcome, on a fake clock. attested-outcome.spec.ts runs real nodes. */
 import { setMaxListeners } from 'node:events';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { getAttestationTimes } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';

@@ -1,5 +1,6 @@
 /** Tests participation beyond a plain round: the budget, a malicious coordinator, and newer fleet documents. */
-import { type RewardObservation, roundConfigMessage, roundStatusMessage, transcriptMessage } from '@secagg/schema';
+import { type RewardObservation, transcriptMessage } from '@secagg/schema';
+import { roundConfigMessage, roundStatusMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -3,22 +3,24 @@
  * and to learn the latter from other nodes.
  */
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
-import { headerHash, signDocument, verifyDecisionProof, verifyReceiptEvidence } from '@secagg/protocol';
+import { headerHash, signDocument, verifyDecisionProof, verifyReceiptEvidence } from '@secagg/protocol/internal';
 import {
   type ClusterHash,
+  type RewardObservation,
+  type RoundNumber,
+  type RoundPhase,
+  SecaggError,
+} from '@secagg/schema';
+import {
   contributionMessage,
   decisionProofMessage,
   headerMessage,
   inclusionProofMessage,
   problems,
   receiptMessage,
-  type RewardObservation,
-  type RoundNumber,
-  type RoundPhase,
   roundStatusMessage,
-  SecaggError,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from '../support/coordinator-double';

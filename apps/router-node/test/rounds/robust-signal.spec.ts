@@ -2,7 +2,8 @@
  * Tests GET /v1/signal for a round whose groups are combined by median. The report on the groups must match an
  * independent audit.
  */
-import { auditTranscript, publishedResult } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { publishedResult } from '@secagg/protocol/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { findRouters } from '../../src/rounds/round-members';
 import { CoordinatorDouble } from '../support/coordinator-double';

@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { type PairHistory } from '@secagg/coordinator-api';
-import { inclusionProofMessage, type PartyId } from '@secagg/schema';
+import { type PartyId } from '@secagg/schema';
+import { inclusionProofMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { routerMigrations } from '../../src/store/router/router-migrations';
 import { CoordinatorDouble } from '../support/coordinator-double';

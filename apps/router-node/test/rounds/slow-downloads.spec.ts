@@ -1,5 +1,5 @@
 /** Tests a committee member whose downloads take many minutes. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { getAttestationTimes, MIN_ATTESTATION_MS } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
 import { renderAccount } from '../../src/monitoring/account-summary';
 import { checkLastRejection } from '../../src/monitoring/problems';

@@ -25,7 +25,7 @@ describe.each(['requests', 'signals'] as const)('when a router reports %s in mil
     // An accumulator that outlived a round could span more than one period, which the node rejects.
     const accumulator = new SignalAccumulator();
     for (const row of rows) accumulator.add(row);
-    return nodes[index].client.putSignal({ ...accumulator.take(), cluster_hash: fleet.cluster });
+    return nodes[index].client.submitSignal({ ...accumulator.take(), cluster_hash: fleet.cluster });
   }
 
   async function runRound(round: number, latencies: readonly number[]): Promise<void> {

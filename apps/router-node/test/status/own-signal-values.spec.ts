@@ -37,7 +37,7 @@ beforeAll(async () => {
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   for (const [i, success_rate] of [0.7, 0.9].entries())
-    await nodes[i].client.putSignal({
+    await nodes[i].client.submitSignal({
       schema_version: 1,
       aggregation_round: 1,
       participant_count: 1,

@@ -1,6 +1,6 @@
 /** Compares the requests that a node's status promises to count with those that the next round counts. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { summariseRequests } from '../../src/monitoring/request-summary';
 import { PeriodTable } from '../../src/store/observations/claims/periods';

@@ -2,7 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { atRest, sealIdentityKey } from '@secagg/crypto';
+import { atRest } from '@secagg/crypto';
+import { sealIdentityKey } from '@secagg/crypto/internal';
 import { toStartupFault } from '@secagg/host';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';

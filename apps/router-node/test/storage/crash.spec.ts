@@ -1,7 +1,8 @@
 /** Kills processes just before and just after every durable write and every send. */
 import { eventually } from '@secagg/test-support/wait';
 import { type RouterNodeClient } from '@secagg/client';
-import { auditTranscript, type OpenedRound } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { type OpenedRound } from '@secagg/protocol/internal';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from '../support/fleet';
 import { TestNode } from '../support/test-node';

@@ -8,20 +8,18 @@ import { cpSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createStoreKey } from '@secagg/host';
-import { contribute, LocalFleet, type RoundPlan, roundKey, roundOf, startEpoch } from '@secagg/protocol';
+import { contribute, LocalFleet, roundKey, roundOf, type RoundPlan, startEpoch } from '@secagg/protocol/internal';
+import { type MemberIndex, type RandomBytes, type Work } from '@secagg/schema';
 import {
   answerBodyMessage,
+  DAY_MS,
   defaultFields,
   epochCertificateMessage,
   layoutDimension,
-  type MemberIndex,
   memberViewsMessage,
-  type RandomBytes,
-  type Work,
   type WorkItem,
   workMessage,
-} from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { random, unsafeSeededRandom } from '@secagg/test-support/random';
 import { pino } from 'pino';

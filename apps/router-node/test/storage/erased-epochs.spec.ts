@@ -1,7 +1,8 @@
 /** Tests that the secrets of a finished epoch remain neither in a member's files nor in its memory. */
 import { atRest } from '@secagg/crypto';
-import { openViews, roundOf } from '@secagg/protocol';
-import { decodeCanonical, memberViewsMessage, type MemberIndex } from '@secagg/schema';
+import { openViews, roundOf } from '@secagg/protocol/internal';
+import { type MemberIndex } from '@secagg/schema';
+import { decodeCanonical, memberViewsMessage } from '@secagg/schema/internal';
 import { canReadMemory, findInMemory } from '@secagg/testbed/process-memory';
 import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';

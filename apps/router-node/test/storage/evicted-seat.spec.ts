@@ -1,7 +1,7 @@
 /** Tests that a member wipes a round's seeds if it abandons the round's seat for newer seats. */
-import { type OpenedViews } from '@secagg/protocol';
-import { seatMessage, type Work, type WorkItem, workMessage } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { type OpenedViews } from '@secagg/protocol/internal';
+import { type Work } from '@secagg/schema';
+import { HOUR_MS, seatMessage, type WorkItem, workMessage } from '@secagg/schema/internal';
 import { isWiped } from '@secagg/test-support/memory';
 import { plan } from '../../../../libs/protocol/test/support/scenario';
 import { OpenedRounds } from '../../src/committee/opened-rounds';

@@ -1,6 +1,6 @@
 /** Tests when the grace period of a replaced epoch starts. The member uses its real store, and the test sets its clock. */
 import { createStoreKey } from '@secagg/host';
-import { type LocalFleet, type MemberEvent } from '@secagg/protocol';
+import { type LocalFleet, type MemberEvent } from '@secagg/protocol/internal';
 import { type EpochCertificate } from '@secagg/schema';
 import { pino } from 'pino';
 import { nextDocuments } from '../../../../libs/protocol/test/support/rosters';

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type RouterNodeStatus } from '@secagg/client';
 import { getLedgerMarkerPath, writeLedgerMarker } from '@secagg/host';
-import { fleetDocumentsMessage } from '@secagg/schema';
+import { fleetDocumentsMessage } from '@secagg/schema/internal';
 import { useTestNode } from '../support/use-test-node';
 
 const node = useTestNode();

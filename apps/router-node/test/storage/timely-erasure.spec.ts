@@ -1,7 +1,7 @@
 /** Tests that a member erases an epoch's secrets on time, whatever the coordinator and the disk do. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { Database } from '@secagg/journal/sqlite';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { isWiped } from '@secagg/test-support/memory';

@@ -12,6 +12,7 @@ import {
   clusterPolicy,
   type CoordinatorTimings,
   decidedList,
+  getPeriodMinimum,
   inclusionProof,
   LocalCoordinator,
   proofOfRound,
@@ -21,7 +22,8 @@ import {
   startEpoch,
   takeFreshness,
   tickRound,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type MemberIndex, type PartyId, SecaggError } from '@secagg/schema';
 import {
   decisionProofMessage,
   defaultFields,
@@ -29,18 +31,14 @@ import {
   fleetDocumentsMessage,
   freshnessProofMessage,
   inclusionProofMessage,
-  type MemberIndex,
-  type PartyId,
   problems,
   roundStatusMessage,
-  SecaggError,
   signedMessage,
   voteMessage,
   workMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { getPeriodMinimum } from '@secagg/protocol/internal';
 import { HELD_ROUND_MS, type RoundNode, releaseSlots, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type NodeFleet } from './fleet';

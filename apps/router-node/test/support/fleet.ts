@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/fixtures/policy-presets';
 import { removeDirectory } from '@secagg/test-support/platform';
-import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
+import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol/internal';
 import { createClusterHash, type FreshnessProof } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { HELD_SLOT } from '@secagg/testbed/held-round';

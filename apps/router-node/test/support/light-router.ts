@@ -7,13 +7,15 @@ import { CoordinatorClient } from '@secagg/client';
 import {
   askToEnrol,
   buildContribution,
+  countDecided,
   type Identity,
+  signRead,
   type VerifiedRound,
   verifyAttestedOutcome,
   verifyInclusionProof,
-} from '@secagg/protocol';
-import { countDecided, signRead } from '@secagg/protocol/internal';
-import { accumulate, type PartyId, type RewardObservation, roundConfigMessage } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type PartyId, type RewardObservation } from '@secagg/schema';
+import { accumulate, roundConfigMessage } from '@secagg/schema/internal';
 import { assertSecaggError, CoordinatorContact, isTransient } from '../../src/connection/coordinator-contact';
 import { isReportedFinished, pollRoundStatus } from '../../src/fleet/unsigned-responses';
 import { OutcomeWait } from '../../src/rounds/outcome-wait';

@@ -6,10 +6,9 @@ import { openSharing, type SharingCounts, type SharingSummary } from '@secagg/no
 import { type LoggedCall, openComparison } from '@secagg/node-comparison/worker';
 import { type StoreEvent } from '@secagg/node-feature/worker';
 import { type DrawOutcome } from '@secagg/node-feature/pair-draw/ledger';
-import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } from '@secagg/protocol';
+import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } from '@secagg/protocol/internal';
 import { random } from '@secagg/test-support/random';
-import { defaultFields } from '@secagg/schema';
-import { buildWatchKeys, getKeyFields } from '@secagg/schema/internal';
+import { buildWatchKeys, defaultFields, getKeyFields } from '@secagg/schema/internal';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { type ObservationSettings } from '../../src/worker/messages';
 import { type ObservationStore, openObservationStore } from '../../src/worker/observation-store';

@@ -8,22 +8,26 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type CallOptions, pause, type WorkReply } from '@secagg/client';
+import { type CallOptions, type WorkReply } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { createStoreKey, loops, type Part } from '@secagg/host';
-import { type LocalCoordinator, type LocalFleet, type LocalMember, roundKey, startEpoch } from '@secagg/protocol';
+import {
+  type LocalCoordinator,
+  type LocalFleet,
+  type LocalMember,
+  roundKey,
+  startEpoch,
+} from '@secagg/protocol/internal';
 import {
   type AnswerBody,
-  answerBodyMessage,
   type EpochSignature,
   type MemberIndex,
-  memberViewsMessage,
   type Signed,
   transcriptMessage,
   type Vote,
-  workMessage,
 } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { answerBodyMessage, HOUR_MS, memberViewsMessage, workMessage } from '@secagg/schema/internal';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { random } from '@secagg/test-support/random';
 import { pino } from 'pino';

@@ -1,7 +1,7 @@
 /** Builds the sums of rounds with one model–task pair, with the real encoder but without the protocol. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { accumulate, type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, type PoolableRound } from '@secagg/schema/internal';
+import { type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout, type PoolableRound } from '@secagg/schema/internal';
 
 export const KEY = 'm:general';
 export const PAIRS = { models: ['m'], maxRequests: 100_000 };

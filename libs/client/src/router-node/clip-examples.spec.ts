@@ -1,5 +1,4 @@
-import { createVectorLayout, decodeVector, encodeVector } from '@secagg/schema';
-import { getVectorSensitivity } from '@secagg/schema/internal';
+import { createVectorLayout, decodeVector, encodeVector, getVectorSensitivity } from '@secagg/schema/internal';
 import fc from 'fast-check';
 import { sumClippedExamples } from './clip-examples';
 

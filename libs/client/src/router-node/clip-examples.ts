@@ -1,6 +1,6 @@
 /** Per-example clipping for the privacy unit `example` (Abadi et al. 2016, algorithm 1). */
-import { measureVector, SecaggError, type VectorShape, type VectorValues } from '@secagg/schema';
-import { checkIterable, checkOptions, parseGradient } from '@secagg/schema/internal';
+import { SecaggError, type VectorShape, type VectorValues } from '@secagg/schema';
+import { checkIterable, checkOptions, measureVector, parseGradient } from '@secagg/schema/internal';
 
 /**
  * Scales each example's gradient down to the L2 bound and returns their sum. Submit the sum with the same bound as

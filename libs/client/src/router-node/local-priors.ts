@@ -2,10 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { pause } from '@secagg/coordinator-api';
 import { indexPriors, type PriorIndex, type PriorsPack, type RankAnswer } from '@secagg/priors';
-import { type RouteRequest, routeRequestSchema, scoreCandidates } from '@secagg/routing';
-import { matchCandidateNames } from '@secagg/routing/internal';
-import { joinKey } from '@secagg/schema';
-import { checkAbortSignal, checkObject, createTypeError } from '@secagg/schema/internal';
+import { type RouteRequest, routeRequestSchema } from '@secagg/routing';
+import { matchCandidateNames, scoreCandidates } from '@secagg/routing/internal';
+import { checkAbortSignal, checkObject, createTypeError, joinKey } from '@secagg/schema/internal';
 import { type RouterNodeClient } from './router-node-client';
 
 /** Long-poll duration. Many proxies time out requests after 30 seconds. */

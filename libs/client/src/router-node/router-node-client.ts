@@ -17,21 +17,21 @@ import {
   signalReceiptSchema,
   type TransportOptions,
 } from '@secagg/coordinator-api';
-import { type PriorsPack, priorsPackSchema } from '@secagg/priors';
-import { type UsagePeriod, type UsageReport, usageReportSchema } from '@secagg/routing';
+import { type PriorsPack } from '@secagg/priors';
+import { priorsPackSchema } from '@secagg/priors/internal';
+import { type UsagePeriod, type UsageReport } from '@secagg/routing';
+import { usageReportSchema } from '@secagg/routing/internal';
+import { type RequestSignal, type RewardObservation, SecaggError, type VectorValues } from '@secagg/schema';
 import {
+  checkBytes,
   decisionProofMessage,
-  type RequestSignal,
   MAX_VECTOR_LENGTH,
+  type OptionList,
   parseVector,
   receiptEvidenceMessage,
-  type RewardObservation,
-  SecaggError,
   vectorFromBytes,
   vectorToBytes,
-  type VectorValues,
-} from '@secagg/schema';
-import { checkBytes, type OptionList } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import {
   type AcceptedDecision,
   acceptedDecisionSchema,
@@ -180,11 +180,6 @@ export class RouterNodeClient extends PartyClient {
     const { idempotencyKey, ...call } = options;
     const headers = { ...createHeaders(idempotencyKey), prefer: 'return=representation' };
     return parseJson(signalReceiptSchema, await this.sendJson('/v1/signal', signal, call, { method: 'PUT', headers }));
-  }
-
-  /** Like {@link submitSignal}, but without the receipt, which nodes before version 0.5 do not send. */
-  async putSignal(signal: RequestSignal, call?: CallOptions): Promise<void> {
-    await this.sendJson('/v1/signal', signal, call, { method: 'PUT' });
   }
 
   /**

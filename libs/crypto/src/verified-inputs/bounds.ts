@@ -5,8 +5,8 @@
  * "The Discrete Gaussian for Differential Privacy", NeurIPS 2020), and the norm of a subgaussian vector is concentrated
  * (Hsu, Kakade and Zhang, "A Tail Inequality for Quadratic Forms of Subgaussian Random Vectors", 2012).
  */
-import { fieldListProblem, fieldMagnitude, type FieldSpec, type RoundLayout } from '@secagg/schema';
-import { CONTINUOUS_MEASURES, countsLatencies } from '@secagg/schema/internal';
+import { type FieldSpec, type RoundLayout } from '@secagg/schema';
+import { CONTINUOUS_MEASURES, countsLatencies, fieldListProblem, fieldMagnitude } from '@secagg/schema/internal';
 import { ceilSqrt } from './ceil-sqrt';
 import { OVERSHOOT } from './circuit';
 import { MODULUS } from './field';

@@ -5,8 +5,9 @@
  * The discrete Gaussian is subgaussian (Canonne, Kamath and Steinke, "The Discrete Gaussian for Differential Privacy",
  * NeurIPS 2020), so the tail of a combination of independent samples grows with the norm of its coefficients.
  */
-import { DENOMINATOR, type FieldSpec, type RoundLayout } from '@secagg/schema';
+import { type FieldSpec, type RoundLayout } from '@secagg/schema';
 import {
+  DENOMINATOR,
   findHistogram,
   getDenominator,
   getKeyFields,

@@ -3,7 +3,8 @@
  * of values, each written in base-16 digits: one offset for each coordinate, the request counters, and a slack value.
  * The statement consists of linear constraints on the counters and a bound on the norm of the offsets.
  */
-import { DENOMINATOR, type FieldSpec } from '@secagg/schema';
+import { type FieldSpec } from '@secagg/schema';
+import { DENOMINATOR } from '@secagg/schema/internal';
 import { type InputTerms, offsetBounds } from './bounds';
 import { type Circuit, type Constraint, countDigits, plainRun, type Run, type Terms, tightRun } from './circuit';
 

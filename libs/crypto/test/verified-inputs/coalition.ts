@@ -16,7 +16,7 @@ import {
   proofBinding,
   type Seeds,
   verifiedWordBits,
-} from '../../src';
+} from '../../src/internal';
 import { type Address } from '../../src/kernel';
 import { hasSignedPairs } from '../../src/verified-inputs/bounds';
 import { Field, WORD_BYTES } from '../../src/verified-inputs/field';

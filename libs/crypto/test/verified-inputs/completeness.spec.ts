@@ -1,7 +1,15 @@
 /** An honest router is never excluded, whatever the cluster's fields are. */
 import * as fc from 'fast-check';
-import { defaultFields, fieldMagnitude, type FieldOptions, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
-import { coarsenFields, InputProofs, type InputTerms, unpack, verifiedRequestNorm, verifiedWordBits } from '../../src';
+import { type FieldOptions } from '@secagg/schema';
+import { defaultFields, fieldMagnitude, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
+import {
+  coarsenFields,
+  InputProofs,
+  type InputTerms,
+  unpack,
+  verifiedRequestNorm,
+  verifiedWordBits,
+} from '../../src/internal';
 import { noiseBounds } from '../../src/verified-inputs/bounds';
 import { committee, context, createTerms, createVector, seededRandom, seeds } from './fixture';
 

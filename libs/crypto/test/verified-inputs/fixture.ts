@@ -1,7 +1,15 @@
 /** A small statement with every kind of field, and a router that proves it. */
 import { createHash } from 'node:crypto';
-import { accumulate, defaultFields, type RandomBytes, type RewardObservation } from '@secagg/schema';
-import { type ContributionContext, drawSeeds, type InputTerms, padContext, pieces, verifiedWordBits } from '../../src';
+import { type RandomBytes, type RewardObservation } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
+import {
+  type ContributionContext,
+  drawSeeds,
+  type InputTerms,
+  padContext,
+  pieces,
+  verifiedWordBits,
+} from '../../src/internal';
 
 export const committee = { size: 3, pieces: pieces(3, 2) };
 

@@ -1,6 +1,6 @@
 import { createCipheriv } from 'node:crypto';
 import { Kernel } from '../../src/kernel';
-import { InputProofs } from '../../src';
+import { InputProofs } from '../../src/internal';
 import { Field, MODULUS } from '../../src/verified-inputs/field';
 import { buildStatement } from '../../src/verified-inputs/statement';
 import { buildWitness } from '../../src/verified-inputs/witness';

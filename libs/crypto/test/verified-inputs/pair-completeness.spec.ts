@@ -1,8 +1,13 @@
 /** An honest router can prove every vector that the encoders produce for signed pairs. */
 import * as fc from 'fast-check';
-import { accumulate } from '@secagg/schema';
-import { addTotals, encodeAndReport, findMaxRoundedEffect, sumRequestSignal } from '@secagg/schema/internal';
-import { InputProofs, type InputTerms, unpack, verifiedWordBits } from '../../src';
+import {
+  accumulate,
+  addTotals,
+  encodeAndReport,
+  findMaxRoundedEffect,
+  sumRequestSignal,
+} from '@secagg/schema/internal';
+import { InputProofs, type InputTerms, unpack, verifiedWordBits } from '../../src/internal';
 import { buildPairStatement } from '../../src/verified-inputs/pair-statement';
 import { buildWitness } from '../../src/verified-inputs/witness';
 import { committee, context, seededRandom, seeds } from './fixture';

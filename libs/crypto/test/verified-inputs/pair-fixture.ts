@@ -1,7 +1,13 @@
 /** The terms of a round with signed pairs. */
-import { requestNorm, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, type PairMinimum, sumPairLimits } from '@secagg/schema/internal';
-import { type InputTerms } from '../../src';
+import { type RoundLayout } from '@secagg/schema';
+import {
+  buildSignedFields,
+  createSignedLayout,
+  type PairMinimum,
+  requestNorm,
+  sumPairLimits,
+} from '@secagg/schema/internal';
+import { type InputTerms } from '../../src/internal';
 
 export const WATCHED = { model: '["m","n"]', task: 'secagg.watch' };
 

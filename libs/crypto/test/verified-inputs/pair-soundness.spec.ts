@@ -1,6 +1,6 @@
 /** The statement for signed pairs accepts only what an independent oracle accepts. */
 import { getKeyFields } from '@secagg/schema/internal';
-import { findTermsProblem, InputProofs, verifiedWordBits } from '../../src';
+import { findTermsProblem, InputProofs, verifiedWordBits } from '../../src/internal';
 import { getPairTruncationProbability } from '../../src/verified-inputs/pair-ranges';
 import { buildPairStatement } from '../../src/verified-inputs/pair-statement';
 import { assignValues, buildWitness, toDigits } from '../../src/verified-inputs/witness';

@@ -1,4 +1,5 @@
-import { defaultFields, type MemberIndex, requestNorm } from '@secagg/schema';
+import { type MemberIndex } from '@secagg/schema';
+import { defaultFields, requestNorm } from '@secagg/schema/internal';
 import {
   coarsenFields,
   findTermsProblem,
@@ -8,7 +9,7 @@ import {
   unpack,
   verifiedRequestNorm,
   verifiedWordBits,
-} from '../../src';
+} from '../../src/internal';
 import { noiseBounds } from '../../src/verified-inputs/bounds';
 import { buildShape } from '../../src/verified-inputs/shape';
 import { buildStatement, type Statement } from '../../src/verified-inputs/statement';

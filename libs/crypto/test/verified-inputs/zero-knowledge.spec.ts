@@ -17,9 +17,9 @@
  * All other keystreams and all hashes are real, and no Fiat–Shamir challenge is programmed. The spec does not seal
  * boxes or sign messages, because those steps depend on the input only through values in the view (coalition.ts).
  */
-import { accumulate, type RewardObservation } from '@secagg/schema';
-import { SIGNED_MEASURES } from '@secagg/schema/internal';
-import { type InputTerms, pieces, unpack, verifiedWordBits } from '../../src';
+import { type RewardObservation } from '@secagg/schema';
+import { accumulate, SIGNED_MEASURES } from '@secagg/schema/internal';
+import { type InputTerms, pieces, unpack, verifiedWordBits } from '../../src/internal';
 import { listParts } from '../../src/verified-inputs/challenges';
 import { Field, WORD_BYTES } from '../../src/verified-inputs/field';
 import { type ProvenCiphertext } from '../../src/verified-inputs/proof-system';

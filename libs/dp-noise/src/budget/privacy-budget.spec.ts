@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { chiSquareTail } from '../../test/support/statistics';
-import { applyLedgerEvent, DAY_MS, emptyLedger, ledgerBalance, ledgerFromJSON, PrivacyBudget } from '../index';
+import { PrivacyBudget } from '../index';
+import { ledgerFromJSON } from '../ledger/from-json';
+import { applyLedgerEvent, DAY_MS, emptyLedger } from '../ledger/state';
+import { ledgerBalance } from '../ledger/window';
 
 const NOON = Date.UTC(2026, 0, 1, 12);
 const runs = { numRuns: 100 };

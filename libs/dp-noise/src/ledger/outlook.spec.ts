@@ -1,12 +1,6 @@
-import {
-  applyLedgerEvent,
-  type Budget,
-  DAY_MS,
-  decideCharge,
-  decideCorrection,
-  emptyLedger,
-  type LedgerState,
-} from '..';
+import { type Budget, type LedgerState } from '..';
+import { decideCharge, decideCorrection } from './decide';
+import { applyLedgerEvent, DAY_MS, emptyLedger } from './state';
 import { computeBudgetOutlook } from './outlook';
 
 const today = 20_000;

@@ -1,5 +1,5 @@
 /** Connects the gateway's log, the advisor and the tester, and stores the advisor's state. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { Advisor, computeCost, type LoggedBill, type SkipReason } from '@secagg/comparison';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';

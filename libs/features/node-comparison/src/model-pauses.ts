@@ -1,5 +1,5 @@
 /** Pauses the calls to a model after a failure, so that tests neither add to an outage nor waste the budget. */
-import { backoffDelay } from '@secagg/client';
+import { backoffDelay } from '@secagg/coordinator-api';
 import { type CallFailure } from '@secagg/comparison';
 import { HOUR_MS } from '@secagg/schema/internal';
 

@@ -1,7 +1,9 @@
-import { accumulate, defaultFields, type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { type RewardObservation, type RoundLayout } from '@secagg/schema';
 import {
+  accumulate,
   buildSignedFields,
   createSignedLayout,
+  defaultFields,
   findPresence,
   ownComparisonSchema,
   type PoolableRound,

@@ -1,8 +1,9 @@
 /** Selects and decodes the gateway's part of a round's published sums. */
-import { joinKey, splitSignalKey } from '@secagg/schema';
+import { splitSignalKey } from '@secagg/schema';
 import {
   isClosed,
   isWatchKey,
+  joinKey,
   type ModelProfile,
   type PoolableRound,
   profileModels,

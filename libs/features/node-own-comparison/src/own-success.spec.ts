@@ -1,4 +1,5 @@
-import { accumulate, defaultFields, type RoundLayout } from '@secagg/schema';
+import { type RoundLayout } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { computeOwnSuccess } from './own-success';
 
 describe('when a model fails only at one task', () => {

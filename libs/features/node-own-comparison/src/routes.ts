@@ -1,8 +1,7 @@
 /** Serves the comparison to the node's page. The gateway's values contain no noise, so they never appear in the signal. */
 import { defineOperation, describeReply, integerText, json, jsonReply, type Operation } from '@secagg/http';
 import { type RemoteJobs } from '@secagg/node-feature/main';
-import { modelSchema } from '@secagg/schema';
-import { MAX_POOLED_ROUNDS, ownComparisonSchema, ownSuccessSchema } from '@secagg/schema/internal';
+import { MAX_POOLED_ROUNDS, modelSchema, ownComparisonSchema, ownSuccessSchema } from '@secagg/schema/internal';
 import { type OwnComparisonJobs } from './worker';
 
 const roundCount = integerText(1, MAX_POOLED_ROUNDS).default(1).describe('Combine up to this many recent rounds.');

@@ -1,5 +1,6 @@
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { accumulate, defaultFields, type RoundLayout } from '@secagg/schema';
+import { type RoundLayout } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { openOwnComparison } from './worker';
 
 const layout = { keys: ['m:chat'], fields: defaultFields(), max_requests_per_router: 10 } as RoundLayout;

@@ -1,6 +1,6 @@
 /** The routing feature on the observation store's thread: it reads reports, stores statistics and computes priors. */
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { type OutageFailures } from '@secagg/routing';
 import { type ComparedScore } from '@secagg/routing/internal';
 import {

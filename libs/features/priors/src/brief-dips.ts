@@ -6,8 +6,7 @@
  * change how many others are counted. A shorter half-life or a median over rounds would lose precision even without an
  * outage.
  */
-import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
-import { clamp, HOUR_MS, splitKey, TOTALS } from '@secagg/schema/internal';
+import { clamp, DEFAULT_WITHHOLD_BELOW, HOUR_MS, splitKey, TOTALS } from '@secagg/schema/internal';
 import { type NoisyRatio, type RoundEvidence } from './evidence';
 import { getNoiseVariance } from './score-evidence';
 

@@ -1,4 +1,5 @@
-import { checkPack, missingRounds, priorOptionsSchema, type PriorsPack } from '.';
+import { priorOptionsSchema, type PriorsPack } from '.';
+import { checkPack, missingRounds } from './pack';
 
 const NOW_MS = Date.parse('2026-01-04T00:00:00.000Z');
 const source = (round: number) => ({

@@ -2,7 +2,6 @@ import * as fc from 'fast-check';
 import { uniform } from '@secagg/test-support/random';
 import { HOUR_MS, KEY, NOW_MS, SimulatedFleet } from '../test/simulated-fleet';
 import {
-  catalogueOf,
   type KeyEvidence,
   noOwnStatistics,
   type OwnStatistics,
@@ -11,6 +10,7 @@ import {
   type ResultRound,
   type RoundEvidence,
 } from '.';
+import { catalogueOf } from './catalogue';
 import { priorSchema } from './prior';
 
 const options = priorOptionsSchema.parse({});

@@ -12,5 +12,9 @@ export { addStatistics, noOwnStatistics, type OwnStatistics, type RequestOutcome
 export { type PublishedPriors } from './trial/published-priors';
 export { type Exported, type PriorsPack, type TaskMapping, toLitellm, toSemanticRouter } from './pack';
 
-export * from './low-level';
-export * from './compat';
+// Types that documented signatures use.
+export type { Catalogue } from './catalogue';
+export type { NoisyRatio, OwnBucket, ResultRound, RoundEvidence, SummedRound } from './evidence';
+export type { Left, LitellmAdaptive, SemanticRouter } from './pack';
+export type { Beta, Random } from './prior';
+export type { PriorIndex } from './rank';

@@ -1,7 +1,31 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
-export { addSummaries, NO_VALUES } from './evidence';
-export { type Estimates } from './prior';
+export { TOTALS } from '@secagg/schema/internal';
+
+export { catalogueOf } from './catalogue';
+export { cellOf, EXPLORATION, summariseBeta } from './combine';
+export { addSummaries, getSizeClass, type Measure, MEASURES, NO_VALUES, scored, type Summary } from './evidence';
 export { type FleetAgreement } from './fleet-weight';
+export { groupBy, sum } from './helpers';
+export { readSuccessLatency, usesSuccessLatency } from './latency-definition';
+export { contradicts, MIN_OWN_EVIDENCE, preferOwnEstimates } from './own-estimates';
+export {
+  type CataloguedRound,
+  checkPack,
+  differenceOf,
+  expiryOf,
+  missingRounds,
+  PRIOR_MODEL_VERSION,
+  type PriorProblem,
+  priorProblemSchema,
+  priorsPackSchema,
+  recomputePriors,
+  type RoundSource,
+} from './pack';
+export { type Estimates, sampleGamma, sampleNormal } from './prior';
+export { ASSUMED_QUALITY } from './quality';
+export { choicesOf, rankAnswerSchema, type TaskChoice, taskChoiceSchema } from './rank';
+export { getNoiseVariance, QUALITY_HALF_LIFE_FACTOR } from './score-evidence';
+
 export {
   computeWinProbabilities,
   drawIndex,
@@ -24,8 +48,3 @@ export {
 export { applyPrice, applyRates, isFreePrice } from './trial/prices';
 export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPriors } from './trial/published-priors';
 export { estimateQualities, type QualityBelief } from './trial/quality-beliefs';
-export { recomputePriors } from './pack';
-export { groupBy, sum } from './helpers';
-export { getNoiseVariance, QUALITY_HALF_LIFE_FACTOR } from './score-evidence';
-export { readSuccessLatency, usesSuccessLatency } from './latency-definition';
-export { contradicts, MIN_OWN_EVIDENCE, preferOwnEstimates } from './own-estimates';

@@ -1,4 +1,5 @@
-import { addStatistics, catalogueOf, noOwnStatistics, priorOptionsSchema, statisticsOf } from '.';
+import { addStatistics, noOwnStatistics, priorOptionsSchema, statisticsOf } from '.';
+import { catalogueOf } from './catalogue';
 
 type Calls = readonly (readonly [count: number, inputTokens: number | undefined, outputTokens: number])[];
 

@@ -1,5 +1,6 @@
 import { uniform } from '@secagg/test-support/random';
-import { drawnFrom, indexPriors, type Prior, rank, rankRequestSchema } from '.';
+import { indexPriors, type Prior, rank, rankRequestSchema } from '.';
+import { drawnFrom } from './combine';
 
 const prior = (model: string, alpha: number, beta: number, exploration?: number): Prior => ({
   model,

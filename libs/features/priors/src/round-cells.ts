@@ -2,8 +2,8 @@
  * Reads a cell, which is the evidence of one round about one model–task pair. A round is available either as its raw
  * noisy sums or as its published result. Both are converted to noisy ratios, without the router's own requests.
  */
-import { DEFAULT_WITHHOLD_BELOW, type KeyDetails, keyIndex, type RoundLayout, type Withheld } from '@secagg/schema';
-import { getDenominator, isClosed, isPlaceholder } from '@secagg/schema/internal';
+import { type KeyDetails, type RoundLayout, type Withheld } from '@secagg/schema';
+import { DEFAULT_WITHHOLD_BELOW, getDenominator, isClosed, isPlaceholder, keyIndex } from '@secagg/schema/internal';
 import {
   type CellEvidence,
   type Measure,

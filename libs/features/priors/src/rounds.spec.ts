@@ -1,8 +1,8 @@
 /** Tests how evidence is pooled across rounds. The sums declare a noise variance but contain the exact true values. */
 import * as fc from 'fast-check';
-import { defaultFields } from '@secagg/schema';
-import { TOTALS } from '@secagg/schema/internal';
-import { type CataloguedRound, priorOf, priorOptionsSchema, publishedPriors } from '.';
+import { defaultFields, TOTALS } from '@secagg/schema/internal';
+import { priorOf, priorOptionsSchema } from '.';
+import { type CataloguedRound, publishedPriors } from './pack';
 
 const NOW_MS = Date.UTC(2026, 0, 20);
 const HOUR_MS = 3_600_000;

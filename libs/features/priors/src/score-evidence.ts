@@ -1,6 +1,6 @@
 /** Adds up the quality scores of one model–task pair across rounds and local requests. */
-import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout } from '@secagg/schema';
-import { clamp, isClosed, TOTALS } from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import { clamp, DEFAULT_WITHHOLD_BELOW, isClosed, keyIndex, TOTALS } from '@secagg/schema/internal';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence } from './evidence';
 import { isExact } from './likelihood';
 import { type PriorOptions } from './prior';

@@ -1,15 +1,9 @@
 /** Tests the priors that a router with no traffic of its own derives from rounds that contain an outage. */
-import { defaultFields, type RoundLayout } from '@secagg/schema';
+import { type RoundLayout } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import {
-  catalogueOf,
-  indexPriors,
-  priorOf,
-  priorOptionsSchema,
-  rank,
-  rankRequestSchema,
-  type RoundEvidence,
-} from '../src';
+import { indexPriors, priorOf, priorOptionsSchema, rank, rankRequestSchema, type RoundEvidence } from '../src';
+import { catalogueOf } from '../src/internal';
 
 const options = priorOptionsSchema.parse(undefined);
 const TASKS = ['code', 'maths', 'writing'];

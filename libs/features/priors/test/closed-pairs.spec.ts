@@ -1,7 +1,8 @@
 /** A round in which a pair was closed must count exactly like a round whose catalogue lacks the pair. */
-import { accumulate, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
-import { cellOf, priorOf, priorOptionsSchema, type RoundEvidence } from '../src';
+import { type RoundLayout } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { priorOf, priorOptionsSchema, type RoundEvidence } from '../src';
+import { cellOf } from '../src/internal';
 import { catalogueOf } from '../src/catalogue';
 
 const KEYS = ['a:general', 'b:general'];

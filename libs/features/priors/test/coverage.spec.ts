@@ -4,7 +4,8 @@
  * must then contain the true value at its nominal rate, for any request count and noise level.
  */
 import { uniform } from '@secagg/test-support/random';
-import { addStatistics, betaCdf, gammaCdf, type OwnBucket, type Prior, priorOf, priorOptionsSchema } from '../src';
+import { addStatistics, type OwnBucket, type Prior, priorOf, priorOptionsSchema } from '../src';
+import { betaCdf, gammaCdf } from '../src/special';
 import { FALSE_ALARM_DEVIATIONS, isPlausible, KEY, NOW_MS, type Truth, SimulatedFleet } from './simulated-fleet';
 
 const options = priorOptionsSchema.parse({ max_mass: 1e9 });

@@ -1,5 +1,5 @@
-import { accumulate, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, TOTALS } from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout, TOTALS } from '@secagg/schema/internal';
 import { priorOf, priorOptionsSchema, type RoundEvidence } from '../src';
 import { catalogueOf } from '../src/catalogue';
 import { addStatistics, noOwnStatistics, type OwnBucket, statisticsOf } from '../src/evidence';

@@ -1,20 +1,19 @@
-import { accumulate, type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import {
   addStatistics,
-  catalogueOf,
   indexPriors,
   noOwnStatistics,
   type OwnBucket,
   type Prior,
   priorOf,
   priorOptionsSchema,
-  priorSchema,
   type RoundEvidence,
   statisticsOf,
-  summariseBeta,
   toSemanticRouter,
 } from '../src';
+import { catalogueOf, summariseBeta } from '../src/internal';
+import { priorSchema } from '../src/prior';
 import { preferOwnEstimates } from '../src/own-estimates';
 
 const KEY = 'm:general';

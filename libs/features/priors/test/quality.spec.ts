@@ -1,14 +1,9 @@
-import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import {
-  betaCdf,
-  type CataloguedRound,
-  indexPriors,
-  priorOptionsSchema,
-  publishedPriors,
-  rank,
-  rankRequestSchema,
-} from '../src';
+import { indexPriors, priorOptionsSchema, rank, rankRequestSchema } from '../src';
+import { type CataloguedRound } from '../src/internal';
+import { publishedPriors } from '../src/pack';
+import { betaCdf } from '../src/special';
 import { HOUR_MS, NOW_MS } from './simulated-fleet';
 
 const options = priorOptionsSchema.parse({});

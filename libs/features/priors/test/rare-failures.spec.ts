@@ -1,8 +1,6 @@
 /** Calibration at production success rates, with the catalogue that a node passes to `priorOf`. */
 import { uniform } from '@secagg/test-support/random';
 import {
-  betaCdf,
-  catalogueOf,
   noOwnStatistics,
   type OwnBucket,
   type Prior,
@@ -11,6 +9,8 @@ import {
   type RoundEvidence,
   type SummedRound,
 } from '../src';
+import { catalogueOf } from '../src/internal';
+import { betaCdf } from '../src/special';
 import { layout, NOW_MS, SimulatedFleet } from './simulated-fleet';
 
 const options = priorOptionsSchema.parse({});

@@ -1,5 +1,6 @@
 import { buildWatchKeys } from '@secagg/schema/internal';
-import { priorOptionsSchema, publishedPriors } from '../src';
+import { priorOptionsSchema } from '../src';
+import { publishedPriors } from '../src/pack';
 import { computePublishedPriors } from '../src/trial/published-priors';
 import { createRounds, NOW_MS } from './version-1-rounds';
 

@@ -15,5 +15,8 @@ export { type RoutedAnswer, UsageLedger } from './report/usage-ledger';
 export { type CandidateEstimate } from './report/usage-totals';
 export { type UsagePeriod, type UsageReport } from './report/usage-schemas';
 
-export * from './low-level';
-export * from './compat';
+// Types that documented signatures use.
+export type { Priors } from './health/health';
+export type { OutageFailures } from './health/outcomes';
+export type { StoredUsage } from './report/usage-ledger';
+export type { Conversation, FailureCause, ParsedRequest, RouteEntry } from './schemas';

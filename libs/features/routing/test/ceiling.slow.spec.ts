@@ -1,14 +1,6 @@
 /** Tests the spending ceiling with the node's bill ledger, and checks it against the simulated providers' true bills. */
-import {
-  addStatistics,
-  indexPriors,
-  noOwnStatistics,
-  priorOf,
-  priorOptionsSchema,
-  sampleNormal,
-  statisticsOf,
-} from '@secagg/priors';
-import { computePublishedPriors } from '@secagg/priors/internal';
+import { addStatistics, indexPriors, noOwnStatistics, priorOf, priorOptionsSchema, statisticsOf } from '@secagg/priors';
+import { computePublishedPriors, sampleNormal } from '@secagg/priors/internal';
 import { type RouteRequest, routeRequestSchema, type RoutingOptions, RoutingPipeline, UsageLedger } from '../src';
 import { type BilledCall, BillLedger } from '../src/internal';
 import { Gateway } from './gateway';

@@ -1,5 +1,6 @@
 import { indexPriors } from '@secagg/priors';
-import { type CallOutcome, condenseOutcomes } from '../src';
+import { type CallOutcome } from '../src';
+import { condenseOutcomes } from '../src/internal';
 import { createPriors, Gateway } from './gateway';
 
 let gateway: Gateway;

@@ -1,4 +1,4 @@
-import { condenseOutcomes } from '../src';
+import { condenseOutcomes } from '../src/internal';
 import { Gateway, LATENCY_MS } from './gateway';
 
 const MODELS = ['first', 'second', 'third'];

@@ -1,5 +1,6 @@
 /** Checks docs/features/routing-study.md, "Reaction to outages", with seeded traffic of two calls per second. */
-import { indexPriors, sampleNormal } from '@secagg/priors';
+import { indexPriors } from '@secagg/priors';
+import { sampleNormal } from '@secagg/priors/internal';
 import { createPriors, Gateway, LATENCY_MS } from './gateway';
 
 /** 0 means that neither requests nor reports name a caller. */

@@ -1,7 +1,6 @@
 /** Tests recovery from an outage if every request explores. The priors follow the reports, as they do on a node. */
 import {
   addStatistics,
-  catalogueOf,
   indexPriors,
   noOwnStatistics,
   type OwnStatistics,
@@ -9,6 +8,7 @@ import {
   priorOptionsSchema,
   statisticsOf,
 } from '@secagg/priors';
+import { catalogueOf } from '@secagg/priors/internal';
 import { Gateway } from './gateway';
 
 const SUCCESS_RATES = { first: 0.99, second: 0.9, third: 0.85 };

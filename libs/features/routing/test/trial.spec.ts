@@ -1,7 +1,7 @@
-import { indexPriors, type Prior, priorOptionsSchema, type RoundEvidence, sampleNormal } from '@secagg/priors';
-import { computePublishedPriors, type PublishedPriors, tabulateTrial } from '@secagg/priors/internal';
+import { indexPriors, type Prior, priorOptionsSchema, type PublishedPriors, type RoundEvidence } from '@secagg/priors';
+import { computePublishedPriors, sampleNormal, tabulateTrial } from '@secagg/priors/internal';
 import { uniform } from '@secagg/test-support/random';
-import { accumulate, defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
+import { accumulate, defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
 import { type RouteRequest, routeRequestSchema } from '../src';
 import { createPriors, Gateway } from './gateway';
 

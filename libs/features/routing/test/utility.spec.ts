@@ -1,12 +1,5 @@
-import {
-  addStatistics,
-  catalogueOf,
-  indexPriors,
-  noOwnStatistics,
-  priorOf,
-  priorOptionsSchema,
-  statisticsOf,
-} from '@secagg/priors';
+import { addStatistics, indexPriors, noOwnStatistics, priorOf, priorOptionsSchema, statisticsOf } from '@secagg/priors';
+import { catalogueOf } from '@secagg/priors/internal';
 import { type RouteRequest } from '../src';
 import { Gateway } from './gateway';
 

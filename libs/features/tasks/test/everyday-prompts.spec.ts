@@ -1,7 +1,8 @@
 /** Checks accuracy on model-written prompts that are used neither for training nor for tuning. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findTask, SAFE_TASKS, type Task } from '../src';
+import { findTask, type Task } from '../src';
+import { SAFE_TASKS } from '../src/internal';
 import { weights } from '../src/weights.generated';
 
 const prompts = readFileSync(join(__dirname, 'everyday-prompts.jsonl'), 'utf8')

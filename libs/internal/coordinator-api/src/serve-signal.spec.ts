@@ -1,8 +1,10 @@
-import { accumulate, defaultFields, type RoundLayout } from '@secagg/schema';
+import { type RoundLayout } from '@secagg/schema';
 import {
+  accumulate,
   buildSignedFields,
   buildWatchKeys,
   createSignedLayout,
+  defaultFields,
   type PoolableRound,
   type StoredRound,
 } from '@secagg/schema/internal';

@@ -1,8 +1,8 @@
 /** Builds the response of the signal routes, so that the node and the coordinator serve the same values. */
-import { type DecodeOptions } from '@secagg/schema';
 import {
   addBounds,
   addRounds,
+  type DecodeOptions,
   decodeTotals,
   hasSums,
   isClosed,

@@ -1,6 +1,7 @@
 /** Converts the fields of third-party reports to ids and rows. */
 import { createHash } from 'node:crypto';
-import { joinKey, parseObservation, type RewardObservation, signalKeySchema } from '@secagg/schema';
+import { parseObservation, type RewardObservation } from '@secagg/schema';
+import { joinKey, signalKeySchema } from '@secagg/schema/internal';
 import { asText } from './json-values';
 import { type Names } from './names';
 import { type CallTimes, type ReportedRow, type OptionalValue } from './rows';

@@ -5,8 +5,8 @@
  * differs from `15b`. Names are matched when a round selects its rows. If a node renamed rows on arrival, a coordinator
  * could delay a policy at all nodes but one, and so isolate that node's requests.
  */
-import { joinKey, type RoundLayout, splitSignalKey } from '@secagg/schema';
-import { GENERAL_TASK, isWatchKey, type SignedPairs, splitKey } from '@secagg/schema/internal';
+import { type RoundLayout, splitSignalKey } from '@secagg/schema';
+import { GENERAL_TASK, isWatchKey, joinKey, type SignedPairs, splitKey } from '@secagg/schema/internal';
 import { foldName, parseModelId } from './normalise-name';
 
 const CACHED_KEYS = 10_000;

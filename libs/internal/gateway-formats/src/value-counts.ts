@@ -1,6 +1,6 @@
 /** Counts the reported values that a round will clip, and those that were dropped as unusable. */
-import { joinKey, type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { BOUNDED_MEASURES, findMeasureBound, readMeasure, toRecord } from '@secagg/schema/internal';
+import { type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { BOUNDED_MEASURES, findMeasureBound, joinKey, readMeasure, toRecord } from '@secagg/schema/internal';
 import { type OptionalValue } from './rows';
 
 /** How the report of clipped values names each bounded measure, and the usual cause of values above the bound. */

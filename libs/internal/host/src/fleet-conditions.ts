@@ -1,6 +1,6 @@
 /** Declares the conditions of the fleet's documents, which nodes, coordinators and `secagg doctor` all report. */
 import { type Condition, defineCondition } from '@secagg/conditions';
-import { type NotReady } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema/internal';
 
 /** The service that has the condition. */
 interface Party {

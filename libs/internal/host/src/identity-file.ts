@@ -12,9 +12,10 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { randomFillSync } from 'node:crypto';
-import { type AtRest, atRest, openIdentityKey, sealedIdentityLength, sealIdentityKey, wipe } from '@secagg/crypto';
-import { type PartyId, unlessRefused } from '@secagg/schema';
-import { decodeHexKey } from '@secagg/schema/internal';
+import { type AtRest, atRest, wipe } from '@secagg/crypto';
+import { openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal';
+import { type PartyId } from '@secagg/schema';
+import { decodeHexKey, unlessRefused } from '@secagg/schema/internal';
 import { exitCodes, HostFault } from './faults';
 import { renameFile, syncPath } from './disk';
 import { fileFault, parseKey, readKeyFile } from './key-file';

@@ -1,7 +1,7 @@
 /** Decodes and parses the JSON of a request body. */
 import { findSyntaxError } from './settings/text-file';
-import { checkJsonStructure, missingFieldMessage, SecaggError, withoutNulls } from '@secagg/schema';
-import { describeFirstIssue } from '@secagg/schema/internal';
+import { SecaggError } from '@secagg/schema';
+import { checkJsonStructure, describeFirstIssue, missingFieldMessage, withoutNulls } from '@secagg/schema/internal';
 import type * as z from 'zod';
 
 /** The maximum size of an object or list that is validated entry by entry. */

@@ -3,7 +3,8 @@ import fs, { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { needsPosix } from '@secagg/test-support/platform';
-import { atRest, sealIdentityKey } from '@secagg/crypto';
+import { atRest } from '@secagg/crypto';
+import { sealIdentityKey } from '@secagg/crypto/internal';
 import { type PartyId } from '@secagg/schema';
 import {
   endStoreKeyChange,

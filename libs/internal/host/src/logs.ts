@@ -1,5 +1,6 @@
 /** Logging shared by all services: rejections, failures, readiness and the freshness of fleet documents. */
-import { type NotReady, type SecaggError } from '@secagg/schema';
+import { type SecaggError } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 
 /**

@@ -4,7 +4,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { type NotReady, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import type * as z from 'zod';
 import { toHostFault } from './faults';

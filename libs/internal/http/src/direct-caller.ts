@@ -3,7 +3,8 @@
  * same validation, size limits, durability and metrics. It needs no login and is not subject to rate limits.
  */
 import { getErrorMessage, type Part } from '@secagg/host';
-import { problems, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { problems } from '@secagg/schema/internal';
 import { JSON_TYPE } from './content';
 import { type Call, type Operation, type Reply } from './operation';
 import { parseParameters } from './parameters';

@@ -3,7 +3,8 @@
  * handler.
  */
 import { type LoginRole } from '@secagg/host';
-import { type Message, type SecaggError, type Signed, signedMessage } from '@secagg/schema';
+import { type Message, type SecaggError, type Signed } from '@secagg/schema';
+import { signedMessage } from '@secagg/schema/internal';
 import type * as z from 'zod';
 import { CBOR_TYPE, type Content, JSON_TYPE, type ReplyContent } from './content';
 

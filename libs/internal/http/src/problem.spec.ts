@@ -1,4 +1,5 @@
-import { type ProblemCode, problems, SecaggError } from '@secagg/schema';
+import { type ProblemCode, SecaggError } from '@secagg/schema';
+import { problems } from '@secagg/schema/internal';
 import { asSecaggError, problemReply } from './problem';
 
 const parseBody = (error: SecaggError): Record<string, unknown> =>

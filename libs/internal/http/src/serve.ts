@@ -3,7 +3,8 @@
  */
 import { type RequestListener } from 'node:http';
 import { failpoint } from '@secagg/host';
-import { problems, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { problems } from '@secagg/schema/internal';
 import { type NextFunction, type Request, type Response, Router } from 'express';
 import { type Access, hasShortBody, rejectForeign, requireLogin } from './access';
 import { type Admission, type WorkQueue } from './admission';

@@ -1,5 +1,5 @@
 /** The core's data that features may read. */
-import { type CataloguedRound } from '@secagg/priors';
+import { type CataloguedRound } from '@secagg/priors/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
 
 /** A round, or a total of other cohorts, that the node has verified. */

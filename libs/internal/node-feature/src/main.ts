@@ -11,9 +11,9 @@ import { type Operation } from '@secagg/http';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type PriorOptions } from '@secagg/priors';
 import { type TrialDraw, type TrialRequest } from '@secagg/priors/internal';
-import { type CountedRound, type RandomBytes } from '@secagg/schema';
+import { type RandomBytes } from '@secagg/schema';
+import { type CountedRound, type MemberChange } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
-import { type MemberChange } from '@secagg/schema/internal';
 import { type KnownRound, type RankingNote } from './core-types';
 
 /** `Summary` is what the feature's worker part returns from `summarise`. */

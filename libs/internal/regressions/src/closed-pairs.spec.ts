@@ -1,5 +1,5 @@
-import { accumulate, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { buildRegressionReport } from './report';
 import { buildTables } from './series';
 import { type RoundSummary, summariseRound } from './summary';

@@ -1,4 +1,5 @@
-import { accumulate, defaultFields, type RoundLayout } from '@secagg/schema';
+import { type RoundLayout } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { buildRegressionReport } from './report';
 import { summariseRound } from './summary';
 

@@ -1,6 +1,5 @@
 /** Builds the report that nodes and the coordinator serve. It depends on no clock. */
-import { compareKeys } from '@secagg/schema';
-import { clamp, type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { clamp, compareKeys, type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { findCollapse } from './collapse';
 import { measureCurrentFall } from './current-fall';
 import { type Episode, getChangedRound, readHealthyStrata } from './episode';

@@ -1,5 +1,4 @@
-import { DEFAULT_TASKS } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, DEFAULT_TASKS } from '@secagg/schema/internal';
 import { buildRegressionReport, estimateDetection } from '../src';
 import { createRequests, History } from './history';
 import { createLayout, planShareVariance } from './noisy-sums';

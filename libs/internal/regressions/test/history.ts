@@ -1,7 +1,9 @@
-import { decodeSums, type FieldOptions, joinKey, splitSignalKey } from '@secagg/schema';
+import { type FieldOptions, splitSignalKey } from '@secagg/schema';
 import {
   buildWatchKeys,
+  decodeSums,
   HOUR_MS,
+  joinKey,
   type RegressionReport,
   regressionReportSchema,
   type SignedLayout,

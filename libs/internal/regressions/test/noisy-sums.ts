@@ -1,16 +1,15 @@
 /** Produces the sums that a round of a new fleet would publish, with continuous Gaussian noise rounded to integers. */
+import { type FieldOptions, type RewardObservation, type RoundLayout } from '@secagg/schema';
 import {
+  buildSignedFields,
   DEFAULT_ROUND_PLAN,
   defaultFields,
   encodeObservation,
-  type FieldOptions,
   layoutDimension,
   requestNorm,
-  type RewardObservation,
-  type RoundLayout,
+  type SignedLayout,
   unitsPerRequest,
-} from '@secagg/schema';
-import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 
 /** The zCDP cost of a round at epsilon 0.5 and delta 10^-6. */
 const RHO = 0.00664152;

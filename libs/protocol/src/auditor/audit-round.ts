@@ -2,9 +2,9 @@
  * Audits a published round using only the fleet authority's public key (docs/design/protocol.md,
  * "Publishing and auditing").
  */
-import { holds, WordSum } from '@secagg/crypto';
-import { type Answer, answerMessage, type Bytes, SecaggError, type Signed, type Transcript } from '@secagg/schema';
-import { checkBytes, createTypeError } from '@secagg/schema/internal';
+import { holds, WordSum } from '@secagg/crypto/internal';
+import { type Bytes, SecaggError, type Signed, type Transcript } from '@secagg/schema';
+import { type Answer, answerMessage, checkBytes, createTypeError } from '@secagg/schema/internal';
 import { ensure } from '../core/checks/check';
 import { hex, sameBytes } from '../core/wire/documents';
 import { verifyEpoch } from '../core/epoch/verified-epoch';

@@ -16,20 +16,17 @@
  *
  * Every bit of every file is covered by a signature, a digest or a recomputation.
  */
+import { type Bytes, SecaggError, type Signed, type SubsetMask, type Transcript } from '@secagg/schema';
 import {
   answerMessage,
-  type Bytes,
+  checkBytes,
   decisionMessage,
+  decodeHexKey,
   epochCertificateMessage,
   headerMessage,
   reportMessage,
-  SecaggError,
-  type Signed,
   signedMessage,
-  type SubsetMask,
-  type Transcript,
-} from '@secagg/schema';
-import { checkBytes, decodeHexKey } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { hex, sameBytes } from '../core/wire/documents';
 import { type AuditedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, publishedResultBytes } from '../core/result/published-result';

@@ -1,16 +1,17 @@
 /** Adds up the rounds of several cohorts (docs/design/annex.md, "Totals of cohorts"). */
+import { type Bytes, type CohortRound, SecaggError, type Signed } from '@secagg/schema';
 import {
-  type Bytes,
-  type CohortRound,
+  checkBytes,
   type CohortSums,
   type CountedRound,
+  coversExchange,
   encodeCanonical,
-  SecaggError,
-  type Signed,
+  findScoreLimit,
+  isClosed,
+  isWatchKey,
   type Total,
   totalMessage,
-} from '@secagg/schema';
-import { checkBytes, coversExchange, findScoreLimit, isClosed, isWatchKey } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { verifyAttestedUnder } from '../accountability/proofs/observed-outcome';
 import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';

@@ -6,17 +6,11 @@
 import {
   type Bytes,
   type OpenRound,
-  openRoundMessage,
-  receiptMessage,
   type RequestSignal,
-  roundConfigMessage,
   type ScreenedResult,
   SecaggError,
   type Signed,
-  signedMessage,
   transcriptMessage,
-  unlessRefused,
-  voteBodyMessage,
 } from '@secagg/schema';
 import {
   checkAbortSignal,
@@ -24,9 +18,15 @@ import {
   checkFunction,
   checkOptions,
   checkPeriod,
+  openRoundMessage,
   type ParsedSignal,
   parseLocalSignal,
+  receiptMessage,
+  roundConfigMessage,
   type SignalReport,
+  signedMessage,
+  unlessRefused,
+  voteBodyMessage,
   type WithheldField,
 } from '@secagg/schema/internal';
 import { type PublishedResult } from '../core/result/published-result';

@@ -1,5 +1,6 @@
 /** The JSON form of a contribution, and the checks that its fields match the signed header. */
-import { type Bytes, contributionMessage, headerMessage, SecaggError } from '@secagg/schema';
+import { type Bytes, SecaggError } from '@secagg/schema';
+import { contributionMessage, headerMessage } from '@secagg/schema/internal';
 import { toBase64 } from './json';
 
 /**

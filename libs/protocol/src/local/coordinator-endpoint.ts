@@ -1,17 +1,14 @@
 /** Responds to the messages of nodes in other processes. */
+import { type Bytes, type MemberIndex, type PartyId, SecaggError } from '@secagg/schema';
 import {
-  type Bytes,
   contributionMessage,
   epochSignatureMessage,
   headerMessage,
-  type MemberIndex,
-  type PartyId,
-  SecaggError,
   signedMessage,
   unlessRefused,
   voteMessage,
   workMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { roundOf } from '../core/coordinator/state';
 import { type FleetView } from '../core/fleet/fleet-view';
 import { roundKey } from '../core/round/verified-round';

@@ -1,16 +1,16 @@
 /** A node's connection to a coordinator in another process, including the node's work as a committee member. */
+import { type Bytes, SecaggError } from '@secagg/schema';
 import {
-  type Bytes,
+  checkFunction,
+  DAY_MS,
   epochCertificateMessage,
   epochMessage,
   epochSignatureMessage,
-  SecaggError,
   signedMessage,
   unlessRefused,
   voteMessage,
   workMessage,
-} from '@secagg/schema';
-import { checkFunction, DAY_MS } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { epochsToErase, ownEpoch } from '../core/member/epochs';
 import { createSaver, parseJson, readBytes, type SaveKeys, toBase64 } from './json';
 import { type CommitteeDesk, type LocalMember } from './local-member';

@@ -1,5 +1,5 @@
 /** The option `privacy.decay` of the high-level API, which adjusts each round's noise to the remaining budget. */
-import { allocateRound, ledgerBalance, unitsToRho } from '@secagg/dp-noise';
+import { allocateRound, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
 import { SecaggError } from '@secagg/schema';
 import { announceRound } from '../core/coordinator/announce-round';
 import { allocatedRho, createDecayAllocation } from '../core/coordinator/ledger';

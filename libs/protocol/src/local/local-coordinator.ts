@@ -3,22 +3,24 @@
  * message still passes through its wire encoding. The services run the same logic on persistent stores.
  */
 import {
-  attestedOutcomeMessage,
   type Bytes,
   type EpochSignature,
-  inclusionProofMessage,
   type MemberIndex,
-  memberViewsMessage,
-  openRoundMessage,
   type PartyId,
   SecaggError,
   type Signed,
   type Transcript,
   transcriptMessage,
   type Vote,
-  workMessage,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import {
+  attestedOutcomeMessage,
+  checkBytes,
+  inclusionProofMessage,
+  memberViewsMessage,
+  openRoundMessage,
+  workMessage,
+} from '@secagg/schema/internal';
 import { ProvenMisbehaviour, verifyEvidence } from '../accountability/evidence/verify-evidence';
 import { evidenceOfDisputes } from '../core/coordinator/disputes';
 import { recordMisbehaviour } from '../core/coordinator/standing';

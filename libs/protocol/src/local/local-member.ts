@@ -1,18 +1,20 @@
 /** A committee member that runs in memory, without network or disk. */
 import {
-  answerBodyMessage,
   type Bytes,
-  epochCertificateMessage,
   type MemberIndex,
-  memberViewsMessage,
   type RandomBytes,
-  roundConfigMessage,
   SecaggError,
   type Signed,
   transcriptMessage,
+} from '@secagg/schema';
+import {
+  answerBodyMessage,
+  epochCertificateMessage,
+  memberViewsMessage,
+  roundConfigMessage,
   type WorkItem,
   workMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { auditAfterPresence, auditPresence, runSteps } from '../auditor/audit-round';
 import { askedToAbort, decidedSet, report, voteAbort, voteReady } from '../core/member/vote';
 import { answer, attestOutcome, takeTransfers, transferSeeds } from '../core/member/answer';

@@ -1,17 +1,15 @@
 /** A router that runs in memory, without network or disk. */
 import { type DayTotal } from '@secagg/dp-noise';
+import { type Bytes, type RandomBytes, type Signed, type Transcript } from '@secagg/schema';
 import {
   attestedOutcomeMessage,
-  type Bytes,
+  checkBytes,
   inclusionProofMessage,
   openRoundMessage,
-  type RandomBytes,
+  type PreviousSignal,
   roundConfigMessage,
-  type Signed,
-  type Transcript,
   voteBodyMessage,
-} from '@secagg/schema';
-import { checkBytes, type PreviousSignal } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type Identity } from '../core/wire/documents';
 import { type FleetView } from '../core/fleet/fleet-view';
 import { type VerifiedRound } from '../core/round/verified-round';

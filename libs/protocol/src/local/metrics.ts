@@ -1,5 +1,6 @@
 /** The metrics of the high-level API. The types are structural, so this library does not depend on prom-client. */
-import { ledgerBalance, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
 import { type AbortReason, type ProblemCode, SecaggError } from '@secagg/schema';
 import { breaksPromise, effectiveBudget } from '../core/round/budget';
 import { type LocalRouter } from './local-router';

@@ -1,7 +1,8 @@
 /** Derives the policy and the round plan of the older modes, which have neither signed pairs nor proofs. */
-import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
-import { DEFAULT_DELTA_INVERSE } from '@secagg/dp-noise/internal';
-import { defaultFields, requestNorm, SecaggError } from '@secagg/schema';
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { DEFAULT_DELTA_INVERSE, unitsToRho } from '@secagg/dp-noise/internal';
+import { SecaggError } from '@secagg/schema';
+import { defaultFields, requestNorm } from '@secagg/schema/internal';
 import { getDecayedUnits } from './decay';
 import {
   BOUND_OPTIONS,

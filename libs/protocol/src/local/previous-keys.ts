@@ -1,5 +1,5 @@
 /** Carries a router's privacy state and the coordinator's round number over to new keys, for the option `previousKeys`. */
-import { identityPublicKey } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { inheritCosts } from '@secagg/dp-noise/internal';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { sameBytes } from '../core/wire/documents';

@@ -19,8 +19,12 @@ export interface SecureAggregationKeys {
   readonly routers: readonly RouterKeys[];
   /** The coordinator alone, for a fleet in which the nodes run the committee. */
   readonly coordinator: CoordinatorKeys;
-  /** The coordinator and committee. Use them with exactly one {@link SecureRewardAggregatorCoordinator}. */
+  /**
+   * The coordinator and committee. Use them with exactly one {@link SecureRewardAggregatorCoordinator}.
+   * @internal
+   */
   readonly fleet: LocalFleet;
+  /** @internal */
   readonly plan: Omit<RoundPlan, 'round' | 'cluster'>;
   /** The option `privacy.decay`. */
   readonly decay?: number | undefined;

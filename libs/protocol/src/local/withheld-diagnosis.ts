@@ -1,6 +1,6 @@
 /** Computes why a result has an empty signal, and the values that would produce one. */
-import { DEFAULT_WITHHOLD_BELOW, type RoundConfig, type ScreenedResult } from '@secagg/schema';
-import { findPresence, type PairMinimum } from '@secagg/schema/internal';
+import { type RoundConfig, type ScreenedResult } from '@secagg/schema';
+import { DEFAULT_WITHHOLD_BELOW, findPresence, type PairMinimum } from '@secagg/schema/internal';
 import { type PublishedResult } from '../core/result/published-result';
 import { getPresenceThreshold } from '../core/round/pair-minimum';
 import { honestQuorum } from '../core/round/privacy';

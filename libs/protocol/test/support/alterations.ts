@@ -1,4 +1,5 @@
-import { decodeCanonical, encodeCanonical, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 
 /**
  * Returns one copy of a value for each of its fields, in which only that field differs. It also alters each field of

@@ -1,7 +1,7 @@
 /** Announces a valid round, and checks it again after changes to the announcement, the policy or the router. */
-import { type ClusterPolicy, type FleetPolicy, type RoundConfig, roundConfigMessage } from '@secagg/schema';
-import { getRoundVersion } from '@secagg/schema/internal';
-import { type LocalFleetOptions, type RoundPlan, signDocument } from '../../src';
+import { type ClusterPolicy, type FleetPolicy, type RoundConfig } from '@secagg/schema';
+import { getRoundVersion, roundConfigMessage } from '@secagg/schema/internal';
+import { type LocalFleetOptions, type RoundPlan, signDocument } from '../../src/internal';
 import { type FleetView } from '../../src/core/fleet/fleet-view';
 import { verifyAnnouncement } from '../../src/core/round/verified-round';
 import { checkRound } from '../../src/core/router/check-round';

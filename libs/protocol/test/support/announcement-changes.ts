@@ -1,6 +1,6 @@
 /** Generates changes to every field of an announcement, as a malicious coordinator could sign them. */
-import { defaultFields, requestNorm, type RoundConfig, type RoundLayout } from '@secagg/schema';
-import { buildWatchKeys, getRoundVersion } from '@secagg/schema/internal';
+import { type RoundConfig, type RoundLayout } from '@secagg/schema';
+import { buildWatchKeys, defaultFields, getRoundVersion, requestNorm } from '@secagg/schema/internal';
 import * as fc from 'fast-check';
 
 /** Maps a field's planned value to its new one. The result may violate the schema. */

@@ -1,28 +1,21 @@
 /** A decided round of any size, built without encryption from headers and one member's signed report and vote. */
-import { merkleRoot, signMessage } from '@secagg/crypto';
-import {
-  type ContributionHeader,
-  type Decision,
-  headerMessage,
-  type PartyId,
-  reportMessage,
-  type Signed,
-  voteBodyMessage,
-} from '@secagg/schema';
+import { signMessage } from '@secagg/crypto';
+import { merkleRoot } from '@secagg/crypto/internal';
+import { type ContributionHeader, type Decision, type PartyId, type Signed } from '@secagg/schema';
+import { headerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { deriveSet, readyBody } from '../../src/core/round/decision';
 import {
   bitOf,
   type CheckedHeader,
   decidedList,
   type DecidedList,
-  deriveSet,
   groupOf,
   headerHash,
-  readyBody,
   signDocument,
   type VerifiedDecision,
   type VerifiedRound,
   verifyDecision,
-} from '../../src';
+} from '../../src/internal';
 import { getVoteSecret } from './malicious-member';
 import { quietFleet, Scenario } from './scenario';
 

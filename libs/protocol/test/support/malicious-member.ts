@@ -3,21 +3,17 @@
  * its real keys.
  */
 import {
-  type Answer,
   type AnswerBody,
-  answerBodyMessage,
-  answerMessage,
   type Bytes,
   type Report,
-  reportMessage,
   SecaggError,
   type Signed,
   type Vote,
-  voteBodyMessage,
   type VoteBody,
 } from '@secagg/schema';
+import { type Answer, answerBodyMessage, answerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
 import { signMessage } from '@secagg/crypto';
-import { type LocalCoordinator, type LocalMember, signDocument } from '../../src';
+import { type LocalCoordinator, type LocalMember, signDocument } from '../../src/internal';
 import { type Work } from './scenario';
 
 type Lies = Partial<

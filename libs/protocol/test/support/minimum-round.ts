@@ -1,8 +1,8 @@
 /** A round with a minimum of three routers per pair, in which five routers use the models to different degrees. */
-import { type Forgery, unpack } from '@secagg/crypto';
-import { accumulate, type Bytes } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
-import { buildContribution, type LocalFleet, type LocalRouter, publishedResult } from '../../src';
+import { type Forgery, unpack } from '@secagg/crypto/internal';
+import { type Bytes } from '@secagg/schema';
+import { accumulate, createSignedLayout } from '@secagg/schema/internal';
+import { buildContribution, type LocalFleet, type LocalRouter, publishedResult } from '../../src/internal';
 import { now, plan, quietFleet, random, Scenario, type Work } from './scenario';
 
 export const REQUESTS = 40;

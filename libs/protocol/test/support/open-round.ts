@@ -2,8 +2,9 @@
  * Returns a member's index in the epoch. The helpers in this file open a closed round with a member's secrets,
  * bypassing its own safeguards.
  */
-import { decisionMessage, type MemberIndex, memberViewsMessage, type MemberView } from '@secagg/schema';
-import { decidedSet, type LocalMember, openViews, type OpenedViews } from '../../src';
+import { type MemberIndex } from '@secagg/schema';
+import { decisionMessage, type MemberView, memberViewsMessage } from '@secagg/schema/internal';
+import { decidedSet, type LocalMember, openViews, type OpenedViews } from '../../src/internal';
 import { type Scenario } from './scenario';
 
 export const getMemberIndex = (scenario: Scenario, member: LocalMember): MemberIndex =>

@@ -1,5 +1,6 @@
 /** Changes to apply when a local fleet's authority signs new documents. */
-import { type Certificate, type FleetPolicy, type HandOver, type PartyId } from '@secagg/schema';
+import { type Certificate, type FleetPolicy, type PartyId } from '@secagg/schema';
+import { type HandOver } from '@secagg/schema/internal';
 import {
   type Authority,
   type FleetDocuments,
@@ -8,7 +9,7 @@ import {
   signPolicy,
   signRoster,
   updateFleet,
-} from '../../src';
+} from '../../src/internal';
 import { now } from './scenario';
 
 export interface Changes {

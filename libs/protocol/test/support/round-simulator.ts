@@ -1,7 +1,8 @@
 /** The opened group sums of a round with malicious routers, simulated without any cryptography. */
 import { type PartyId, type RewardSignal, type RoundConfig } from '@secagg/schema';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import { groupOf, type GroupSums, noiseVariance } from '../../src';
+import { type GroupSums } from '../../src/accountability/robust/plausibility';
+import { groupOf, noiseVariance } from '../../src/internal';
 import { type Lie, type Signals, type Traffic, encodeVector } from './routing-traffic';
 
 export interface SimulatedRound {

@@ -3,7 +3,8 @@
  * misreport it.
  */
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import { encodeSignal, type RewardSignal, type RoundLayout } from '@secagg/schema';
+import { type RewardSignal, type RoundLayout } from '@secagg/schema';
+import { encodeSignal } from '@secagg/schema/internal';
 
 export type Signals = Record<string, RewardSignal>;
 

@@ -1,9 +1,9 @@
 /** A scenario is an open round of a `LocalFleet`, in which each router sends a distinguishable vector. */
-import { defaultFields, type RandomBytes, type RoundConfig, SecaggError, type Transcript } from '@secagg/schema';
+import { type RandomBytes, type RoundConfig, SecaggError, type Transcript } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
+import { type AuditedRound, auditTranscript } from '../../src';
 import {
-  type AuditedRound,
-  auditTranscript,
   groupOf,
   LocalFleet,
   type LocalCoordinator,
@@ -12,7 +12,7 @@ import {
   type RoundPlan,
   roundOf,
   type RoundState,
-} from '../../src';
+} from '../../src/internal';
 
 /** The fixed start time of every scenario. */
 export const now = Date.UTC(2026, 0, 1);

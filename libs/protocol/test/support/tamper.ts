@@ -1,6 +1,7 @@
 /** A decoded contribution that tests can alter and reassemble. */
-import { type Contribution, type ContributionHeader, contributionMessage, headerMessage } from '@secagg/schema';
-import { signDocument } from '../../src';
+import { type Contribution, type ContributionHeader } from '@secagg/schema';
+import { contributionMessage, headerMessage } from '@secagg/schema/internal';
+import { signDocument } from '../../src/internal';
 import { boxDigest, ciphertextDigest, commitmentsDigest } from '../../src/core/wire/bindings';
 
 export interface Parts extends Omit<Contribution, 'header'> {

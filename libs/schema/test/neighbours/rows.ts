@@ -1,6 +1,13 @@
 /** Neighbours that consist of observations, through the node's selection and its two rules for scores. */
-import { accumulate, type RewardObservation } from '../../src';
-import { addExtraScores, type DrawnRow, removeExcessScores, type ScoredRow, selectRows } from '../../src/internal';
+import { type RewardObservation } from '../../src';
+import {
+  accumulate,
+  addExtraScores,
+  type DrawnRow,
+  removeExcessScores,
+  type ScoredRow,
+  selectRows,
+} from '../../src/internal';
 import { type Choices, createRound, getFactor, KEY, PAIR, type Terms } from './search';
 
 type Row = DrawnRow & { readonly observation: RewardObservation };

@@ -1,7 +1,7 @@
 /** A seeded hill climb over neighbouring inputs, which maximises the distance between their encoded vectors. */
 import { type Uniform } from '@secagg/test-support/random';
-import { requestNorm, type RoundLayout } from '../../src';
-import { buildSignedFields, createSignedLayout } from '../../src/internal';
+import { type RoundLayout } from '../../src';
+import { buildSignedFields, createSignedLayout, requestNorm } from '../../src/internal';
 
 export const PAIR = { model: 'a', task: 'general' };
 export const KEY = 'a:general';

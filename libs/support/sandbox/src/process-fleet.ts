@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
-import { type Identity } from '@secagg/protocol';
-import { type OpenRound, type OperatorRequest, roundConfigMessage, type RoundPhase } from '@secagg/schema';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { type Identity } from '@secagg/protocol/internal';
+import { type OpenRound, type RoundPhase } from '@secagg/schema';
+import { isFinalPhase, type OperatorRequest, roundConfigMessage } from '@secagg/schema/internal';
 import { Launcher } from './launcher';
 import { pollUntil } from '@secagg/test-support/wait';
 

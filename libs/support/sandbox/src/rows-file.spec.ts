@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { taskSchema } from '@secagg/schema';
+import { taskSchema } from '@secagg/schema/internal';
 import * as fc from 'fast-check';
 import { OBSERVATION_COLUMNS, parseRow, parsePricedRow, readRows } from './rows-file';
 

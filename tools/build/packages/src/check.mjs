@@ -12,7 +12,8 @@ export async function checkTarball(tarball) {
   // top level would also affect the sources, which esbuild would then treat as CommonJS and fail to tree-shake.
   const reported = messages.filter(({ code }) => code !== 'USE_TYPE' || !pkg.bin);
   const { types, problems = [] } = await checkPackage(createPackageFromTarballData(data), {
-    excludeEntrypoints: [/internal-/],
+    // Applications only resolve the command's path, to start it as a process.
+    excludeEntrypoints: [/internal-/, /cli\/main/],
   });
   return [
     ...reported.map((message) => `publint: ${formatMessage(message, pkg, { color: false })}`),

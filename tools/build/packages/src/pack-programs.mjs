@@ -41,8 +41,6 @@ try {
     ...manifest,
     devDependencies: undefined,
     overrides: undefined,
-    // Node.js never exports these paths, but publint would check every bundled file as a match of "./*".
-    exports: { ...manifest.exports, './node_modules/*': null },
     bundleDependencies: names.filter((name) => !UNBUNDLED.includes(name)),
   });
   // The tarball must not depend on the builder's umask.

@@ -43,5 +43,5 @@ function readLibrary(library: string): Signature[] {
   });
 }
 
-/** Returns every exported function, constructor and method of every published library, including deprecated ones. */
+/** Returns every exported function, constructor and method of every published library. */
 export const readSignatures = (): Signature[] => publishedLibraries.flatMap(readLibrary);

@@ -39,23 +39,21 @@ async function evaluateInNode(source: string): Promise<unknown> {
 
 const programs = {
   schema: `
-    import { createClusterHash, decodeCanonical, encodeCanonical, parseSignal, signalFromObservations } from '@secagg/schema';
+    import { createClusterHash, parseSignal, signalFromObservations } from '@secagg/schema';
     const header = { aggregation_round: 1, cluster_hash: createClusterHash('zürich', '塩'), timestamp: '2026-01-01T00:00:00Z' };
     const signal = signalFromObservations([{ model: 'large', task: 'code', success: true, latency_s: 2 }], header);
-    const bytes = encodeCanonical({ 'é': 'ü'.repeat(3000), zz: 1, '😀': 2, '\\uffffa': 3 });
-    export const result = [parseSignal(signal), [...bytes], decodeCanonical(bytes)];
+    export const result = [parseSignal(signal)];
     try { parseSignal({ ...signal, timestamp: 1 }); } catch (error) { result.push(error.message); }
     try { parseSignal({ ...signal, schema_version: 2 }); } catch (error) { result.push(error.message); }`,
   'dp-noise': `
-    import { addNoise, clipToL2Ball, planNoise, RequesterLimit, rhoToBudgetUnits } from '@secagg/dp-noise';
+    import { addNoise, clipToL2Ball, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
     let state = 1;
     const random = (length) => Uint8Array.from({ length }, () => (state = (state * 48271) % 2147483647) >> 8);
     const vector = new Float64Array([300, -20, 7]);
     clipToL2Ball(vector, 100);
     const plan = planNoise({ units: rhoToBudgetUnits(0.1), sensitivity: 100, honestQuorum: 3, dimension: 3 });
     addNoise(vector, plan.shareVariance, random);
-    const limit = new RequesterLimit({ requestsPerRequester: 1, maxRequests: 9 }, random(16));
-    export const result = [[...vector], ['a', 'b', 'a'].map((requester) => limit.take(requester))];`,
+    export const result = [...vector];`,
   priors: `
     import { indexPriors, priorOf, priorOptionsSchema, rank, rankRequestSchema, statisticsOf } from '@secagg/priors';
     const estimate = (model, success) => {

@@ -1,6 +1,5 @@
 /** Calls the documented API of the core libraries with the mistakes that plain JavaScript allows. */
 import { randomBytes } from 'node:crypto';
-import { join } from 'node:path';
 import * as client from '@secagg/client';
 import * as crypto from '@secagg/crypto';
 import * as noise from '@secagg/dp-noise';
@@ -9,18 +8,10 @@ import * as protocol from '@secagg/protocol';
 import * as schema from '@secagg/schema';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { readSignatures, type Signature } from './api-signatures';
-import { locateLibrary, workspace } from './examples';
 
 type Callable = ((...args: unknown[]) => unknown) & (new (...args: unknown[]) => Record<string, Callable>);
 
-const { listNamedExports } = jest.requireActual<{ listNamedExports: (file: string) => string[] }>(
-  '../../site/public-api.cjs',
-);
-
 const CORE = ['schema', 'crypto', 'dp-noise', 'metrics', 'protocol', 'client'];
-const documented = new Set(
-  CORE.flatMap((name) => listNamedExports(join(workspace, locateLibrary(name), 'src/index.ts'))),
-);
 const getLabel = ({ owner, name }: Signature): string => (owner ? `${owner}.${name}` : name);
 const load = (library: string, name: string): Callable | undefined =>
   jest.requireActual<Record<string, Callable>>(`@secagg/${library}`)[name];
@@ -101,8 +92,8 @@ const INTERFACES: Record<string, object> = {
 };
 
 /** The other interfaces describe callbacks and data, and the error classes are not called by applications. */
-const signatures = readSignatures().filter(({ library, owner, name }) => {
-  if (!CORE.includes(library) || !documented.has(owner ?? name)) return false;
+const signatures = readSignatures().filter(({ library, owner }) => {
+  if (!CORE.includes(library)) return false;
   return !owner || owner in INTERFACES || (load(library, owner) !== undefined && !owner.endsWith('Error'));
 });
 

@@ -27,3 +27,11 @@ export function wrapInFunction(code: string): string {
   const rest = imports.reduce((text, statement) => text.replace(statement, ''), code);
   return `${imports.join('\n')}\nvoid (async () => {\n${rest}\n})();\n`;
 }
+
+/** Returns the names that a library's `index.ts` exports, including its types. */
+export function listExports(library: string): string[] {
+  const source = readFileSync(join(workspace, locateLibrary(library), 'src/index.ts'), 'utf8');
+  return [...source.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
+    ([, list]) => list.match(/\w+(?=\s*(,|$))/g) ?? [],
+  );
+}

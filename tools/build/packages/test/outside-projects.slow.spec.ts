@@ -4,13 +4,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ModuleKind, ScriptTarget, transpile } from 'typescript';
-import { listDeprecatedTypes } from './deprecated-types';
-import { readExample, wrapInFunction, libraries, locateLibrary, workspace } from './examples';
+import { readExample, wrapInFunction, libraries, listExports, workspace } from './examples';
 import { listHiddenTypes } from './hidden-types';
-
-const { listNamedExports } = jest.requireActual<{ listNamedExports: (file: string) => string[] }>(
-  '../../site/public-api.cjs',
-);
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-packages-'));
 const tarballs = join(directory, 'tarballs');
@@ -88,18 +83,10 @@ it('installs the secagg command', () => {
 const isExempt = (entry: string): boolean => entry.endsWith(': Brand') || entry === 'ScreenedResult: ResultBounds';
 
 const locateDeclarations = (library: string): string => join(directory, 'node_modules/@secagg', library, 'index.d.ts');
-const listDocumented = (library: string): string[] =>
-  listNamedExports(join(workspace, locateLibrary(library), 'src/index.ts'));
 
 it.each(libraries)('exports the types that the documented API of %s names', (library) => {
-  const hidden = listHiddenTypes(locateDeclarations(library), listDocumented(library));
+  const hidden = listHiddenTypes(locateDeclarations(library), listExports(library));
   expect(hidden.filter((entry) => !isExempt(entry))).toEqual([]);
-});
-
-// The build marks each package separately. If this fails, add the type to SHARED_TYPES in library.mjs.
-it("deprecates no type that any package's documented API needs", () => {
-  const documented = new Map(libraries.map((library) => [locateDeclarations(library), listDocumented(library)]));
-  expect(listDeprecatedTypes(documented)).toEqual([]);
 });
 
 it('compiles every example under strict TypeScript as ESM and CommonJS', () => {

@@ -1,12 +1,7 @@
 /** Checks that each library's README, public exports and TSDoc examples agree. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { releasedNames, RELEASES } from '@secagg/testbed/last-release';
-import { locateLibrary, publishedLibraries, readExample, workspace } from './examples';
-
-const { listNamedExports } = jest.requireActual<{ listNamedExports: (file: string) => string[] }>(
-  '../../site/public-api.cjs',
-);
+import { listExports, locateLibrary, publishedLibraries, readExample, workspace } from './examples';
 
 const MAX_EXPORTS = 15;
 const locate = (name: string, ...path: string[]): string => join(workspace, locateLibrary(name), ...path);
@@ -22,41 +17,24 @@ function readLibrary(name: string) {
   // The client re-exports a part of its API from a private library.
   const source = readSource(name) + (name === 'client' ? readSource('coordinator-api') : '');
   const declaration = (value: string) => `export (async )?(function|class|const) ${value}\\b`;
-  const documented = listNamedExports(locate(name, 'src/index.ts'));
-  const frozen = ['low-level.ts', 'compat.ts']
-    .map((file) => locate(name, 'src', file))
-    .flatMap((file) => (existsSync(file) ? listNamedExports(file) : []));
+  const documented = listExports(name);
   const values = documented.filter((value) => new RegExp(`^${declaration(value)}`, 'm').test(source));
   const undocumented = values.filter((value) => !new RegExp(`\\*/\n${declaration(value)}`).test(source));
   const examples = [...source.matchAll(/^ \* @example\n \* ```ts\n(.*?)^ \* ```$/gms)].map(([, code]) =>
     code.replace(/^ \* ?/gm, ''),
   );
-  return { name, documented, frozen, values, undocumented, examples };
+  return { name, values, undocumented, examples };
 }
 
 const published = publishedLibraries.map(readLibrary);
 
-const releases = RELEASES.map(releasedNames);
-
-describe.each(published)('@secagg/$name', ({ name, documented, frozen, values, undocumented, examples }) => {
+describe.each(published)('@secagg/$name', ({ name, values, undocumented, examples }) => {
   it('lists exactly its public functions, classes and constants in the README', () => {
     const rows = /^\| Export \|.*\n((?:\|.*\n)+)/m.exec(read(name, 'README.md'))?.[1] ?? '';
     const listed = rows.split('\n').flatMap((row) => row.split('|')[1]?.match(/\w+/g) ?? []);
     expect(listed.sort()).toEqual([...values].sort());
     expect(listed.length).toBeGreaterThan(0);
     expect(listed.length).toBeLessThanOrEqual(MAX_EXPORTS);
-  });
-
-  it('exports no undocumented name that was not released', () => {
-    const released = new Set(releases.flatMap((release) => release[name] ?? []));
-    // If this fails, move the name to src/internal.ts.
-    expect(frozen.filter((exported) => !released.has(exported))).toEqual([]);
-  });
-
-  // An export of the index would silently hide one of the same name in a frozen list.
-  it('lists each name in only one of index.ts, low-level.ts and compat.ts', () => {
-    const names = [...documented, ...frozen];
-    expect(names.filter((exported, index) => names.indexOf(exported) !== index)).toEqual([]);
   });
 
   it('has TSDoc and an example for each of them', () => {

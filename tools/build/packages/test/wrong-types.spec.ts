@@ -5,8 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { runInNewContext } from 'node:vm';
 import * as crypto from '@secagg/crypto';
+import { sealingSuiteIds } from '@secagg/crypto/internal';
 import * as noise from '@secagg/dp-noise';
-import { encodeCanonical, signedMessage, type SubsetMask } from '@secagg/schema';
+import { encodeCanonical, signedMessage } from '@secagg/schema/internal';
 import { type Parameter, readSignatures, type Signature } from './api-signatures';
 
 type Callable = ((...args: unknown[]) => unknown) & (new (...args: unknown[]) => unknown) & { prototype: object };
@@ -18,25 +19,16 @@ const loadExport = (library: string, name: string): Callable | undefined =>
 
 const TEXT = 'a secret text of 32 characters!!';
 const bytes = (): Uint8Array => new Uint8Array(32).fill(7);
-const hashes = { epochHash: bytes(), configHash: bytes() };
-const pad = crypto.padContext({ suite: 'pad', fleet: 'f', cluster: 'c', round: 1, ...hashes })('router');
-const suites = crypto.sealingSuiteIds.map(crypto.sealingSuite);
-const ciphers = crypto.suiteNames.map((suite) =>
-  crypto.vectorCipher({ suite, dimension: 32, bits: 8, maxContributions: 2, ...hashes }),
-);
+const suites = sealingSuiteIds.map(crypto.sealingSuite);
 
 /** The implementations of interfaces, and of classes whose methods need a constructed instance. */
 const INSTANCES: Record<string, readonly object[]> = {
   AtRest: [crypto.atRest(bytes(), randomBytes)],
-  CiphertextSum: ciphers.map((cipher) => cipher.newSum()),
   Hpke: suites,
   Message: [signedMessage],
   PrivacyBudget: [new noise.PrivacyBudget({ epsilon: 100 })],
-  RouterPad: [pad],
-  SealingOpener: suites.map((suite) => suite.opener(bytes())),
-  SealingRecipient: suites.map((suite) => suite.recipient(suite.opener(bytes()).publicKey)),
-  VectorCipher: ciphers,
-  WordSum: [new crypto.WordSum(32, 8)],
+  KemOpener: suites.map((suite) => suite.opener(bytes())),
+  KemRecipient: suites.map((suite) => suite.recipient(suite.opener(bytes()).publicKey)),
 };
 
 /** Returns one function for each implementation of a signature. */
@@ -93,19 +85,17 @@ describe('an argument that must be bytes', () => {
     ),
   );
 
-  it('is found in functions, constructors and methods', () => {
-    const labels = ['signMessage', 'hex', 'RequesterLimit.constructor', 'AtRest.seal', 'CoordinatorClient.contribute'];
+  it('is found in functions and methods', () => {
+    const labels = ['signMessage', 'hkdf', 'AtRest.seal', 'CoordinatorClient.contribute'];
     expect(cases.map(({ label }) => label)).toEqual(expect.arrayContaining(labels));
   });
 
   it.each(cases)('$label rejects other types for $parameter.name', async ({ signature, parameter, index }) => {
-    // The implementations of this interface have their own names for the argument.
-    const name = signature.owner === 'CiphertextSum' ? '\\w+' : parameter.name;
     for (const call of findCallers(signature)) {
       for (const value of listWrongValues(parameter)) {
         const args = signature.parameters.map((other, i) => (i === index ? value : createValid(other)));
         const error = String(await catchError(() => call(args)));
-        expect(error).toMatch(new RegExp(`^(Secagg|DpNoise)Error: invalid ${name}(\\[\\d\\])?: expected`));
+        expect(error).toMatch(new RegExp(`^(Secagg|DpNoise)Error: invalid ${parameter.name}(\\[\\d\\])?: expected`));
         expect(error).not.toContain('secret text');
       }
     }
@@ -113,18 +103,10 @@ describe('an argument that must be bytes', () => {
 
   const text = TEXT as unknown as Uint8Array;
   const randomText = (length: number) => 'x'.repeat(length) as unknown as Uint8Array;
-  const pieces = [1 as SubsetMask];
-  const seeds = new Map([[pieces[0], text]]);
   const [hpke] = suites;
   const recipient = hpke.recipient(hpke.opener(bytes()).publicKey);
   it.each<[string, () => unknown]>([
-    ['seed', () => crypto.boxPlaintext(pieces, 1 as never, seeds)],
-    ['seeds[0]', () => crypto.encryptVector(pad, 8, new Float64Array(1), seeds)],
-    ['configHash', () => crypto.commitmentList({ pieces, configHash: text, routerId: 'r' }, seeds)],
-    ['epochHash', () => crypto.rlweElement({ suite: 'rlwe-2048', ...hashes, epochHash: text }, 0)],
-    ['leaf', () => crypto.verifyNeighbours(undefined, { leaf: text, index: 0, path: [] }, 1, bytes())],
     ['plaintext', () => hpke.sealEach(bytes(), [{ recipient, associatedData: bytes(), plaintext: text }], randomBytes)],
-    ['hashed part', () => crypto.domainHash('label', ['text'] as never)],
     ['label or message type', () => crypto.signMessage(bytes(), { fleet: 'f' } as never, bytes())],
     ['result of random', () => crypto.atRest(bytes(), randomText).seal(bytes(), 'context')],
     ['result of random', () => hpke.generateKeyPair(randomText)],
@@ -140,7 +122,7 @@ describe('an argument that must be bytes', () => {
     const computeAll = (data: Uint8Array): Uint8Array[] => [
       crypto.signMessage(data, { type: 't', fleet: 'f' }, data),
       crypto.hkdf(data, data, data, 16),
-      crypto.merkleRoot([data]),
+      crypto.merkleTree([data]).root,
       crypto.atRest(data, (length) => data.slice(0, length)).seal(data, 'context'),
       hpke.opener(data).publicKey,
       encodeCanonical(data),
@@ -152,62 +134,35 @@ describe('an argument that must be bytes', () => {
 
 describe('a number in @secagg/dp-noise', () => {
   const variance = { numerator: 100, denominator: 1 };
-  const release = { shareVariance: variance, sensitivity: 1, dimension: 2 };
-  const budget = { units: 1000, window: { days: 30 } };
-  const key = { cluster: 'c', round: 1, configHash: 'h' };
-  const request = { ...key, units: 10, carriedUnits: 1, endMs: 9 };
-  const charged = { kind: 'charged', ...request, atMs: 5 } as const;
-  const [empty, ledger] = [noise.emptyLedger(), noise.applyLedgerEvent(noise.emptyLedger(), charged)];
 
   /** The arguments of a valid call. The test replaces their numbers one at a time. */
   const CALLS: Record<string, unknown[]> = {
     addNoise: [[1, 2], variance, randomBytes],
-    allocateRound: [{ kind: 'horizon', rounds: 9 }, { remainingUnits: 100, rounds: 1 }, 0.5],
-    applyLedgerEvent: [empty, charged],
-    assertBudget: [budget],
-    assumeSpent: [empty, 10, 5],
-    availableAt: [ledger, budget, 10, 5],
     clipToL2Ball: [[1, 2], 10],
-    costOfRound: [release, [5, 6], 1],
-    costOfSum: [release, 3],
-    decideCharge: [empty, budget, request, 5],
-    decideCorrection: [ledger, key, 3, 5],
-    decideRelease: [ledger, key, 5],
-    endOpenCharges: [ledger, 7],
     epsilonToRho: [1, 1e-6],
-    evenUnits: [1000, 10, 0.5],
-    fitSchedule: [budget, { chargeUnits: 10, costUnits: 5, everyMs: 1000 }],
-    honestQuorum: [5, 2],
-    ledgerBalance: [ledger, budget, 5],
-    mostCarriedUnits: [{ units: 100 }, 10],
     planNoise: [{ units: 2 ** 30, sensitivity: 1, honestQuorum: 3, dimension: 2 }],
-    privacyOfSum: [{ contributors: 3, scale: 10, sensitivity: 1, dimension: 2 }],
     rhoToBudgetUnits: [0.5],
     rhoToEpsilon: [0.5, 1e-6],
     sampleDiscreteGaussian: [variance, new Int32Array(1), randomBytes],
-    unitsToRho: [10],
-    windowMs: [30],
     'PrivacyBudget.constructor': [{ epsilon: 1, delta: 1e-6, windowDays: 7 }],
     'PrivacyBudget.count': [5, { epsilon: 0.1, sensitivity: 2 }],
     'PrivacyBudget.histogram': [[5, 6], { rho: 0.01 }],
     'PrivacyBudget.mean': [[0.5, 6], { lower: 0, upper: 9, epsilon: 0.1 }],
     'PrivacyBudget.sum': [[0.5, 6], { lower: 0, upper: 9, epsilon: 0.1 }],
     'PrivacyBudget.spend': [{ epsilon: 0.1 }],
-    'RequesterLimit.constructor': [{ requestsPerRequester: 1, maxRequests: 2 }, bytes()],
   };
-  /** These accept only ledgers, text or stored JSON, which the specs of `ledgerFromJSON` and `fromJSON` damage. */
-  const WITHOUT_NUMBERS =
-    /^(DpNoiseError\.constructor|finalCosts|protectionOf|stricterProtection|\w+\.?[fF]romJSON|RequesterLimit\.take)$/;
-  const OPTIONAL = /\.(carriedUnits|endMs|windowDays)$|^allocateRound\.2$|^PrivacyBudget\..*\.(delta|sensitivity)$/;
+  /** These accept only text or stored JSON, which the spec of `fromJSON` damages. */
+  const WITHOUT_NUMBERS = /^(DpNoiseError\.constructor|PrivacyBudget\.fromJSON)$/;
+  const OPTIONAL = /\.windowDays$|^PrivacyBudget\..*\.(delta|sensitivity)$/;
 
-  /** Returns copies of a value in which one number is wrong. Ledgers and typed arrays are left unchanged. */
+  /** Returns copies of a value in which one number is wrong. Typed arrays are left unchanged. */
   function corrupt(value: unknown, path: string): { path: string; value: unknown }[] {
     if (typeof value === 'number')
       return [String(value), NaN, null, ...(OPTIONAL.test(path) ? [] : [undefined])].map((wrong) => ({
         path: `${path} = ${typeof wrong} ${wrong}`,
         value: wrong,
       }));
-    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || 'latestDay' in value) return [];
+    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return [];
     return Object.entries(value).flatMap(([field, inner]) =>
       corrupt(inner, `${path}.${field}`).map((wrong) => ({
         path: wrong.path,

@@ -1,7 +1,7 @@
 /** Defines the project's benchmarks: their names, their targets and how each is measured. */
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { pack, PackedSum, unpack } from '@secagg/crypto';
+import { pack, PackedSum, unpack } from '@secagg/crypto/internal';
 import { median } from '@secagg/testbed/measure';
 import {
   contributionFloor,

@@ -2,10 +2,12 @@
 import { CoordinatorClient } from '@secagg/client';
 import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
-import { type AuditedRound, auditTranscript, clusterTerms, type Identity } from '@secagg/protocol';
+import { type AuditedRound, auditTranscript } from '@secagg/protocol';
+import { clusterTerms, type Identity } from '@secagg/protocol/internal';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { ProcessFleet, type Scripts as FleetScripts } from '@secagg/sandbox/process-fleet';
-import { type PartyId, type Role } from '@secagg/schema';
+import { type PartyId } from '@secagg/schema';
+import { type Role } from '@secagg/schema/internal';
 import { getProfilingOptions } from './profile';
 
 export interface Scripts extends FleetScripts {

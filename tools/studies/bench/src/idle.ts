@@ -1,6 +1,6 @@
 /** Measures the traffic and the wakeups of real nodes between rounds, in a recommended fleet of 300. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { type PartyId } from '@secagg/schema';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';

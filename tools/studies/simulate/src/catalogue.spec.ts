@@ -1,4 +1,4 @@
-import { roundLayoutSchema } from '@secagg/schema';
+import { roundLayoutSchema } from '@secagg/schema/internal';
 import { catalogueFor } from './catalogue';
 
 describe('catalogueFor', () => {

@@ -1,5 +1,6 @@
 /** Builds a catalogue of model–task pairs and fields for a requested vector dimension. */
-import { defaultFields, type FieldOptions, type FieldSpec, MAX_LAYOUT_KEYS, unitsPerRequest } from '@secagg/schema';
+import { type FieldOptions, type FieldSpec } from '@secagg/schema';
+import { defaultFields, MAX_LAYOUT_KEYS, unitsPerRequest } from '@secagg/schema/internal';
 
 export interface Catalogue {
   /** `model:task` strings in strictly increasing order. */

@@ -2,16 +2,15 @@
  * Runs the real protocol in one process, using the wire encoding but no network. A round returns a result only if the
  * decrypted sums exactly equal what the routers sent, including their noise.
  */
+import { type AuditedRound, auditTranscript } from '@secagg/protocol';
 import {
-  type AuditedRound,
-  auditTranscript,
   LocalFleet,
   type LocalFleetOptions,
   type LocalRouter,
   noiseVariance,
   type RoundPlan,
   runCommittee,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { ExpectedSums } from './expected-sums';
 import { type Run } from './meter';

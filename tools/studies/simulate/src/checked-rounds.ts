@@ -1,5 +1,5 @@
 /** Sums the routers' requests with the real protocol. */
-import { accumulate } from '@secagg/schema';
+import { accumulate } from '@secagg/schema/internal';
 import { getDefaultFields, type RunRound } from './quality/drawn-rounds';
 import { CheckedFleet, DELTA_INVERSE } from './checked-fleet';
 

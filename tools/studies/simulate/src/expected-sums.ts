@@ -1,6 +1,7 @@
 /** Computes the expected sums by adding the participants' vectors and noise in plaintext. */
 import { addNoise, clipToL2Ball } from '@secagg/dp-noise';
-import { type AuditedRound, groupOf, type LocalRouter } from '@secagg/protocol';
+import { type AuditedRound } from '@secagg/protocol';
+import { groupOf, type LocalRouter } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId, type RandomBytes, type RoundConfig } from '@secagg/schema';
 import { type Run } from './meter';
 import { type UnsafeRecorder } from './randomness';

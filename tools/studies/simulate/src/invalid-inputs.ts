@@ -1,5 +1,5 @@
 /** Simulates routers that send invalid inputs to a round with verified inputs. */
-import { buildContribution, checkOf, type LocalRouter } from '@secagg/protocol';
+import { buildContribution, checkOf, type LocalRouter } from '@secagg/protocol/internal';
 import { type CheckedFleet } from './checked-fleet';
 
 /**

@@ -1,6 +1,6 @@
 /** Command-line options of `simulate`. */
 import { availableParallelism } from 'node:os';
-import { pieces, suiteNames } from '@secagg/crypto';
+import { pieces, suiteNames } from '@secagg/crypto/internal';
 import { type RoundConfig } from '@secagg/schema';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { hasThreadClock } from './meter';

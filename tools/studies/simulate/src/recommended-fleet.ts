@@ -1,7 +1,6 @@
 /** The policy and round plan of `--owners several`, for a simulation with `--pairs`. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { type LocalFleetOptions } from '@secagg/protocol';
-import { recommendTerms } from '@secagg/protocol/internal';
+import { type LocalFleetOptions, recommendTerms } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { DELTA_INVERSE, type StudyRoundPlan, ROUND_MS } from './checked-fleet';
 

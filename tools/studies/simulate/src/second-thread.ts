@@ -10,9 +10,10 @@ import {
   LocalMember,
   LocalRouter,
   verifyFleet,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { formatStack } from '@secagg/sandbox/report';
-import { type Bytes, openRoundMessage, roundConfigMessage, type Signed, workMessage } from '@secagg/schema';
+import { type Bytes, type Signed } from '@secagg/schema';
+import { openRoundMessage, roundConfigMessage, workMessage } from '@secagg/schema/internal';
 import { ExpectedSums } from './expected-sums';
 import { UnsafeRecorder } from './randomness';
 

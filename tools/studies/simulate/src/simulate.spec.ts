@@ -1,5 +1,7 @@
-import { auditTranscript, LocalFleet, runCommittee } from '@secagg/protocol';
-import { defaultFields, transcriptMessage } from '@secagg/schema';
+import { auditTranscript } from '@secagg/protocol';
+import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
+import { transcriptMessage } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { CheckedFleet } from './checked-fleet';
 import { ExpectedSums } from './expected-sums';
 import { parseCommandLine, type SimulationOptions } from './options';

@@ -2,9 +2,11 @@
  * Runs the whole protocol in one process, using the wire encoding but no network, and measures the CPU time of each
  * role. Metrics are returned only if the decrypted sums exactly equal the participants' vectors plus noise.
  */
-import { type LocalFleet, publishedResult, type PublishedResult, verifyEvidence } from '@secagg/protocol';
+import { type PublishedResult } from '@secagg/protocol';
+import { type LocalFleet, publishedResult, verifyEvidence } from '@secagg/protocol/internal';
 import { getMean } from '@secagg/sandbox/statistics';
-import { type ClusterPolicy, contributionMessage, layoutDimension, type RoundConfig } from '@secagg/schema';
+import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
+import { contributionMessage, layoutDimension } from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { catalogueFor } from './catalogue';

@@ -1,5 +1,6 @@
 /** Generates synthetic traffic for the simulated routers. */
-import { accumulate, type RewardObservation, type RoundConfig, splitSignalKey } from '@secagg/schema';
+import { type RewardObservation, type RoundConfig, splitSignalKey } from '@secagg/schema';
+import { accumulate } from '@secagg/schema/internal';
 import { shuffle } from '@secagg/test-support/random';
 
 /** Builds one router's vector from `requests` requests to random model–task pairs in the catalogue. */

@@ -1,5 +1,5 @@
 /** Trains a multinomial logistic regression model with AdaGrad, and quantizes it for storage. */
-import { FEATURE_BITS, featuresOf, type StoredWeights, type Label, LABELS } from '@secagg/tasks';
+import { FEATURE_BITS, featuresOf, type Label, LABELS, type StoredWeights } from '@secagg/tasks/internal';
 import { shuffle } from '@secagg/test-support/random';
 
 export interface LabelledPrompt {

@@ -1,7 +1,8 @@
 /** Checks that every alert in deploy/prometheus has a test and a runbook entry, and uses only existing metrics. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createMetrics, roundWaits } from '@secagg/metrics';
+import { createMetrics } from '@secagg/metrics';
+import { roundWaits } from '@secagg/metrics/internal';
 import { deployPath, findExecutable, run, workspace, readDeployYaml } from './files';
 
 interface Rules {

@@ -9,7 +9,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { clusterTerms } from '@secagg/protocol';
+import { clusterTerms } from '@secagg/protocol/internal';
 import { createClusterHash } from '@secagg/schema';
 import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
 import { helm, releasedValues, renderChart } from '../src/chart';

@@ -3,18 +3,21 @@
  * for mutation. The fixture is derived from the seed, so findings are reproducible. It is kept in one file because all
  * messages are recorded from the same rounds.
  */
-import { domainHash, signMessage } from '@secagg/crypto';
+import { signMessage } from '@secagg/crypto';
+import { domainHash } from '@secagg/crypto/internal';
+import { auditTranscript } from '@secagg/protocol';
 import {
-  auditTranscript,
   decisionProofOf,
   evidenceOfTwo,
   inclusionProof,
   listOfTranscript,
-  LocalFleet,
   type LocalCoordinator,
+  LocalFleet,
   type LocalFleetOptions,
   type LocalMember,
   type LocalRouter,
+  type OpenedViews,
+  openViews,
   publishedResult,
   receiptEvidence,
   roundKey,
@@ -22,17 +25,23 @@ import {
   signDocument,
   splitTranscript,
   startEpoch,
-  openViews,
-  type OpenedViews,
   type VerifiedRound,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import {
+  type Bytes,
+  type ClusterPolicy,
+  type Contribution,
+  type MemberIndex,
+  type PartyId,
+  type RandomBytes,
+  type Signed,
+  type Transcript,
+  transcriptMessage,
+} from '@secagg/schema';
 import {
   abortRequestMessage,
   attestedOutcomeMessage,
-  type Bytes,
   closingMessage,
-  type ClusterPolicy,
-  type Contribution,
   contributionMessage,
   decisionMessage,
   decisionProofMessage,
@@ -42,22 +51,16 @@ import {
   evidenceMessage,
   headerMessage,
   inclusionProofMessage,
-  type MemberIndex,
   memberViewsMessage,
   outcomeMessage,
-  type PartyId,
+  progressProofMessage,
   quarantineMessage,
-  type RandomBytes,
   receiptEvidenceMessage,
   receiptMessage,
   roundStatusMessage,
-  type Signed,
-  type Transcript,
-  transcriptMessage,
   voteBodyMessage,
   voteMessage,
-} from '@secagg/schema';
-import { progressProofMessage } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { Recorder, recordFleet, recordTotal } from './fleet-messages';
 import { decodeCached, isMessage } from './mutate/message';

@@ -12,14 +12,14 @@ import {
   type LocalFleet,
   signFreshness,
   signFreshnessWithKey,
+  signRead,
   signRoster,
   signTotal,
   verifyCohortRound,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type Bytes, type CohortRound, type PartyId, type Signed } from '@secagg/schema';
 import {
   attestedOutcomeMessage,
-  type Bytes,
-  type CohortRound,
   cohortRoundMessage,
   cohortSumsMessage,
   enrolmentMessage,
@@ -32,14 +32,11 @@ import {
   invitationMessage,
   invitationTokenMessage,
   operatorRequestMessage,
-  type PartyId,
+  readProofMessage,
   rosterMessage,
-  type Signed,
   signedMessage,
   totalMessage,
-} from '@secagg/schema';
-import { signRead } from '@secagg/protocol/internal';
-import { readProofMessage } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 /** Collects encoded messages by type. */

@@ -2,7 +2,7 @@
  * The fuzzer's fixture for verified inputs. It has the same rounds as the basic fixture, but one router signs a false
  * verifier share in each, so that reports contain disputes. A further round produces every form of input evidence.
  */
-import { boxPlaintext, type Forgery } from '@secagg/crypto';
+import { boxPlaintext, type Forgery } from '@secagg/crypto/internal';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import {
   buildContribution,
@@ -11,18 +11,9 @@ import {
   roundOf,
   signDocument,
   type VerifiedRound,
-} from '@secagg/protocol';
-import {
-  accumulate,
-  type Bytes,
-  evidenceMessage,
-  type MemberIndex,
-  type RandomBytes,
-  type Report,
-  reportMessage,
-  unlessRefused,
-} from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+} from '@secagg/protocol/internal';
+import { type Bytes, type MemberIndex, type RandomBytes, type Report } from '@secagg/schema';
+import { accumulate, createSignedLayout, evidenceMessage, reportMessage, unlessRefused } from '@secagg/schema/internal';
 import { createFixture, type Fixture, now, plan, type Variant } from './fixture';
 
 /** The index of the router that signs false shares, and of the router whose proof fails. */

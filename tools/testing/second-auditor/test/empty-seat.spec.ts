@@ -1,7 +1,7 @@
 /** Checks that both implementations accept the same numbers of members in an epoch. */
 import { randomBytes } from 'node:crypto';
-import { LocalFleet, verifyEpoch } from '@secagg/protocol';
-import { epochCertificateMessage } from '@secagg/schema';
+import { LocalFleet, verifyEpoch } from '@secagg/protocol/internal';
+import { epochCertificateMessage } from '@secagg/schema/internal';
 import { openEpoch } from '../fleet.mjs';
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -11,8 +11,9 @@ import {
   signPolicy,
   signRoster,
   verifyFleet,
-} from '@secagg/protocol';
-import { createClusterHash, type HandOver, type PartyId, signedMessage } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { createClusterHash, type PartyId } from '@secagg/schema';
+import { type HandOver, signedMessage } from '@secagg/schema/internal';
 import { openFleet } from '../fleet.mjs';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));

@@ -1,7 +1,8 @@
 /** Checks that both implementations accept and reject the same policies. */
 import { randomBytes } from 'node:crypto';
-import { clusterTerms, createAuthority, policyTerms, signPolicy } from '@secagg/protocol';
-import { createClusterHash, decodeCanonical, encodeCanonical, type PartyId, policyMessage } from '@secagg/schema';
+import { clusterTerms, createAuthority, policyTerms, signPolicy } from '@secagg/protocol/internal';
+import { createClusterHash, type PartyId } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical, policyMessage } from '@secagg/schema/internal';
 import { parse } from '../messages.mjs';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));

@@ -1,23 +1,16 @@
 /** Checks that both auditors reach the same verdict on rounds with a minimum of routers per pair. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  auditTranscript,
-  type OpenedRound,
-  publishedResult,
-  roundOf,
-  signDocument,
-  splitTranscript,
-} from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { type OpenedRound, publishedResult, roundOf, signDocument, splitTranscript } from '@secagg/protocol/internal';
+import { type RoundConfig, type Transcript, transcriptMessage } from '@secagg/schema';
 import {
   accumulate,
   answerMessage,
-  type RoundConfig,
+  buildWatchKeys,
+  createSignedLayout,
   roundConfigMessage,
-  type Transcript,
-  transcriptMessage,
-} from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { domainHash } from '../crypto.mjs';
 import { deriveThreshold } from '../presence.mjs';
 import { auditTwice, runRound } from './verified-rounds';

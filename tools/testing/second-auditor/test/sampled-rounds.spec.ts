@@ -2,10 +2,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { epsilonToRho, ledgerBalance, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { auditTranscript } from '@secagg/protocol';
 import {
   auditFiles,
-  auditTranscript,
   coordinatorRole,
   LocalFleet,
   type LocalFleetOptions,
@@ -20,16 +21,16 @@ import {
   splitTranscript,
   sumsOfRound,
   verifyAnnouncement,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type RoundConfig } from '@secagg/schema';
 import {
   decodeCanonical,
   defaultFields,
   encodeCanonical,
   QUALITY_FIELD_OPTIONS,
-  type RoundConfig,
   roundConfigMessage,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 

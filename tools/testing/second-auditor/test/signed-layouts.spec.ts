@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { epsilonToRho } from '@secagg/dp-noise';
+import { auditTranscript } from '@secagg/protocol';
 import {
   addUp,
   auditFiles,
-  auditTranscript,
   LocalFleet,
   type OpenedRound,
   publishedResult,
@@ -17,19 +17,19 @@ import {
   splitTranscript,
   sumsOfRound,
   verifyAnnouncement,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
+import { type ClusterPolicy, type RoundConfig, splitSignalKey } from '@secagg/schema';
 import {
   accumulate,
-  type ClusterPolicy,
+  buildSignedFields,
+  buildWatchKeys,
   cohortSumsMessage,
+  createSignedLayout,
   defaultFields,
-  type RoundConfig,
   roundConfigMessage,
   signedMessage,
-  splitSignalKey,
-} from '@secagg/schema';
-import { buildSignedFields, buildWatchKeys, createSignedLayout } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { audit } from '../audit.mjs';
 import { decodeKnots, deriveFields } from '../signed-layout.mjs';
 

@@ -1,28 +1,24 @@
 /** Checks that both auditors reach the same verdict on rounds with signed pairs. */
-import { findTermsProblem, type Forgery } from '@secagg/crypto';
+import { findTermsProblem, type Forgery } from '@secagg/crypto/internal';
+import { auditTranscript } from '@secagg/protocol';
 import {
-  auditTranscript,
   buildContribution,
   type OpenedRound,
   publishedResult,
   signDocument,
   splitTranscript,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type RoundConfig, type RoundLayout, splitSignalKey } from '@secagg/schema';
 import {
   accumulate,
-  decodeCanonical,
-  encodeCanonical,
-  type RoundConfig,
-  roundConfigMessage,
-  type RoundLayout,
-  splitSignalKey,
-} from '@secagg/schema';
-import {
   buildSignedFields,
   buildWatchKeys,
   createSignedLayout,
+  decodeCanonical,
+  encodeCanonical,
   getPairLimit,
   getScoreLimit,
+  roundConfigMessage,
   sumPairLimits,
 } from '@secagg/schema/internal';
 import { deriveFields } from '../signed-layout.mjs';

@@ -1,19 +1,20 @@
 /** Generates transcript files by running whole fleets in this process with the first implementation. */
 import { createHash, createPrivateKey, sign } from 'node:crypto';
+import { auditTranscript } from '@secagg/protocol';
 import {
-  auditTranscript,
   buildContribution,
   LocalFleet,
   type LocalRouter,
+  proposeWithEmptySeat,
   publishedResult,
   roundOf,
   type RoundState,
   runCommittee,
-  startEpoch,
   splitTranscript,
-} from '@secagg/protocol';
-import { proposeWithEmptySeat } from '@secagg/protocol/internal';
-import { defaultFields, contributionMessage, headerMessage, type PartyId } from '@secagg/schema';
+  startEpoch,
+} from '@secagg/protocol/internal';
+import { type PartyId } from '@secagg/schema';
+import { contributionMessage, defaultFields, headerMessage } from '@secagg/schema/internal';
 import { decodeCbor } from '../cbor.mjs';
 import { domainHash, domainMessage } from '../crypto.mjs';
 

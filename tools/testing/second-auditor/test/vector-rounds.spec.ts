@@ -2,9 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { auditTranscript } from '@secagg/protocol';
 import {
   auditFiles,
-  auditTranscript,
   buildContribution,
   decodeVectorSum,
   LocalFleet,
@@ -16,8 +16,9 @@ import {
   splitTranscript,
   sumsOfRound,
   verifyAnnouncement,
-} from '@secagg/protocol';
-import { encodeVector, type RoundConfig, roundConfigMessage, signedMessage, type VectorLayout } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type RoundConfig } from '@secagg/schema';
+import { encodeVector, roundConfigMessage, signedMessage, type VectorLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 

@@ -1,20 +1,23 @@
 /** Checks that both auditors reach the same verdict on rounds with verified inputs. */
-import { type Forgery, type InputProofs } from '@secagg/crypto';
-import { auditTranscript, buildContribution, publishedResult, signDocument, splitTranscript } from '@secagg/protocol';
+import { type Forgery, type InputProofs } from '@secagg/crypto/internal';
+import { auditTranscript } from '@secagg/protocol';
+import { buildContribution, publishedResult, signDocument, splitTranscript } from '@secagg/protocol/internal';
 import {
   type Bytes,
   type ContributionHeader,
-  contributionMessage,
-  defaultFields,
-  headerMessage,
   type Message,
   type Report,
-  reportMessage,
   type RoundConfig,
-  roundConfigMessage,
   type Signed,
   type Transcript,
 } from '@secagg/schema';
+import {
+  contributionMessage,
+  defaultFields,
+  headerMessage,
+  reportMessage,
+  roundConfigMessage,
+} from '@secagg/schema/internal';
 import { describeProof } from '../verified-inputs/proof.mjs';
 import { auditTwice, now, random, type RoundOptions, runRound } from './verified-rounds';
 

@@ -4,16 +4,17 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import {
   auditFiles,
+  buildContribution,
   type Identity,
   LocalFleet,
-  type RoundPlan,
   roundOf,
+  type RoundPlan,
   runCommittee,
   type TranscriptFiles,
   type VerifiedRound,
-  buildContribution,
-} from '@secagg/protocol';
-import { accumulate, type Bytes, type ClusterPolicy, defaultFields, type FleetPolicy } from '@secagg/schema';
+} from '@secagg/protocol/internal';
+import { type Bytes, type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
 

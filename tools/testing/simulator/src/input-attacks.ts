@@ -2,7 +2,7 @@
  * Attacks on a fleet with verified inputs, and the invariants that they must not break. Two routers send invalid
  * vectors, one with a proof that fails and one with a false verifier share. One committee member falsifies its report.
  */
-import { boxPlaintext, type Forgery } from '@secagg/crypto';
+import { boxPlaintext, type Forgery } from '@secagg/crypto/internal';
 import {
   authorityKeysOf,
   bitOf,
@@ -11,9 +11,10 @@ import {
   type OpenedViews,
   verifyEvidence,
   verifyFleet,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
 import { count, type Counts } from '@secagg/sandbox/report';
-import { headerMessage, type OpenRound, type PartyId, type Report, reportMessage } from '@secagg/schema';
+import { type OpenRound, type PartyId, type Report } from '@secagg/schema';
+import { headerMessage, reportMessage } from '@secagg/schema/internal';
 import { submit, verifyOpenRound } from '@secagg/testbed/crashes/inject';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { retryUntil, type Fixture } from '@secagg/testbed/crashes/fixture';

@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type FleetPolicy, policyMessage, signedMessage } from '@secagg/schema';
+import { type FleetPolicy } from '@secagg/schema';
+import { policyMessage, signedMessage } from '@secagg/schema/internal';
 
 export interface NewFleet {
   readonly policy: FleetPolicy;

@@ -1,6 +1,6 @@
 /** Sets up a simulated fleet with the policy and the plan that `secagg fleet init --owners several` generates. */
 import { FleetFiles } from '@secagg/fixtures/fleet';
-import { type Identity } from '@secagg/protocol';
+import { type Identity } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type Stage } from './stage';

@@ -23,7 +23,8 @@
  * `HeldRound.waitForOutcome` yourself. The first two need no coordinator, so they also work with a double.
  */
 import { type CoordinatorClient, type RouterNodeStatus } from '@secagg/client';
-import { type RoundConfig, roundConfigMessage, type RoundStatus } from '@secagg/schema';
+import { type RoundConfig, type RoundStatus } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { pollUntil } from '@secagg/test-support/wait';
 import { fetchWithToken } from './node-token';
 import { type ShiftedClock } from './shifted-clock';

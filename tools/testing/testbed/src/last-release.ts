@@ -1,6 +1,6 @@
 /** Provides the programs of each release for compatibility tests. `tools/build/keep-release.mjs` archives them. */
 import { dirname, join } from 'node:path';
-import { extractArchive, type FindProgram, readArchive, type Release } from './release-archive';
+import { extractArchive, type FindProgram } from './release-archive';
 
 /** The released commits, latest first. */
 export const RELEASES = [
@@ -35,5 +35,3 @@ export const extractClient = (release: ReleaseId): string =>
   join(dirname(extractArchive(release, workspace)('cli')), '../client/index.cjs');
 
 export const lastRelease = (): FindProgram => extractRelease(RELEASES[0]);
-
-export const releasedNames = (release: ReleaseId): Release['exported'] => readArchive(release, workspace).exported;

@@ -7,13 +7,11 @@ export interface Release {
   readonly commit: string;
   /** File contents by path. The first path segment is the program's name. */
   readonly files: Readonly<Record<string, string>>;
-  /** The exports of each library, including the members of its types. */
-  readonly exported: Readonly<Record<string, readonly string[]>>;
 }
 
 export type FindProgram = (program: 'coordinator' | 'router-node' | 'parent' | 'cli') => string;
 
-export function readArchive(release: string, workspace: string): Release {
+function readArchive(release: string, workspace: string): Release {
   const archive = readFileSync(join(workspace, `tools/testing/testbed/releases/${release}.json.br`));
   return JSON.parse(brotliDecompressSync(archive).toString()) as Release;
 }

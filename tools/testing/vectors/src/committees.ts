@@ -9,7 +9,7 @@ import {
   quorum,
   tolerance,
   usableThreshold,
-} from '@secagg/crypto';
+} from '@secagg/crypto/internal';
 import { type MemberIndex, SecaggError, type SubsetMask } from '@secagg/schema';
 import { hex, unsafeBytes } from './bytes';
 import { type Hex, type VectorFile } from './formats';

@@ -1,5 +1,6 @@
 /** Generates the test vectors for hashes and Merkle trees. */
-import { domainHash, domainMessage, type HashPart, merkleTree } from '@secagg/crypto';
+import { merkleTree } from '@secagg/crypto';
+import { domainHash, domainMessage, type HashPart } from '@secagg/crypto/internal';
 import { hex, unsafeBytes } from './bytes';
 import { type Hex, type VectorFile } from './formats';
 

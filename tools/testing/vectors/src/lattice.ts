@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { drawSeeds, padContext, pieces, rlweElement, vectorCipher } from '@secagg/crypto';
+import { drawSeeds, padContext, pieces, rlweElement, vectorCipher } from '@secagg/crypto/internal';
 import { hex, unsafeBytes, unsafeInteger } from './bytes';
 import { type Contribution, type Hex, type RoundFields, type VectorFile } from './formats';
 

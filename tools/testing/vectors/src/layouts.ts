@@ -1,12 +1,14 @@
 /** Generates the test vectors for signed layouts. */
-import { encodeObservation, requestNorm, splitSignalKey } from '@secagg/schema';
+import { splitSignalKey } from '@secagg/schema';
 import {
   buildSignedFields,
   buildWatchKeys,
   createSignedLayout,
   decodeHistogram,
+  encodeObservation,
   estimateQuantile,
   KNOTS,
+  requestNorm,
   type SignedLayout,
 } from '@secagg/schema/internal';
 

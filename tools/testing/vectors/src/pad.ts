@@ -9,7 +9,7 @@ import {
   type PadRound,
   pieces,
   WordSum,
-} from '@secagg/crypto';
+} from '@secagg/crypto/internal';
 import { type SubsetMask } from '@secagg/schema';
 import { hex, unsafeBytes, unsafeInteger } from './bytes';
 import { type Contribution, type Hex, type RoundFields, type VectorFile } from './formats';

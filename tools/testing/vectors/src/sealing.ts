@@ -1,4 +1,5 @@
-import { boxPlaintext, domainMessage, drawSeeds, pieces, sealingSuite, unsafeReplayRandom } from '@secagg/crypto';
+import { sealingSuite } from '@secagg/crypto';
+import { boxPlaintext, domainMessage, drawSeeds, pieces, unsafeReplayRandom } from '@secagg/crypto/internal';
 import { type MemberIndex } from '@secagg/schema';
 import { hex, unsafeBytes } from './bytes';
 import { type Hex, type VectorFile } from './formats';

@@ -1,8 +1,8 @@
 /** Generates the test vectors of docs/design/verified-inputs.md, "The statement for signed pairs". */
-import { type InputTerms, verifiedWordBits } from '@secagg/crypto';
-import { listRanges } from '@secagg/crypto/internal';
-import { accumulate, type RoundLayout } from '@secagg/schema';
+import { type InputTerms, listRanges, verifiedWordBits } from '@secagg/crypto/internal';
+import { type RoundLayout } from '@secagg/schema';
 import {
+  accumulate,
   buildSignedFields,
   buildWatchKeys,
   createSignedLayout,

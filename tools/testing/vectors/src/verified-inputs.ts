@@ -12,7 +12,7 @@ import {
   proofBinding,
   verifiedRequestNorm,
   verifiedWordBits,
-} from '@secagg/crypto';
+} from '@secagg/crypto/internal';
 import { type FieldSpec } from '@secagg/schema';
 import { hex } from './bytes';
 import { type Hex } from './formats';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { configHash, decisionHash, epochHash, groupOf, headerHash, reportsHash } from '@secagg/protocol';
+import { configHash, decisionHash, epochHash, groupOf, headerHash, reportsHash } from '@secagg/protocol/internal';
 import { type ClusterHash, type PartyId, type RoundNumber } from '@secagg/schema';
 
 interface File {

@@ -1,5 +1,5 @@
 /** Runs `--malicious`: the same attack on two fleets with the same traffic, without and with verified inputs. */
-import { hex, verifyEvidence } from '@secagg/protocol';
+import { hex, verifyEvidence } from '@secagg/protocol/internal';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
 import { findProblems } from '../compare';

@@ -6,8 +6,8 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { CoordinatorClient } from '@secagg/client';
-import { type Forgery } from '@secagg/crypto';
-import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
+import { type Forgery } from '@secagg/crypto/internal';
+import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
 import { type PartyId, type RoundLayout, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 

@@ -1,6 +1,6 @@
 import { type PublishedResult } from '@secagg/protocol';
-import { accumulate, decodeSums, type RoundLayout, signalFromObservations } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { type RoundLayout, signalFromObservations } from '@secagg/schema';
+import { accumulate, buildSignedFields, createSignedLayout, decodeSums } from '@secagg/schema/internal';
 import { compareSignals } from '../compare';
 import { table } from './table';
 

@@ -1,6 +1,6 @@
 /** Changes one cluster's catalogue, measures, vector or schedule. */
-import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, type ClusterHash } from '@secagg/schema';
-import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { type ClusterHash } from '@secagg/schema';
+import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { checkAuthority } from '../../fleet-directory/authority-key';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, onlyCluster } from '../../fleet-directory/fleet-lookup';

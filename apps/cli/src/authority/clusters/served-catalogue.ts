@@ -2,9 +2,10 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type CoordinatorClient, pause } from '@secagg/client';
-import { DEFAULT_TASKS, type FieldOptions, SecaggError, withoutNulls, type VectorShape } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { type CoordinatorClient } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
+import { type FieldOptions, SecaggError, type VectorShape } from '@secagg/schema';
+import { DEFAULT_TASKS, isWatchKey, withoutNulls } from '@secagg/schema/internal';
 import { readJson } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { CommandError } from '../../base/output';

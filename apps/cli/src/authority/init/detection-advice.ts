@@ -1,14 +1,14 @@
 /** States the smallest loss that the fleet of `secagg fleet init` can detect. */
 import { estimateDetection, MAX_SMALL_FLEET, SMALL_FLEET_ADVICE } from '@secagg/regressions';
+import { type ClusterPolicy } from '@secagg/schema';
 import {
-  type ClusterPolicy,
+  buildSignedFields,
   DEFAULT_ROUND_PLAN,
   DEFAULT_TASKS,
   defaultFields,
   getAdaptiveMinimum,
   requestNorm,
-} from '@secagg/schema';
-import { buildSignedFields } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type SignalSettings } from '../policy/vector-options';
 import { FIRST_FIELDS, MAX_PARTICIPANTS, planSignalCost, type RoundCost } from '../policy/first-plan';
 import { UsageError } from '../../base/output';

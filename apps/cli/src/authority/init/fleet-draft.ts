@@ -1,8 +1,7 @@
 /** Derives a new fleet from its definition, in memory. */
 import { systemRandom } from '@secagg/host';
-import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { findConflict, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol/internal';
+import { DEFAULT_ROUND_PLAN, findConflict, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
 import { checkDecay } from '../policy/decay-option';
 import { type RoundCost } from '../policy/first-plan';

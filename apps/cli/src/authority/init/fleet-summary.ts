@@ -1,5 +1,5 @@
 /** Describes a new fleet in the output of `fleet init`. */
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
 import { addWarnings, UsageError } from '../../base/output';
 import { warnAboutNames } from '../policy/catalogue-names';
 import { describeDecay } from '../policy/decay-option';

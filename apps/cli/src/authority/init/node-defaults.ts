@@ -1,14 +1,16 @@
 /** Derives a first policy and the invitations from the names in `--nodes`, or from an assumed number of routers. */
-import { corruptCandidates, type PolicyTerms } from '@secagg/protocol';
 import {
   ASSUMED_ROUTERS,
+  corruptCandidates,
   type FleetChoices,
   minCommitteeSize,
   type Owners,
+  type PolicyTerms,
   recommendCommittee,
   recommendQuorum,
 } from '@secagg/protocol/internal';
-import { type PartyId, partyId } from '@secagg/schema';
+import { type PartyId } from '@secagg/schema';
+import { partyId } from '@secagg/schema/internal';
 import { type PolicyOptions } from '../policy/policy-options';
 import { UsageError } from '../../base/output';
 import { collect, wordList } from '../../base/parse';

@@ -1,8 +1,9 @@
 /** Describes the plan of a new vector fleet: what its noise assumes, what it spends, and how accurate it is. */
-import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { type PolicyTerms } from '@secagg/protocol';
-import { type ClusterPolicy, getAdaptiveMinimum } from '@secagg/schema';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
+import { type PolicyTerms } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import { getAdaptiveMinimum } from '@secagg/schema/internal';
 import { predictDecayedRho } from '../policy/decay-option';
 import {
   countRounds,

@@ -3,16 +3,15 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
-import { askToEnrol, askToRenew, createAuthority, invite, signDocument, verifyFleet } from '@secagg/protocol';
+import { askToEnrol, askToRenew, createAuthority, invite, signDocument, verifyFleet } from '@secagg/protocol/internal';
+import { type EnrolmentRequest, type PartyId } from '@secagg/schema';
 import {
-  type EnrolmentRequest,
+  DAY_MS,
   enrolmentRequestMessage,
   type InvitationToken,
-  type PartyId,
   policyMessage,
   rosterMessage,
-} from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { json } from '../../../test/support/secagg';
 import { readSecret } from '../../base/files';

@@ -1,5 +1,5 @@
 /** Runs the maintainer's passes and reports their events. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { escapeControls } from '@secagg/host';
 import { describeFailure } from '../../base/failure';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

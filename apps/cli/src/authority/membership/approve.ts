@@ -8,20 +8,14 @@ import {
   type FleetView,
   hex,
   isEnrolled,
+  predates,
   sameBytes,
   type VerifiedEnrolment,
   verifyEnrolment,
   verifyFleet,
-} from '@secagg/protocol';
-import {
-  type Certificate,
-  type Enrolment,
-  enrolmentMessage,
-  type Invitation,
-  type PartyId,
-  SecaggError,
-} from '@secagg/schema';
-import { predates } from '@secagg/protocol/internal';
+} from '@secagg/protocol/internal';
+import { type Certificate, type Enrolment, type Invitation, type PartyId, SecaggError } from '@secagg/schema';
+import { enrolmentMessage } from '@secagg/schema/internal';
 import { certify, changePolicy } from '../signing/documents';
 import { type FleetDirectory, readCertificate } from '../../fleet-directory/fleet-directory';
 import { CommandError } from '../../base/output';

@@ -1,7 +1,6 @@
 /** Issues and renews certificates at the operator's request. */
 import { formatSuggestion } from '@secagg/host';
-import { type Role } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, type Role } from '@secagg/schema/internal';
 import { certify, changePolicy, listUnrevoked, signNextRoster } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { CommandError } from '../../base/output';

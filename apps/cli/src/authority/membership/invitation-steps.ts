@@ -1,7 +1,7 @@
 /** Invites routers, and builds the join command for each. */
 import { accessSync, constants } from 'node:fs';
 import { shellQuote } from '@secagg/host';
-import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol';
+import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol/internal';
 import { checkAuthority } from '../../fleet-directory/authority-key';
 import { issueInvitations, parsePartyName, locateInvitations } from './invitations';
 import { warnAboutMembership } from './membership';

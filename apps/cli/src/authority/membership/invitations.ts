@@ -2,16 +2,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { systemRandom } from '@secagg/host';
-import { hex, type Identity, invite } from '@secagg/protocol';
-import {
-  type ClusterHash,
-  type Invitation,
-  invitationMessage,
-  type InvitationToken,
-  type PartyId,
-  partyId,
-} from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { hex, type Identity, invite } from '@secagg/protocol/internal';
+import { type ClusterHash, type Invitation, type PartyId } from '@secagg/schema';
+import { HOUR_MS, invitationMessage, type InvitationToken, partyId } from '@secagg/schema/internal';
 import { ignoreSecretsInGit } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord, type InvitationRecord } from '../../fleet-directory/fleet-record';

@@ -1,8 +1,8 @@
 /** Checks that the parties in a fleet directory can fill the committee and the rounds that its policy requires. */
 import { shellQuote } from '@secagg/host';
-import { isClusterMember } from '@secagg/protocol';
-import { MIN_HONEST, minCommitteeSize } from '@secagg/protocol/internal';
-import { type Certificate, type ClusterPolicy, type FleetPolicy, type Role } from '@secagg/schema';
+import { isClusterMember, MIN_HONEST, minCommitteeSize } from '@secagg/protocol/internal';
+import { type Certificate, type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
+import { type Role } from '@secagg/schema/internal';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';

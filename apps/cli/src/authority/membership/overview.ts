@@ -1,18 +1,14 @@
 /** Summarises a fleet's documents and certificates. */
-import { hex, storedFreshness } from '@secagg/protocol';
-import { allowsSampledRounds } from '@secagg/protocol/internal';
+import { allowsSampledRounds, hex, storedFreshness } from '@secagg/protocol/internal';
+import { type FleetPolicy, type FreshnessProof, type Roster, type Signed } from '@secagg/schema';
 import {
   certificateMessage,
-  type FleetPolicy,
+  DAY_MS,
   freshnessKeyMessage,
-  type FreshnessProof,
   freshnessProofMessage,
   policyMessage,
-  type Roster,
   rosterMessage,
-  type Signed,
-} from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 

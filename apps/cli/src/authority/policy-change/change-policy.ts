@@ -7,8 +7,8 @@
  * 3. Check that rounds can run under it, and collect the warnings.
  * 4. Save it, unless this is a dry run. The caller publishes it.
  */
-import { type ClusterPolicy, createClusterHash, type FleetPolicy, policyMessage } from '@secagg/schema';
-import { SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { type ClusterPolicy, createClusterHash, type FleetPolicy } from '@secagg/schema';
+import { policyMessage, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { addWarnings, UsageError } from '../../base/output';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';

@@ -1,5 +1,6 @@
 /** Compares the terms that `fleet upgrade --owners` gets from the coordinator with the fleet directory's plan. */
-import { DEFAULT_TASKS, splitSignalKey } from '@secagg/schema';
+import { splitSignalKey } from '@secagg/schema';
+import { DEFAULT_TASKS } from '@secagg/schema/internal';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';
 import { type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
 import { formatRoundEpsilon } from '../policy/owners/describe';

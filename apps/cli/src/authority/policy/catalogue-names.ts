@@ -1,7 +1,6 @@
 /** Validates and edits the lists of models and tasks whose combinations form a cluster's catalogue. */
 import { formatSuggestion, lookAlike } from '@secagg/host';
-import { DEFAULT_TASKS, MAX_LAYOUT_KEYS, signalKeySchema } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { DEFAULT_TASKS, isWatchKey, MAX_LAYOUT_KEYS, signalKeySchema } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../../base/output';
 
 export type NameKind = 'model' | 'task';

@@ -6,7 +6,7 @@
  * too few colluders, parties reject only its rounds with noise. Rejecting the policy would leave them on an older
  * roster.
  */
-import { type ClusterTerms, corruptCandidates } from '@secagg/protocol';
+import { type ClusterTerms, corruptCandidates } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { CommandError, pluralise } from '../../base/output';
 

@@ -1,7 +1,6 @@
 /** Describes the faults that a policy's committee tolerates. */
-import { tolerance } from '@secagg/crypto';
-import { type PolicyTerms } from '@secagg/protocol';
-import { minCommitteeSize } from '@secagg/protocol/internal';
+import { tolerance } from '@secagg/crypto/internal';
+import { minCommitteeSize, type PolicyTerms } from '@secagg/protocol/internal';
 
 /** Setting up an epoch tolerates fewer absent members than a round does, so it limits how many may stay down. */
 export function describeCommittee(committee: PolicyTerms['committee']): string {

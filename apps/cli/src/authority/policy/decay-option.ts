@@ -1,6 +1,6 @@
 /** The option `fleet init --decay`, which adjusts each round's noise to the remaining privacy budget. */
-import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
 import { createDecayAllocation } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { InvalidArgumentError } from 'commander';

@@ -3,18 +3,17 @@
  * limits, whereas the plan selects the actual cost, fields and schedule of the rounds, which must be within those
  * limits.
  */
-import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
 import { createDecayAllocation, DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
+import { type ClusterPolicy, type FieldOptions, type FleetPolicy } from '@secagg/schema';
 import {
-  type ClusterPolicy,
+  clamp,
   DEFAULT_ROUND_PLAN,
   defaultFields,
-  type FieldOptions,
-  type FleetPolicy,
   requestNorm,
-} from '@secagg/schema';
-import { clamp, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+  SAMPLED_ROUND_INTERVAL_MS,
+} from '@secagg/schema/internal';
 import { predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
 import { pluralise } from '../../base/output';

@@ -10,7 +10,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { lookAlike } from '@secagg/host';
-import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol';
+import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, createClusterHash, type Signed } from '@secagg/schema';
 import { CommandError, UsageError, type WithWarnings } from '../../base/output';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

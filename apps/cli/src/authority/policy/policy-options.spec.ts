@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ClusterPolicy, policyMessage, signedMessage } from '@secagg/schema';
+import { type ClusterPolicy } from '@secagg/schema';
+import { policyMessage, signedMessage } from '@secagg/schema/internal';
 import { json, secagg } from '../../../test/support/secagg';
 
 let folder: string;

@@ -7,8 +7,14 @@
  */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
-import { type ClusterTerms, clusterTerms, corruptCandidates, type PolicyTerms, policyTerms } from '@secagg/protocol';
-import { HONEST_BY_DEFAULT } from '@secagg/protocol/internal';
+import {
+  type ClusterTerms,
+  clusterTerms,
+  corruptCandidates,
+  HONEST_BY_DEFAULT,
+  type PolicyTerms,
+  policyTerms,
+} from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { DAY_MS, getModes, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';

@@ -1,5 +1,5 @@
 /** Warns about terms of a cluster that are allowed, but rarely intended. */
-import { type PolicyTerms } from '@secagg/protocol';
+import { type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { pluralise } from '../../base/output';
 import { countOtherColluders } from './colluders';

@@ -2,9 +2,9 @@
  * Checks and describes the policy terms of sampled rounds. A sampled round contains only the requests that nodes draw
  * secretly, so it needs less noise for the same epsilon. A policy allows such rounds by listing their round version.
  */
-import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { type PolicyTerms } from '@secagg/protocol';
-import { findSamplingObstacle, getNoiseUnits } from '@secagg/protocol/internal';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { unitsToRho } from '@secagg/dp-noise/internal';
+import { findSamplingObstacle, getNoiseUnits, type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_VERSION, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';

@@ -1,6 +1,5 @@
 /** Describes the schedule of a vector cluster, and warns about settings that cannot work. */
-import { type PolicyTerms } from '@secagg/protocol';
-import { isCheaperThanPad } from '@secagg/protocol/internal';
+import { isCheaperThanPad, type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type VectorSettings } from './vector-options';

@@ -4,8 +4,8 @@
  * given.
  */
 import { type OptionsOf } from '@secagg/host';
-import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
-import { MAX_EXAMPLES } from '@secagg/schema/internal';
+import { type VectorShape } from '@secagg/schema';
+import { MAX_EXAMPLES, MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND } from '@secagg/schema/internal';
 import { UsageError, type Command } from '../../base/output';
 import { positive, positiveCount } from '../../base/parse';
 import { rejectConflicts } from './signed-terms/conflicts';

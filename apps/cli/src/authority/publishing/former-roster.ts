@@ -2,8 +2,9 @@
  * Compares a publication with a published roster that a former key of the authority signed. A thief may have signed
  * that roster, so it can only cause a rejection, and nothing in it is merged.
  */
-import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol';
-import { type HandOver, handOverMessage, rosterMessage, SecaggError, unlessRefused } from '@secagg/schema';
+import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { type HandOver, handOverMessage, rosterMessage, unlessRefused } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { isOutcomeUnknown } from '../../base/failure';
 import { CommandError } from '../../base/output';

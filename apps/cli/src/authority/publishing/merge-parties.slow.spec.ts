@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askToRenew, hex, verifyFleet } from '@secagg/protocol';
+import { askToRenew, hex, verifyFleet } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';

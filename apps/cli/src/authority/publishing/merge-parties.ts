@@ -5,8 +5,9 @@
  * A serial number is revoked before its certificate is stored, so an interrupted merge readmits no party.
  */
 import { existsSync } from 'node:fs';
-import { type FleetView, hex, sameBytes, sameDocument } from '@secagg/protocol';
-import { type Certificate, certificateMessage, type PartyId, rosterMessage, type Signed } from '@secagg/schema';
+import { type FleetView, hex, sameBytes, sameDocument } from '@secagg/protocol/internal';
+import { type Certificate, type PartyId, type Signed } from '@secagg/schema';
+import { certificateMessage, rosterMessage } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import {
   addRevoked,

@@ -1,8 +1,10 @@
 /** Publishes fleet documents to coordinators and nodes, which accept them through the same API. */
 import { readCoordinatorTrust } from '@secagg/host';
-import { CoordinatorClient, parseServiceUrl, RouterNodeClient } from '@secagg/client';
-import { type FleetDocuments, type FleetView } from '@secagg/protocol';
-import { type FreshnessProof, rosterMessage, SecaggError } from '@secagg/schema';
+import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
+import { type FleetDocuments, type FleetView } from '@secagg/protocol/internal';
+import { type FreshnessProof, SecaggError } from '@secagg/schema';
+import { rosterMessage } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
 import { addWarnings, CommandResult, CommandError, UsageError } from '../../base/output';

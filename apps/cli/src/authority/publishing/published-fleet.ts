@@ -3,8 +3,9 @@
  * a copy of the directory, and the next documents must build on those.
  */
 import { existsSync } from 'node:fs';
-import { type FleetView, sameBytes, sameDocument, verifyFleet } from '@secagg/protocol';
-import { certificateMessage, policyMessage, rosterMessage, SecaggError, type Signed } from '@secagg/schema';
+import { type FleetView, sameBytes, sameDocument, verifyFleet } from '@secagg/protocol/internal';
+import { SecaggError, type Signed } from '@secagg/schema';
+import { certificateMessage, policyMessage, rosterMessage } from '@secagg/schema/internal';
 import { listUnrevoked } from '../signing/documents';
 import { completeRoster, renewRoster } from '../signing/renewals';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

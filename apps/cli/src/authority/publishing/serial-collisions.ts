@@ -1,6 +1,5 @@
 /** Resolves serial numbers that two copies of the fleet directory have used for different parties. */
-import { type FleetView } from '@secagg/protocol';
-import { BACKDATED_MS } from '@secagg/protocol/internal';
+import { BACKDATED_MS, type FleetView } from '@secagg/protocol/internal';
 import { type Certificate } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { normaliseSerials } from '../../fleet-directory/own-record';

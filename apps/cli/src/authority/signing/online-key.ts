@@ -1,9 +1,10 @@
 /** Authorises an online key and signs freshness statements with it. */
-import { generateIdentityKey, identityPublicKey, wipe } from '@secagg/crypto';
+import { generateIdentityKey, wipe } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { systemRandom } from '@secagg/host';
-import { hex, lendFreshnessKey, sameBytes, signFreshnessWithKey } from '@secagg/protocol';
-import { freshnessKeyMessage, rosterMessage, type Signed } from '@secagg/schema';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { hex, lendFreshnessKey, sameBytes, signFreshnessWithKey } from '@secagg/protocol/internal';
+import { type Signed } from '@secagg/schema';
+import { DAY_MS, freshnessKeyMessage, HOUR_MS, rosterMessage } from '@secagg/schema/internal';
 import { getStatementLifetime, writeStatement } from './documents';
 import { readSecret, replaceSecret } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';

@@ -1,9 +1,11 @@
 /** Signs operator requests with the key of a party that has the operator role. */
 import { join } from 'node:path';
-import { identityPublicKey, wipe } from '@secagg/crypto';
+import { wipe } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import { readIdentityFile, systemRandom, takeStoreKey, wipeStoreKey } from '@secagg/host';
-import { type Identity, sameBytes, signDocument } from '@secagg/protocol';
-import { type ClusterHash, operatorRequestMessage, type RoundOverrides, type Signed } from '@secagg/schema';
+import { type Identity, sameBytes, signDocument } from '@secagg/protocol/internal';
+import { type ClusterHash, type Signed } from '@secagg/schema';
+import { operatorRequestMessage, type RoundOverrides } from '@secagg/schema/internal';
 import { readCertificate } from '../../fleet-directory/fleet-directory';
 import { cliSettings } from '../../base/cli-settings';
 

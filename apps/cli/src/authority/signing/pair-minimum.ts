@@ -7,8 +7,7 @@
  * routers reach it only if T is large compared with the noise, so T must be derived again whenever the noise changes.
  */
 import { shellQuote } from '@secagg/host';
-import { isClusterMember, type PolicyTerms } from '@secagg/protocol';
-import { planPairMinimum, recommendRoutersPerPair } from '@secagg/protocol/internal';
+import { isClusterMember, planPairMinimum, type PolicyTerms, recommendRoutersPerPair } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { MAX_REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { pluralise } from '../../base/output';

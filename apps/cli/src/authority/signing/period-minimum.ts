@@ -1,6 +1,5 @@
 /** Makes the signed minimum of a cluster with periods follow the number of its routers. */
-import { isClusterMember } from '@secagg/protocol';
-import { applyPeriodQuorum } from '@secagg/protocol/internal';
+import { applyPeriodQuorum, isClusterMember } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';

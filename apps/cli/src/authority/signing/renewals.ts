@@ -4,9 +4,9 @@
  * Certificates are renewed without a request, because a coordinator could otherwise shrink the roster by withholding
  * requests.
  */
-import { documentHash, isRenewalDue, sameBytes } from '@secagg/protocol';
-import { type Freshness, freshnessMessage, type Roster, rosterMessage } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { documentHash, isRenewalDue, sameBytes } from '@secagg/protocol/internal';
+import { type Freshness, type Roster } from '@secagg/schema';
+import { DAY_MS, freshnessMessage, rosterMessage } from '@secagg/schema/internal';
 import {
   changePolicy,
   getPolicyStart,

@@ -1,5 +1,5 @@
 /** Makes calls within a spending limit, and stores their answers so that a later run does not pay for them again. */
-import { backoffDelay, pause } from '@secagg/client';
+import { backoffDelay, pause } from '@secagg/coordinator-api';
 import {
   type Answer,
   type CallFailure,

@@ -1,26 +1,25 @@
 /** Verifies a pack of priors against its rounds' decisions and transcripts. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { type LatestRound, type PriorsPack } from '@secagg/client';
 import {
   type CataloguedRound,
-  differenceOf,
-  type LatestRound,
-  missingRounds,
-  type PriorsPack,
-  type RoundSource,
   checkPack,
-} from '@secagg/client';
-import { decisionProofMessage, SecaggError } from '@secagg/schema';
+  differenceOf,
+  missingRounds,
+  recomputePriors,
+  type RoundSource,
+} from '@secagg/priors/internal';
+import { SecaggError } from '@secagg/schema';
+import { decisionProofMessage } from '@secagg/schema/internal';
+import { type AuditedRound, auditTranscript } from '@secagg/protocol';
 import {
-  type AuditedRound,
+  auditFiles,
   publishedResult,
   roundEvidence,
   verifyDecisionProof,
   verifyFleet,
-  auditFiles,
-  auditTranscript,
-} from '@secagg/protocol';
-import { recomputePriors } from '@secagg/priors/internal';
+} from '@secagg/protocol/internal';
 import { clusterName, type KeyFinder } from '../../fleet-directory/fleet-lookup';
 import { type Verdict } from '../../verification/verdict';
 import { readTree } from '../../base/files';

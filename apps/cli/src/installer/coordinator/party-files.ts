@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, isAbsolute, join, normalize, resolve } from 'node:path';
 import { type Environment, nextIdentityFile } from '@secagg/host';
-import { sameBytes, verifyFleet } from '@secagg/protocol';
-import { unlessRefused, withoutNulls } from '@secagg/schema';
+import { sameBytes, verifyFleet } from '@secagg/protocol/internal';
+import { unlessRefused, withoutNulls } from '@secagg/schema/internal';
 import { FleetDirectory, readAuthorityKey } from '../../fleet-directory/fleet-directory';
 import { isWritten, jsonText, readBytes, readJson } from '../../base/files';
 import { CommandError } from '../../base/output';

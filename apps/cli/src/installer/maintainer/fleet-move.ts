@@ -5,7 +5,7 @@
 import { existsSync, lstatSync, readdirSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { createDirectories, getErrorMessage, syncPath } from '@secagg/host';
-import { sameBytes } from '@secagg/protocol';
+import { sameBytes } from '@secagg/protocol/internal';
 import { readBytes, withFileLock } from '../../base/files';
 import { CommandError } from '../../base/output';
 import { changeDirectory, inspectDirectory } from '../accounts';

@@ -5,8 +5,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { verifyFleet } from '@secagg/protocol';
-import { unlessRefused } from '@secagg/schema';
+import { verifyFleet } from '@secagg/protocol/internal';
+import { unlessRefused } from '@secagg/schema/internal';
 import { readAuthorityKey } from '../../fleet-directory/fleet-directory';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { checkJoinOptions, type Joined, joinOnce, type JoinOptions, prepareJoin } from '../../joining/join';

@@ -1,9 +1,9 @@
 /** Plans `secagg service install node`. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseServiceUrl } from '@secagg/client';
+import { parseServiceUrl } from '@secagg/coordinator-api';
 import { type Environment, toVariableName } from '@secagg/host';
-import { type InvitationToken } from '@secagg/schema';
+import { type InvitationToken } from '@secagg/schema/internal';
 import { parseAnyInvitation } from '../../invitation-format/short-invitation';
 import { type JoinOptions } from '../../joining/join';
 import { CommandError, UsageError } from '../../base/output';

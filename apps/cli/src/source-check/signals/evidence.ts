@@ -2,8 +2,16 @@
  * Finds the declarations that a sample of signals does not refute. Nothing here may yield a bound, a limit or a
  * schedule, because the fleet publishes those, and epsilon does not cover their choice.
  */
-import { MAX_LAYOUT_KEYS, type RequestSignal, splitSignalKey, unlessRefused } from '@secagg/schema';
-import { checkEntries, GENERAL_TASK, isWatchKey, OPTIONAL_MEASURES, parseLocalSignal } from '@secagg/schema/internal';
+import { type RequestSignal, splitSignalKey } from '@secagg/schema';
+import {
+  checkEntries,
+  GENERAL_TASK,
+  isWatchKey,
+  MAX_LAYOUT_KEYS,
+  OPTIONAL_MEASURES,
+  parseLocalSignal,
+  unlessRefused,
+} from '@secagg/schema/internal';
 import { list } from '../../base/parse';
 import { contradict, type Finding, note } from './finding';
 import { type ValidSignal } from './read-sample';

@@ -1,9 +1,9 @@
 /** Derives the layout, the noise and the schedule of a new fleet's rounds, if every router contributes to them. */
-import { costOfRound, fitSchedule, honestQuorum, planNoise, rhoToBudgetUnits, windowMs } from '@secagg/dp-noise';
-import { clusterBudget, leastColluders, planLayout } from '@secagg/protocol';
-import { applySignedLayout } from '@secagg/protocol/internal';
-import { getAdaptiveMinimum, MAX_WORD_BITS, type RoundConfig } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { costOfRound, fitSchedule, honestQuorum, windowMs } from '@secagg/dp-noise/internal';
+import { applySignedLayout, clusterBudget, leastColluders, planLayout } from '@secagg/protocol/internal';
+import { type RoundConfig } from '@secagg/schema';
+import { getAdaptiveMinimum, MAX_WORD_BITS, MINUTE_MS } from '@secagg/schema/internal';
 import { type FleetDraft } from '../../authority/init/fleet-draft';
 import { planSignalCost } from '../../authority/policy/first-plan';
 

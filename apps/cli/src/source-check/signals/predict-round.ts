@@ -3,9 +3,11 @@
  * the code with which a node encodes, the committee opens and the services publish a real round.
  */
 import { listOpenPairs } from '@secagg/protocol/internal';
-import { type DecodedSums, decodeSums, type KeyDetails, keyIndex, type RewardSignal } from '@secagg/schema';
+import { type DecodedSums, type KeyDetails, type RewardSignal } from '@secagg/schema';
 import {
+  decodeSums,
   encodeAndReport,
+  keyIndex,
   MEASURES,
   presentResult,
   readDisplayedValue,

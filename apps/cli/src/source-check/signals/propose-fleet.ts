@@ -2,8 +2,14 @@
 import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
 import { type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
 import { type Owners } from '@secagg/protocol/internal';
-import { type PartyId, partyId } from '@secagg/schema';
-import { countListedPairs, DEFAULT_MEASURES, getSignedBounds, type SignedLayout } from '@secagg/schema/internal';
+import { type PartyId } from '@secagg/schema';
+import {
+  countListedPairs,
+  DEFAULT_MEASURES,
+  getSignedBounds,
+  partyId,
+  type SignedLayout,
+} from '@secagg/schema/internal';
 import { draftFleet, type FleetDraft } from '../../authority/init/fleet-draft';
 import { type FleetDefinition, LOCAL_DEFAULTS } from '../../authority/init/fleet-definition';
 import { declareMeasures, type NodeDeclarations, pickDeclarations } from '../../joining/signal-declarations';

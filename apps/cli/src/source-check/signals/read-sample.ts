@@ -2,8 +2,8 @@
 import { createReadStream, statSync } from 'node:fs';
 import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { InvalidValueError } from '@secagg/host';
-import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
-import { parseLocalSignal } from '@secagg/schema/internal';
+import { type RequestSignal, SecaggError } from '@secagg/schema';
+import { MAX_LAYOUT_KEYS, parseLocalSignal } from '@secagg/schema/internal';
 import { checkFilePath } from '../../base/files';
 import { CommandError } from '../../base/output';
 import { streamText } from '../../base/text-stream';

@@ -1,5 +1,7 @@
 /** Shows what the node believes about each model and task, from all rounds and its own requests. */
-import { type Prior, type PriorsPack, type PublishedSignal, type TrendMeasure } from '@secagg/client';
+import { type PriorsPack, type PublishedSignal } from '@secagg/client';
+import { type TrendMeasure } from '@secagg/coordinator-api';
+import { type Prior } from '@secagg/priors';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { type Estimate } from '@secagg/dashboard/parts/format';
 import { type HeatCell, HeatMap } from '@secagg/dashboard/parts/heat-map';

@@ -1,4 +1,4 @@
-import { type Prior } from '@secagg/client';
+import { type Prior } from '@secagg/priors';
 import { type Estimate } from '@secagg/dashboard/parts/format';
 import { toEstimate } from '@secagg/dashboard/parts/measures';
 

@@ -1,11 +1,12 @@
 /** Stores a committee member's state in `committee.db` in the data directory. This file is never backed up. */
 import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { type EpochSecrets, type MemberEvent, memberRole, type MemberState } from '@secagg/protocol';
+import { type EpochSecrets, type MemberEvent, memberRole, type MemberState } from '@secagg/protocol/internal';
 import { failpoint, type StoreKey, syncPath } from '@secagg/host';
 import { Database, type Migration, StoredJournal } from '@secagg/journal/sqlite';
-import { copySecret, wipe } from '@secagg/crypto';
-import { encodeCanonical, viewCanonical } from '@secagg/schema';
+import { wipe } from '@secagg/crypto';
+import { copySecret } from '@secagg/crypto/internal';
+import { encodeCanonical, viewCanonical } from '@secagg/schema/internal';
 import { type Config } from '../../config';
 import { type StoreSettings } from '../router/router-store';
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
-import { applyLedgerEvent, type Budget, emptyLedger, ledgerBalance, type LedgerEvent } from '@secagg/dp-noise';
-import { type RouterEvent } from '@secagg/protocol';
+import { type Budget, type LedgerEvent } from '@secagg/dp-noise';
+import { applyLedgerEvent, emptyLedger, ledgerBalance } from '@secagg/dp-noise/internal';
+import { type RouterEvent } from '@secagg/protocol/internal';
 import { Database } from '@secagg/journal/sqlite';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { BudgetHistory, type LedgerEntry } from './budget-history';

@@ -1,8 +1,7 @@
 /** Records changes to the privacy ledger for display to the operator. No decision depends on this history. */
 import { type Budget, type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
-import { roundKey, type RouterEvent } from '@secagg/protocol';
-import { getForgottenChargeDate } from '@secagg/protocol/internal';
-import { roundConfigMessage } from '@secagg/schema';
+import { getForgottenChargeDate, roundKey, type RouterEvent } from '@secagg/protocol/internal';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { type Database } from '@secagg/journal/sqlite';
 import { DAY_MS } from '../retention-limits';
 import { type RoundLimits, selectWeaker, UNRECORDED_LIMITS } from './round-limits';

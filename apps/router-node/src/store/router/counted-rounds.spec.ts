@@ -1,8 +1,8 @@
 /** Tests duplicate detection, because a parent that has lost its data can include a round in a second total. */
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
-import { type CountedRound, createClusterHash, defaultFields, type RoundNumber } from '@secagg/schema';
-import { TOTALS } from '@secagg/schema/internal';
+import { createClusterHash, type RoundNumber } from '@secagg/schema';
+import { type CountedRound, defaultFields, TOTALS } from '@secagg/schema/internal';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';

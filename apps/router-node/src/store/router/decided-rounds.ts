@@ -1,15 +1,14 @@
 /** Stores verified round decisions with everything needed to prove them. Policies and rosters are deduplicated. */
 import { createHash } from 'node:crypto';
-import { ofRoundKey } from '@secagg/protocol';
+import { ofRoundKey } from '@secagg/protocol/internal';
+import { type DecisionProof, type Signed } from '@secagg/schema';
 import {
   decisionMessage,
-  type DecisionProof,
   decisionProofMessage,
   epochCertificateMessage,
-  type Signed,
   signedMessage,
   voteBodyMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { type Database } from '@secagg/journal/sqlite';
 import { MAX_DECIDED_ROUNDS } from '../retention-limits';
 

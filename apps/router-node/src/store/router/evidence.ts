@@ -1,7 +1,8 @@
 /** Stores evidence against other parties, which anyone can verify with the authority's public key. */
 import { type Database } from '@secagg/journal/sqlite';
-import { type Misbehaviour } from '@secagg/protocol';
-import { type Signed, signedMessage } from '@secagg/schema';
+import { type Misbehaviour } from '@secagg/protocol/internal';
+import { type Signed } from '@secagg/schema';
+import { signedMessage } from '@secagg/schema/internal';
 import { MAX_EVIDENCE } from '../retention-limits';
 
 interface EvidenceEntry {

@@ -1,7 +1,7 @@
 /** Tests how a node compensates for lost state after a restore from backup. */
 import { randomBytes } from 'node:crypto';
-import { ledgerBalance } from '@secagg/dp-noise';
-import { LocalFleet } from '@secagg/protocol';
+import { ledgerBalance } from '@secagg/dp-noise/internal';
+import { LocalFleet } from '@secagg/protocol/internal';
 import Libsql from 'libsql';
 import { join } from 'node:path';
 import { useTestFolder } from '../../../test/support/test-directory';

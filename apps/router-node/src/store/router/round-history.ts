@@ -2,13 +2,14 @@
  * Stores verified rounds for priors. They are limited by age, count and size, but the latest usable round is retained.
  * Other cohorts' totals are stored under the pseudo-cluster `TOTALS`, with their time as the round number.
  */
-import { countPublished, type PublishedSignal } from '@secagg/client';
+import { type PublishedSignal } from '@secagg/client';
+import { countPublished } from '@secagg/coordinator-api';
 import { type Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type ResultRound, type SummedRound } from '@secagg/priors';
 import { type RoundParticipants } from '@secagg/regressions';
-import { type CountedRound, type RoundConfig, SecaggError } from '@secagg/schema';
-import { TOTALS } from '@secagg/schema/internal';
+import { type RoundConfig, SecaggError } from '@secagg/schema';
+import { type CountedRound, TOTALS } from '@secagg/schema/internal';
 import { DAY_MS, MAX_ROUNDS } from '../retention-limits';
 
 const MAX_BYTES = 32 * 1024 * 1024;

@@ -1,8 +1,7 @@
 /** Stores the node's rounds and privacy ledger in `router.db` in the data directory. */
 import { join } from 'node:path';
 import { Database, StoredJournal } from '@secagg/journal/sqlite';
-import { type RouterEvent, routerRole, type RouterState } from '@secagg/protocol';
-import { type AssumedCharge } from '@secagg/protocol/internal';
+import { type AssumedCharge, type RouterEvent, routerRole, type RouterState } from '@secagg/protocol/internal';
 import { type Config } from '../../config';
 import { AcceptedTokenTable } from './accepted-tokens';
 import { BudgetHistory } from './budget-history';

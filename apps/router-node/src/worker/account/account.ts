@@ -4,7 +4,7 @@
  */
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey as getRoundKey } from '@secagg/protocol';
+import { roundKey as getRoundKey } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import {
   type AccountPeriod,

@@ -1,8 +1,7 @@
 /** Detects the names that stand for several models, such as the name `auto` of a routing gateway. */
 import { parseModelId } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
-import { modelSchema } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, modelSchema } from '@secagg/schema/internal';
 
 const MAX_NAMES = 1000;
 

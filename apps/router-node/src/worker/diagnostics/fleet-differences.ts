@@ -7,7 +7,7 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { type FieldSpec } from '@secagg/schema';
 import {
   clamp,

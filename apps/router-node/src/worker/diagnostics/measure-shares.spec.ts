@@ -1,5 +1,5 @@
 import { createSignedRoundLayout, planShareVariance, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';

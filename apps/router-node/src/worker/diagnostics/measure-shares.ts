@@ -7,9 +7,10 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
-import { DEFAULT_WITHHOLD_BELOW, type FieldSpec, splitSignalKey } from '@secagg/schema';
+import { roundKey } from '@secagg/protocol/internal';
+import { type FieldSpec, splitSignalKey } from '@secagg/schema';
 import {
+  DEFAULT_WITHHOLD_BELOW,
   findHistogram,
   getDenominator,
   isClosed,

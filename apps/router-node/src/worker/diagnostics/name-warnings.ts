@@ -5,8 +5,8 @@ import { isAmbiguousModel } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
-import { modelSchema, splitSignalKey } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { splitSignalKey } from '@secagg/schema';
+import { isWatchKey, modelSchema } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import {
   aliasCapturesModel,

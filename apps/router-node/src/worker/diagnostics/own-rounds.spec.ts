@@ -7,7 +7,7 @@ import {
   sumRows,
 } from '@secagg/fixtures/noisy-round';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
 import { createSignedLayout, findPresence, type SignalReport } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';

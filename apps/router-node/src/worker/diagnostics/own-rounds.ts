@@ -4,7 +4,7 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { isClosed, isWatchKey, type PairMinimum } from '@secagg/schema/internal';
 import { type ContributedPairs } from '../../store/observations/claims/contributed-pairs';

@@ -1,7 +1,7 @@
 /** Explains why a round withheld the quality of a busy pair, although the gateway scores some of its requests. */
 import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import {
   addRounds,
   countScoresToPublish,

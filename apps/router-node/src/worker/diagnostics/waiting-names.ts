@@ -13,8 +13,7 @@
 import { type Aliases, createAliases, MAX_RULES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { decodeText, parseJson, type Step } from '@secagg/host';
-import { compareKeys, joinKey, withoutNulls } from '@secagg/schema';
-import { listSignedKeys } from '@secagg/schema/internal';
+import { compareKeys, joinKey, listSignedKeys, withoutNulls } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { readServedColumns, type ServedCount } from '../../store/observations/rows/served-keys';
 import { type NearMatch } from '../../conditions/name-conditions';

@@ -1,4 +1,5 @@
-import { accumulate, defaultFields, type RewardObservation, type RoundConfig, type RoundLayout } from '@secagg/schema';
+import { type RewardObservation, type RoundConfig, type RoundLayout } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import fc from 'fast-check';
 import { truncateSync } from 'node:fs';
 import { join } from 'node:path';

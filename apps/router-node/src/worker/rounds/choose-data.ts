@@ -6,18 +6,20 @@ import { type Condition } from '@secagg/conditions';
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { systemRandom } from '@secagg/host';
-import { type AnnouncedRound } from '@secagg/protocol';
-import { getSampling, PPM } from '@secagg/protocol/internal';
-import { encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
+import { type AnnouncedRound, getSampling, PPM } from '@secagg/protocol/internal';
+import { type RoundConfig } from '@secagg/schema';
 import {
   addExtraScores,
   addTotals,
   encodeAndReport,
+  encodeVector,
+  getVectorShape,
   isWatchKey,
   limitPresence,
   selectPairs,
   sumPairs,
   TRIAL_SAMPLING_PPM,
+  type VectorLayout,
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ExpiredCounts } from '../../store/observations/claims/periods';

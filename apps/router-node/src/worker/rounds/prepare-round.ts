@@ -4,7 +4,13 @@
  */
 import { systemRandom } from '@secagg/host';
 import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
-import { type AnnouncedRound, deriveEpoch, ensure, prepareContribution, readAnnouncement } from '@secagg/protocol';
+import {
+  type AnnouncedRound,
+  deriveEpoch,
+  ensure,
+  prepareContribution,
+  readAnnouncement,
+} from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import { coversExchange } from '@secagg/schema/internal';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';

@@ -1,5 +1,6 @@
-import { verifiedRequestNorm } from '@secagg/crypto';
-import { defaultFields, encodeObservation, requestNorm, type RewardObservation } from '@secagg/schema';
+import { verifiedRequestNorm } from '@secagg/crypto/internal';
+import { type RewardObservation } from '@secagg/schema';
+import { defaultFields, encodeObservation, requestNorm } from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
 import { ScoreLimit } from './score-limit';
 

@@ -1,7 +1,7 @@
 /** Adds up the rows that a round has selected (docs/design/protocol.md, "Layout: from observations to integers"). */
 import { clipToL2Ball } from '@secagg/dp-noise';
-import { encodeObservation, type RoundConfig } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { type RoundConfig } from '@secagg/schema';
+import { encodeObservation, isWatchKey } from '@secagg/schema/internal';
 import { type HeldObservation } from '../../store/observations/rows/row-body';
 import { type ScoreLimit } from './score-limit';
 

@@ -1,6 +1,6 @@
 /** Holds the verified rounds on the store's thread, for the trial and the features. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
+import { roundKey } from '@secagg/protocol/internal';
 import { TOTALS } from '@secagg/schema/internal';
 
 export interface RoundsChange {

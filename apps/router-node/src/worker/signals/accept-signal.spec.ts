@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import { createAliases, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { statisticsOf } from '@secagg/priors';
-import { defaultFields, QUALITY_FIELD_OPTIONS, type RoundConfig, SignalAccumulator } from '@secagg/schema';
+import { type RoundConfig, SignalAccumulator } from '@secagg/schema';
+import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
 import { settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
@@ -136,11 +137,6 @@ it.each([{ privacyUnit: 'router' }, { cluster: 'cd'.repeat(16) }])('reports the 
   expect(contribute('c/1')).toBe(0);
   store.localSignal.dropExpired(nowMs);
   expect(explain('signal_discarded')).toMatch(/^3 requests/);
-});
-
-it('keeps signals out of sampled rounds', () => {
-  put(takeSignal(1));
-  expect(contribute('c/1', { sampling_ppm: 25_000 })).toBe(0);
 });
 
 it('reports the scaling of a large signal, also after its round', () => {

@@ -7,7 +7,7 @@
 import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
 import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { decodeText, parseJson } from '@secagg/host';
-import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
+import { type RequestSignal, SecaggError } from '@secagg/schema';
 import {
   addDeclaredMeasures,
   addTotals,
@@ -16,6 +16,7 @@ import {
   clampMeans,
   type DeclaredMeasures,
   isWatchKey,
+  MAX_LAYOUT_KEYS,
   parseLocalSignal,
   type SignalDeclarations,
   type SignalTotals,

@@ -1,9 +1,10 @@
 /** Derives the state of the precomputed signals from the store, on the observation store's thread. */
 import { type Condition } from '@secagg/conditions';
 import { type SignalStatus } from '@secagg/coordinator-api';
-import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
 import {
   addTotals,
+  defaultFields,
+  QUALITY_FIELD_OPTIONS,
   reportTotals,
   ROUTED_REQUESTS_NOTE,
   type SignalLayout,

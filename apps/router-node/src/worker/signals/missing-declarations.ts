@@ -2,7 +2,7 @@
  * Completes the rejection of a signal that lacks a declaration, so that one response names every option that it needs.
  * The checks stop at the first error, and each correction needs a restart of the node.
  */
-import { type RequestSignal, SecaggError, unlessRefused } from '@secagg/schema';
+import { type RequestSignal, SecaggError } from '@secagg/schema';
 import {
   addDeclaredMeasures,
   CONTINUOUS_MEASURES,
@@ -10,6 +10,7 @@ import {
   hasExactRate,
   type SignalDeclarations,
   type SignedLayout,
+  unlessRefused,
 } from '@secagg/schema/internal';
 
 interface Declarations extends SignalDeclarations, DeclaredMeasures {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { unsealed } from '@secagg/node-feature/sealed-rows';
-import { LocalFleet } from '@secagg/protocol';
+import { LocalFleet } from '@secagg/protocol/internal';
 import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { configSchema } from '../../config';

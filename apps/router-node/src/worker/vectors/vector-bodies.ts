@@ -3,7 +3,8 @@
  * in the worker thread. On the main thread, it would delay rankings and the node's messages to the coordinator.
  */
 import { decodeText, parseJson } from '@secagg/host';
-import { MAX_VECTOR_LENGTH, parseVector, SecaggError, type VectorFormat, vectorFromBytes } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { MAX_VECTOR_LENGTH, parseVector, type VectorFormat, vectorFromBytes } from '@secagg/schema/internal';
 
 export interface VectorBody {
   readonly body: Uint8Array;

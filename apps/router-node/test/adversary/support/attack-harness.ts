@@ -17,57 +17,60 @@ import {
   clusterPolicy,
   deriveEpoch,
   deriveRound,
+  getPeriodMinimum,
   headerHash,
   headersRoot,
   type Identity,
-  inRound,
   LocalMember,
+  recommendQuorum,
+  roundBinding,
   roundKey,
   type RoundPlan,
   signDocument,
   takeFreshness,
   type VerifiedRound,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import {
+  type Bytes,
+  type Contribution,
+  type Decision,
+  type EpochCertificate,
+  type MemberIndex,
+  type Report,
+  type RoundConfig,
+  type Signed,
+  type Vote,
+  type VoteBody,
+} from '@secagg/schema';
 import {
   abortRequestMessage,
   accumulate,
   answerBodyMessage,
   answerMessage,
-  type Bytes,
   closingMessage,
-  type Contribution,
   contributionMessage,
-  type Decision,
   decisionMessage,
-  type EpochCertificate,
   epochCertificateMessage,
   epochMessage,
   epochSignatureMessage,
   headerMessage,
-  type MemberIndex,
   type MemberView,
   memberViewsMessage,
   openRoundMessage,
   proposalMessage,
   receiptMessage,
-  type Report,
   reportMessage,
-  type RoundConfig,
   roundConfigMessage,
   seatMessage,
-  type Signed,
   signedMessage,
   transferMessage,
-  type Vote,
-  type VoteBody,
   voteBodyMessage,
   voteMessage,
   type WorkItem,
   workMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
-import { getPeriodMinimum, recommendQuorum } from '@secagg/protocol/internal';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from '../../support/fleet';
@@ -440,7 +443,7 @@ export class AttackHarness {
       if (usable(i)) bits[i >> 3] |= 1 << (i & 7);
     });
     const body: Report = {
-      ...inRound(round),
+      ...roundBinding(round),
       member: this.memberIndex(ACCOMPLICE),
       headers_root: headersRoot(headers),
       count: headers.length,
@@ -452,7 +455,7 @@ export class AttackHarness {
   /** Signs a closing statement for the list that the members currently see. */
   closing(round: VerifiedRound): Signed {
     const headers = this.headers(round);
-    const closing = { ...inRound(round), headers_root: headersRoot(headers), count: headers.length };
+    const closing = { ...roundBinding(round), headers_root: headersRoot(headers), count: headers.length };
     return signDocument(closingMessage, round.config.fleet, closing, this.fleet.coordinator.secretKey);
   }
 
@@ -463,14 +466,14 @@ export class AttackHarness {
     return signDocument(
       proposalMessage,
       round.config.fleet,
-      { ...inRound(round), reports: inOrder },
+      { ...roundBinding(round), reports: inOrder },
       this.fleet.coordinator.secretKey,
     );
   }
 
   /** Builds the coordinator's signed request to abort the round. */
   abortRequest(round: VerifiedRound): Signed {
-    const body = { ...inRound(round), reason: 'policy', at_ms: Date.now() } as const;
+    const body = { ...roundBinding(round), reason: 'policy', at_ms: Date.now() } as const;
     return signDocument(abortRequestMessage, round.config.fleet, body, this.fleet.coordinator.secretKey);
   }
 

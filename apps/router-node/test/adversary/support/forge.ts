@@ -1,7 +1,8 @@
 /** Builds contributions as a malicious router would, signed with any key that it has. */
-import { domainHash } from '@secagg/crypto';
-import { buildContribution, type Identity, signDocument, type VerifiedRound } from '@secagg/protocol';
-import { type Contribution, type ContributionHeader, contributionMessage, headerMessage } from '@secagg/schema';
+import { domainHash } from '@secagg/crypto/internal';
+import { buildContribution, type Identity, signDocument, type VerifiedRound } from '@secagg/protocol/internal';
+import { type Contribution, type ContributionHeader } from '@secagg/schema';
+import { contributionMessage, headerMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 
 /** Builds a contribution from `identity` that adds nothing to the sum. */

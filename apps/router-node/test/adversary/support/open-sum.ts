@@ -1,6 +1,6 @@
 /** Decrypts sums in the round's suite, as any party with the keystreams could. */
-import { type Seeds, WordSum } from '@secagg/crypto';
-import { type AnnouncedRound } from '@secagg/protocol';
+import { type Seeds, WordSum } from '@secagg/crypto/internal';
+import { type AnnouncedRound } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId } from '@secagg/schema';
 
 /** Returns the sum of the given packed keystreams, which is zero by default. */

@@ -1,5 +1,5 @@
 /** Steps that several attacks on committee members share. */
-import { type Identity, type VerifiedRound } from '@secagg/protocol';
+import { type Identity, type VerifiedRound } from '@secagg/protocol/internal';
 import { type Contribution } from '@secagg/schema';
 import { type AttackHarness, HONEST, type MemberReply } from './attack-harness';
 import { emptyContribution } from './forge';

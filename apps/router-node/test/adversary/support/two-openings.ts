@@ -1,21 +1,23 @@
 /** Drives both openings of a round in which only the victim uses the signed pair, as a malicious coordinator. */
-import { domainHash, holds, pack, unpack } from '@secagg/crypto';
-import { buildContribution, inRound, signDocument, type VerifiedRound } from '@secagg/protocol';
+import { domainHash, holds, pack, unpack } from '@secagg/crypto/internal';
+import { buildContribution, roundBinding, signDocument, type VerifiedRound } from '@secagg/protocol/internal';
 import {
-  accumulate,
   type AnswerBody,
-  answerBodyMessage,
-  answerMessage,
   type Bytes,
   type Contribution,
-  contributionMessage,
-  decisionMessage,
-  headerMessage,
   type Signed,
   type Transcript,
   transcriptMessage,
 } from '@secagg/schema';
-import { findPresence } from '@secagg/schema/internal';
+import {
+  accumulate,
+  answerBodyMessage,
+  answerMessage,
+  contributionMessage,
+  decisionMessage,
+  findPresence,
+  headerMessage,
+} from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import {
   about,
@@ -122,7 +124,7 @@ export function raisePresence(harness: AttackHarness, round: VerifiedRound, tran
       piece,
       hash: domainHash('piece-sum', round.configHash, opening, group, piece, words),
     }));
-  const body = { ...inRound(round), member, decision_hash: opening, hashes };
+  const body = { ...roundBinding(round), member, decision_hash: opening, hashes };
   const signed = signDocument(answerMessage, round.config.fleet, body, harness.accompliceVoteKey(round));
   return { ...forged, answers: [...forged.answers, signed] };
 }

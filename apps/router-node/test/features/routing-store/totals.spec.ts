@@ -8,16 +8,10 @@ import { generateIdentityKey } from '@secagg/crypto';
 import { Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { acceptTotal, followTotals } from '@secagg/node-routing/beliefs/totals';
-import { TOTALS } from '@secagg/priors';
-import { signTotal } from '@secagg/protocol';
-import {
-  createClusterHash,
-  defaultFields,
-  type PartyId,
-  type RoundNumber,
-  signedMessage,
-  type Total,
-} from '@secagg/schema';
+import { TOTALS } from '@secagg/priors/internal';
+import { signTotal } from '@secagg/protocol/internal';
+import { createClusterHash, type PartyId, type RoundNumber } from '@secagg/schema';
+import { defaultFields, signedMessage, type Total } from '@secagg/schema/internal';
 import { pino } from 'pino';
 import { createTotalStore } from '../../../src/features/feature-host';
 import { useTestFolder } from '../../support/test-directory';

@@ -1,5 +1,6 @@
 /** Tests how rounds and local requests become priors, change events, choices, history and reported problems. */
-import { LocalPriors, toLitellm } from '@secagg/client';
+import { LocalPriors } from '@secagg/client';
+import { toLitellm } from '@secagg/priors';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from '../../support/coordinator-double';

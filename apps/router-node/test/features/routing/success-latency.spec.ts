@@ -9,11 +9,11 @@ import {
   priorOptionsSchema,
   type RoundEvidence,
   statisticsOf,
-  TOTALS,
 } from '@secagg/priors';
+import { TOTALS } from '@secagg/priors/internal';
 import { summariseRound, trackRegressions } from '@secagg/regressions';
-import { accumulate, requestNorm, type RewardObservation } from '@secagg/schema';
-import { addBounds, getChangedRequestFactor, selectCompatible } from '@secagg/schema/internal';
+import { type RewardObservation } from '@secagg/schema';
+import { accumulate, addBounds, getChangedRequestFactor, requestNorm, selectCompatible } from '@secagg/schema/internal';
 import { readRequestCounts } from '../../../src/worker/account/request-counts';
 import { createLayout, createRows, KEY, PAIRS, sumRound } from '../../support/summed-rounds';
 

@@ -1,5 +1,5 @@
 /** Carries out the core's draws, with a key, connections and a queue that private tests never use. */
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type ChatRequest, MAX_REQUEST_BYTES } from '@secagg/comparison';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';

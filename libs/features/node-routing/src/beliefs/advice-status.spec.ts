@@ -1,5 +1,5 @@
 import { type FleetAgreement } from '@secagg/priors/internal';
-import { type FleetAdvice } from '@secagg/routing/internal';
+import { type FleetAdvice } from '@secagg/routing';
 import { describeAdvice, listAdviceWarnings } from './advice-status';
 
 const HONEST: FleetAgreement = { verdict: 'agrees', weight: 1, ownScores: 1000, fleetScores: 2000 };

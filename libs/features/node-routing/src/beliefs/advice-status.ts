@@ -1,9 +1,8 @@
 /** Reports whether the fleet's scores agree with the node's own, and whether they are worth following. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { type RoundSource } from '@secagg/priors';
-import { type FleetAgreement } from '@secagg/priors/internal';
-import { type FleetAdvice } from '@secagg/routing/internal';
+import { type FleetAgreement, type RoundSource } from '@secagg/priors/internal';
+import { type FleetAdvice } from '@secagg/routing';
 import { DAY_MS } from '@secagg/schema/internal';
 import { fleetDisagrees, fleetTooNoisy, fleetUnverified } from '../conditions';
 

@@ -1,6 +1,13 @@
 /** Reads the node's own statistics with each caller's weight bounded (docs/features/priors.md, "Callers"). */
-import { type Measure, type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
-import { addSummaries, NO_VALUES, QUALITY_HALF_LIFE_FACTOR, readSuccessLatency } from '@secagg/priors/internal';
+import { type OwnBucket, type OwnStatistics, type PriorOptions } from '@secagg/priors';
+import {
+  addSummaries,
+  type Measure,
+  NO_VALUES,
+  QUALITY_HALF_LIFE_FACTOR,
+  readSuccessLatency,
+  type Summary,
+} from '@secagg/priors/internal';
 import { MIN_OTHER_CALLS } from '@secagg/routing/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';

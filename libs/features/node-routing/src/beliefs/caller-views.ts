@@ -1,5 +1,6 @@
 /** Computes separate priors for the callers whose own evidence the shared priors discount. */
-import { catalogueOf, type KeyEvidence, type OwnBucket, type Prior, priorOf, type PriorOptions } from '@secagg/priors';
+import { type KeyEvidence, type OwnBucket, type Prior, priorOf, type PriorOptions } from '@secagg/priors';
+import { catalogueOf } from '@secagg/priors/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { clamp } from '@secagg/schema/internal';
 import { type BoundedStatistics } from './bounded-statistics';

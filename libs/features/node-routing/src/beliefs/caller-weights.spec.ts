@@ -1,5 +1,4 @@
-import { type Summary } from '@secagg/priors';
-import { addSummaries, NO_VALUES } from '@secagg/priors/internal';
+import { addSummaries, NO_VALUES, type Summary } from '@secagg/priors/internal';
 import fc from 'fast-check';
 import { type Scale, weighCallers } from './caller-weights';
 

@@ -4,23 +4,21 @@
  * and its timing must not reveal this work.
  */
 import { setImmediate as turn } from 'node:timers/promises';
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type BackgroundTasks } from '@secagg/host';
 import { Changes } from '@secagg/http';
+import { type Prior, type PriorIndex, type PriorOptions, type PriorsPack } from '@secagg/priors';
 import {
   expiryOf,
-  type Prior,
+  type FleetAgreement,
+  preferOwnEstimates,
   PRIOR_MODEL_VERSION,
-  type PriorIndex,
-  type PriorOptions,
   type PriorProblem,
-  type PriorsPack,
   type RoundSource,
   type TaskChoice,
-} from '@secagg/priors';
-import { type FleetAgreement, preferOwnEstimates } from '@secagg/priors/internal';
-import { joinKey, SecaggError } from '@secagg/schema';
-import { HOUR_MS, MINUTE_MS, type OwnValues } from '@secagg/schema/internal';
+} from '@secagg/priors/internal';
+import { SecaggError } from '@secagg/schema';
+import { HOUR_MS, joinKey, MINUTE_MS, type OwnValues } from '@secagg/schema/internal';
 import { type RoutingJobs } from '../host';
 import { type RoutingSettings } from '../settings';
 import { TASKS } from '../tasks';

@@ -3,23 +3,27 @@ import { type RoundHistoryPage } from '@secagg/client';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type WorkerHost } from '@secagg/node-feature/worker';
 import {
-  catalogueOf,
-  cellOf,
-  choicesOf,
-  MEASURES,
   type NoisyRatio,
   type OwnBucket,
   type Prior,
   priorOf,
   type PriorOptions,
   type RoundEvidence,
+} from '@secagg/priors';
+import {
+  catalogueOf,
+  cellOf,
+  choicesOf,
+  type FleetAgreement,
+  getNoiseVariance,
+  MEASURES,
   type RoundSource,
   type TaskChoice,
-} from '@secagg/priors';
-import { type FleetAgreement, getNoiseVariance, usesSuccessLatency } from '@secagg/priors/internal';
-import { roundKey } from '@secagg/protocol';
-import { DEFAULT_WITHHOLD_BELOW, signalKeySchema, splitSignalKey } from '@secagg/schema';
-import { isWatchKey, type OwnValues } from '@secagg/schema/internal';
+  usesSuccessLatency,
+} from '@secagg/priors/internal';
+import { roundKey } from '@secagg/protocol/internal';
+import { splitSignalKey } from '@secagg/schema';
+import { DEFAULT_WITHHOLD_BELOW, isWatchKey, type OwnValues, signalKeySchema } from '@secagg/schema/internal';
 import { OwnTotals } from '../own-values/own-totals';
 import { type OwnRequests } from '../store/own-requests';
 import { BoundedStatistics } from './bounded-statistics';

@@ -2,14 +2,14 @@
  * Imports other cohorts' totals, signed by the parent, as evidence for priors (docs/design/annex.md,
  * "Totals of cohorts").
  */
-import { backoffDelay, ParentClient, pause, type RouterNodeStatus } from '@secagg/client';
+import { ParentClient, type RouterNodeStatus } from '@secagg/client';
+import { backoffDelay, pause } from '@secagg/coordinator-api';
 import { failureFields, readTokenFile, settingName } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { cellOf, TOTALS } from '@secagg/priors';
-import { bitOf, noiseOf, openTotal } from '@secagg/protocol';
-import { listNoiseByKey } from '@secagg/protocol/internal';
-import { SecaggError, type Total } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { cellOf, TOTALS } from '@secagg/priors/internal';
+import { bitOf, listNoiseByKey, noiseOf, openTotal } from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
+import { MINUTE_MS, type Total } from '@secagg/schema/internal';
 import { type RoutingHost } from '../host';
 import { TASKS } from '../tasks';
 

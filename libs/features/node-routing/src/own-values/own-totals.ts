@@ -1,6 +1,6 @@
 /** Adds up the gateway's recent requests by model and by pair, for the node's page before the fleet's first result. */
-import { addStatistics, noOwnStatistics, type OwnBucket, type OwnStatistics, type Summary } from '@secagg/priors';
-import { readSuccessLatency } from '@secagg/priors/internal';
+import { addStatistics, noOwnStatistics, type OwnBucket, type OwnStatistics } from '@secagg/priors';
+import { readSuccessLatency, type Summary } from '@secagg/priors/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { type ModelProfile, type OwnValues, rateError } from '@secagg/schema/internal';
 import { HOUR_MS } from '../retention-limits';

@@ -1,4 +1,4 @@
-import { pause } from '@secagg/client';
+import { pause } from '@secagg/coordinator-api';
 import { type BackgroundTasks, type Task } from '@secagg/host';
 import { MINUTE_MS } from '@secagg/schema/internal';
 

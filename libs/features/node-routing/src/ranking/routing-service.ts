@@ -10,7 +10,7 @@ import {
   RoutingPipeline,
 } from '@secagg/routing';
 import { BillLedger, BoundedMap } from '@secagg/routing/internal';
-import { joinKey } from '@secagg/schema';
+import { joinKey } from '@secagg/schema/internal';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type RoutingHost } from '../host';
 import { type RoutingFeedback } from '../reports/feedback';

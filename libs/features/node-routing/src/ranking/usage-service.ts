@@ -1,7 +1,7 @@
 /** Tracks what routing has cost and whether scores are arriving, and saves the totals regularly. */
 import {
+  type Draw,
   type RouteAnswer,
-  type ScoreStatus,
   type StoredUsage,
   UsageLedger,
   type UsagePeriod,
@@ -11,8 +11,8 @@ import {
   type Bill,
   type ComparedScore,
   type Comparison,
-  type Draw,
   findStoredDebt,
+  type ScoreStatus,
   type SpendingCeiling,
 } from '@secagg/routing/internal';
 import { type BackgroundTasks } from '@secagg/host';

@@ -17,9 +17,9 @@ import { describeFailedSpan, type GenAiSettings } from '@secagg/gateway-formats/
 import { readHookIds, toId } from '@secagg/gateway-formats/reported-ranking';
 import { type Row, type SkipReason } from '@secagg/gateway-formats/rows';
 import { type RawReport } from '@secagg/node-feature/worker';
-import { type AnsweredTurn, type CallOutcome, MAX_ID_LENGTH, MAX_RESPONSE_IDS } from '@secagg/routing';
-import { type BilledCall } from '@secagg/routing/internal';
-import { modelSchema } from '@secagg/schema';
+import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
+import { type BilledCall, MAX_ID_LENGTH, MAX_RESPONSE_IDS } from '@secagg/routing/internal';
+import { modelSchema } from '@secagg/schema/internal';
 import { readFirstContentMs, readSilence } from './silence';
 
 /** These failures are not observations, but they can show that the model is unusable for some or all callers. */

@@ -5,8 +5,8 @@
 import { REPORTED_BY_HOOK } from '@secagg/gateway-formats/reported-ranking';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type SettledRow } from '@secagg/node-feature/worker';
-import { type AnsweredTurn, type CallOutcome, condenseOutcomes } from '@secagg/routing';
-import { type BilledCall } from '@secagg/routing/internal';
+import { type AnsweredTurn, type CallOutcome } from '@secagg/routing';
+import { type BilledCall, condenseOutcomes } from '@secagg/routing/internal';
 import { type CallDetails } from './call-details';
 
 export interface RoutingFeedback {

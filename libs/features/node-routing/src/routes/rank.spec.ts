@@ -1,6 +1,6 @@
 /** The route trusts the compiled schema whenever it accepts a request, so it must agree with the interpreted schema. */
 import { inspect } from 'node:util';
-import { requestRankSchema } from '@secagg/client';
+import { requestRankSchema } from '@secagg/client/internal';
 import fc from 'fast-check';
 import { compile } from 'zod';
 

@@ -1,8 +1,7 @@
-import { requestRankAnswerSchema, requestRankSchema, routingDecisionsSchema } from '@secagg/client';
+import { requestRankAnswerSchema, requestRankSchema, routingDecisionsSchema } from '@secagg/client/internal';
 import { parseJsonBody } from '@secagg/host';
 import { type Call, defineOperation, describeReply, integerText, json, jsonReply, type Operation } from '@secagg/http';
-import { MAX_DECISIONS, usagePeriodSchema, usageReportSchema } from '@secagg/routing';
-import { matchCandidateNames } from '@secagg/routing/internal';
+import { matchCandidateNames, MAX_DECISIONS, usagePeriodSchema, usageReportSchema } from '@secagg/routing/internal';
 import { SecaggError } from '@secagg/schema';
 import { compile } from 'zod';
 import { type RoutingParts } from '../parts';

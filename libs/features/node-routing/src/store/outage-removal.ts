@@ -1,6 +1,6 @@
 import { noOwnStatistics } from '@secagg/priors';
 import { type OutageFailures } from '@secagg/routing';
-import { joinKey } from '@secagg/schema';
+import { joinKey } from '@secagg/schema/internal';
 import { type OwnRequests } from './own-requests';
 
 /**

@@ -1,7 +1,8 @@
 /** Applies the core's events to the tables in which routing records the gateway's requests. */
 import { type ScoredRequest } from '@secagg/node-feature/core-types';
 import { type AddedRequest, type StoreEvent, type WorkerHost } from '@secagg/node-feature/worker';
-import { addStatistics, noOwnStatistics, type OwnStatistics, scored, statisticsOf } from '@secagg/priors';
+import { addStatistics, noOwnStatistics, type OwnStatistics, statisticsOf } from '@secagg/priors';
+import { scored } from '@secagg/priors/internal';
 import { type RewardObservation } from '@secagg/schema';
 import { ANONYMOUS, type CallerParts } from './caller-parts';
 import { ComparedRequests } from './compared-requests';

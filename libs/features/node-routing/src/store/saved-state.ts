@@ -2,7 +2,8 @@
 import { type SqlValue } from '@secagg/journal/sqlite';
 import { type SealedTable } from '@secagg/node-feature/sealed-rows';
 import { type WorkerHost } from '@secagg/node-feature/worker';
-import { type StoredUsage, USAGE_RETENTION_HOURS } from '@secagg/routing';
+import { type StoredUsage } from '@secagg/routing';
+import { USAGE_RETENTION_HOURS } from '@secagg/routing/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
 
 export function createStateJobs({ database, seal }: WorkerHost) {

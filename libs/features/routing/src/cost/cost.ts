@@ -5,7 +5,7 @@
  * that it happened to receive. The node therefore learns how the traffic uses tokens, and applies list prices to that.
  * It never estimates tokens from an answer's text, because providers bill hidden reasoning.
  */
-import { type Prior } from '@secagg/priors';
+import { type Estimates, type Prior } from '@secagg/priors';
 import {
   ANSWER_USD_PER_TOKEN,
   applyPrice,
@@ -13,7 +13,6 @@ import {
   ASSUMED_TOKENS,
   ASSUMED_USD_PER_TOKEN,
   type CostRequest,
-  type Estimates,
   findListPrice,
 } from '@secagg/priors/internal';
 import { clamp, type TokenUsage } from '@secagg/schema/internal';

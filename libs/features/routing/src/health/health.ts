@@ -5,8 +5,7 @@
  * ratio. A missing report does not indicate a hanging call, because a gateway may report only a sample.
  */
 import { type PriorIndex } from '@secagg/priors';
-import { joinKey } from '@secagg/schema';
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { joinKey, MINUTE_MS } from '@secagg/schema/internal';
 import { BoundedMap } from '../bounded-map';
 import { type KeyedHash } from '../conversation/affinity';
 import { type ModelHealth } from '../schemas';

@@ -2,9 +2,9 @@
  * Retries models that lost their rank through failures in their priors. Such a model gets no traffic, so nothing else
  * would reveal that it has recovered. The rule needs only the priors, and therefore survives a restart.
  */
-import { type Prior } from '@secagg/priors';
-import { type Estimates, MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
-import { joinKey } from '@secagg/schema';
+import { type Estimates, type Prior } from '@secagg/priors';
+import { MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
+import { joinKey } from '@secagg/schema/internal';
 import { BoundedMap } from '../bounded-map';
 import { SUCCESS_MARGIN } from '../score/utility-scorer';
 import { FIRST_PROBE_MS, MIN_REQUESTS_BETWEEN_PROBES, RELAPSE_RECOVERY_SUCCESSES } from './breaker';

@@ -5,8 +5,8 @@
  * A candidate's `score` is the number by which it is ranked. A quality score is a rating of one answer, and a model is
  * "scored" if its answers have such ratings.
  */
-import { summariseBeta } from '@secagg/priors';
-import { estimateQualities, type Estimates, type QualityBelief } from '@secagg/priors/internal';
+import { type Estimates } from '@secagg/priors';
+import { estimateQualities, type QualityBelief, summariseBeta } from '@secagg/priors/internal';
 import { type CandidateCost, estimateCosts, type Forecast } from '../cost/cost';
 import { type ParsedRequest, type RouteEntry, type RuleName } from '../schemas';
 

@@ -2,9 +2,9 @@
  * Scores a request that sets `weights`, `worth` or an exploration mode. Unlike in the utility scorer, a candidate needs
  * no margin to precede the default model: any higher score is enough.
  */
-import { type Random, rank, rankRequestSchema, sampleNormal } from '@secagg/priors';
-import { type QualityBelief } from '@secagg/priors/internal';
-import { joinKey } from '@secagg/schema';
+import { type Random, rank, rankRequestSchema } from '@secagg/priors';
+import { type QualityBelief, sampleNormal } from '@secagg/priors/internal';
+import { joinKey } from '@secagg/schema/internal';
 import { type ParsedRequest } from '../schemas';
 import { type Assessment, canUseUtility, isModelScored, orderByScore, type Scores } from './assessment';
 

@@ -4,8 +4,8 @@
  * The node needs a veto because the other defences leave gaps. Proofs hardly protect scarce scores, robust groups add
  * too much noise for a small fleet, and the fleet's weight misses a fleet that is truthful about most models.
  */
-import { type Prior } from '@secagg/priors';
-import { contradicts, type Estimates, MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
+import { type Estimates, type Prior } from '@secagg/priors';
+import { contradicts, MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
 import { type FleetAdvice } from '../schemas';
 import { type Assessment, computeUtility } from './assessment';
 

@@ -1,6 +1,6 @@
 /** Orders the candidates of a request by preference, regardless of affinity and health. */
-import { type Prior, type Random, sampleNormal } from '@secagg/priors';
-import { type Estimates, findListPrice } from '@secagg/priors/internal';
+import { type Estimates, type Prior, type Random } from '@secagg/priors';
+import { findListPrice, sampleNormal } from '@secagg/priors/internal';
 import { type CandidateCost, type Forecast, forecastFromPrior } from '../cost/cost';
 import { type FleetAdvice, type ParsedRequest, type RouteEntry } from '../schemas';
 import { assess, isModelScored, type Scores } from './assessment';

@@ -1,5 +1,5 @@
 /** Scores a request by its expected utility, and leaves the default model only on clear evidence. */
-import { type Estimates } from '@secagg/priors/internal';
+import { type Estimates } from '@secagg/priors';
 import { estimateCosts } from '../cost/cost';
 import { type ParsedRequest } from '../schemas';
 import { type Assessment, canUseUtility, isModelScored, orderByScore, type Scores, TIE_TOLERANCE } from './assessment';

@@ -1,4 +1,5 @@
-import { type Bytes, decodeCanonical, encodeCanonical, type Transcript, transcriptMessage } from '@secagg/schema';
+import { type Bytes, type Transcript, transcriptMessage } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 
 /** `structuredClone` is unsuitable, because it copies the whole buffer behind a view. */
 const copy = <T>(value: T): T => decodeCanonical(encodeCanonical(value)) as T;

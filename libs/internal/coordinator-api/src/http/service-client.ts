@@ -1,12 +1,5 @@
-import {
-  fleetDocumentsMessage,
-  type FreshnessProof,
-  freshnessProofMessage,
-  type Message,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
-import { checkObject } from '@secagg/schema/internal';
+import { type FreshnessProof, type Message, SecaggError, type Signed } from '@secagg/schema';
+import { checkObject, fleetDocumentsMessage, freshnessProofMessage } from '@secagg/schema/internal';
 import type * as z from 'zod';
 import { CALL_OPTIONS, checkCall } from './options';
 import { type CallOptions, type Reply, type Request, Transport, type TransportOptions } from './transport';

@@ -1,8 +1,8 @@
 /** Builds the table from what the services would serve. The sums are exact, but declare noise. */
 import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
 import { buildRegressionReport, summariseRound } from '@secagg/regressions';
-import { encodeObservation, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, type Regression } from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout, encodeObservation, type Regression } from '@secagg/schema/internal';
 import { type FleetRow, listFleetRows, listMissingTasks } from './fleet-rows';
 import { type ColumnName } from './rows';
 import { describeGaps, explainComparison, explainValues } from './table-notes';

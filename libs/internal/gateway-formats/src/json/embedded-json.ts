@@ -1,5 +1,6 @@
 /** Parses the JSON that a report contains inside a string. */
-import { MAX_JSON_DEPTH, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { MAX_JSON_DEPTH } from '@secagg/schema/internal';
 import { measureContainer, parseDeferred } from './deferred-json';
 import { tooDeep } from './json-row-scanner';
 import { type ValueBudget } from './value-limit';

@@ -1,6 +1,7 @@
 /** Finds the end of one row in a stream of JSON bytes, and parses the row. */
 import { isUtf8 } from 'node:buffer';
-import { checkJsonStructure, MAX_JSON_DEPTH, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { checkJsonStructure, MAX_JSON_DEPTH } from '@secagg/schema/internal';
 import { asObject } from '../fields';
 import { quoteBareNumbers } from './bare-numbers';
 import { parseDeferred } from './deferred-json';

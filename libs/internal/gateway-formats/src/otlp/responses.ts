@@ -1,6 +1,7 @@
 /** Encodes the responses that OpenTelemetry exporters expect. */
 import { type IngestAnswer } from '@secagg/client';
-import { problems, type SecaggError } from '@secagg/schema';
+import { type SecaggError } from '@secagg/schema';
+import { problems } from '@secagg/schema/internal';
 import { type Signal } from './format';
 
 interface PartialSuccess {

@@ -5,7 +5,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
-import { withoutNulls } from '@secagg/schema';
+import { withoutNulls } from '@secagg/schema/internal';
 import type * as z from 'zod';
 import { exitCodes, HostFault, describeFileError } from '../faults';
 import { type JsonSchema, toJsonSchema, type Setting, listSettings, toVariableName } from './setting';

@@ -1,5 +1,6 @@
 import { failpoint } from '@secagg/host';
-import { decodeCanonical, encodeCanonical, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import { Journal, type Role } from '../journal';
 import { type Database } from './database';
 

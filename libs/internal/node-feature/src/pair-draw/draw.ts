@@ -3,8 +3,7 @@
  * numbers (docs/design/privacy-analysis.md, "Shared comparisons").
  */
 import { isAllowed, isExcerpt, isOrdinaryCall, readRequest, toFields } from '@secagg/comparison';
-import { compareKeys } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { compareKeys, HOUR_MS } from '@secagg/schema/internal';
 
 export interface DrawSettings {
   readonly compareTraffic?: readonly string[] | undefined;

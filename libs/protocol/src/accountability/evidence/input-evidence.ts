@@ -3,17 +3,10 @@
  * (docs/design/verified-inputs.md, "Evidence"). Neither kind relies on any party being honest, because the verifier
  * repeats the computation.
  */
-import { holds, type InputProofs, matchesCommitment, type ProvenCiphertext, verifyInclusion } from '@secagg/crypto';
-import {
-  type Bytes,
-  type ContributionHeader,
-  type Evidence,
-  headerMessage,
-  type InputProof,
-  reportMessage,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
+import { verifyInclusion } from '@secagg/crypto';
+import { holds, type InputProofs, matchesCommitment, type ProvenCiphertext } from '@secagg/crypto/internal';
+import { type Bytes, type ContributionHeader, type InputProof, SecaggError, type Signed } from '@secagg/schema';
+import { type Evidence, headerMessage, reportMessage } from '@secagg/schema/internal';
 import { deriveEpoch } from '../../core/epoch/verified-epoch';
 import { bitOf, headerHash } from '../../core/round/decision';
 import { type AnnouncedRound, readAnnouncement } from '../../core/round/verified-round';

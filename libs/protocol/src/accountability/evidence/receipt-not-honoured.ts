@@ -12,14 +12,16 @@ import {
   type DecisionProof,
   type InclusionProof,
   type PartyId,
+  SecaggError,
+  type Signed,
+} from '@secagg/schema';
+import {
+  checkBytes,
   type Receipt,
   type ReceiptEvidence,
   receiptEvidenceMessage,
   receiptMessage,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { getCoordinator, isToRouter } from '../../core/round/statements';
 import { type VerifiedRound } from '../../core/round/verified-round';
 import { openDocument, sameBytes } from '../../core/wire/documents';

@@ -1,32 +1,37 @@
 /** Encodes and verifies evidence, which proves to any party that another party misbehaved. */
-import { holds, verifyMessage } from '@secagg/crypto';
+import { verifyMessage } from '@secagg/crypto';
+import { holds } from '@secagg/crypto/internal';
 import {
-  answerMessage,
   type Bytes,
   type Certificate,
-  certificateMessage,
   type Epoch,
   type EpochCertificate,
-  epochMessage,
-  type Evidence,
   type EvidenceKind,
-  evidenceMessage,
-  handOverMessage,
-  headerMessage,
   type Message,
   type PartyId,
   type ProblemCode,
+  SecaggError,
+  type Signed,
+} from '@secagg/schema';
+import {
+  answerMessage,
+  certificateMessage,
+  checkByteList,
+  checkBytes,
+  epochMessage,
+  type Evidence,
+  evidenceMessage,
+  handOverMessage,
+  headerMessage,
+  isBytes,
   proposalMessage,
   receiptMessage,
   reportMessage,
   type Role,
   roundConfigMessage,
   seatMessage,
-  SecaggError,
-  type Signed,
   voteBodyMessage,
-} from '@secagg/schema';
-import { checkBytes, checkByteList, isBytes } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { type CheckName } from '../../core/checks/names';
 import { epochHash } from '../../core/epoch/verified-epoch';
 import { type FleetView } from '../../core/fleet/fleet-view';

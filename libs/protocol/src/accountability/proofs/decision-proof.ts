@@ -5,14 +5,12 @@
 import {
   type Bytes,
   type DecisionProof,
-  decisionProofMessage,
   type PartyId,
   type RoundConfig,
   SecaggError,
   type Signed,
-  voteBodyMessage,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, decisionProofMessage, voteBodyMessage } from '@secagg/schema/internal';
 import { blameFleet, inPart } from '../../core/wire/transcript-part';
 import { verifyEpoch } from '../../core/epoch/verified-epoch';
 import { type FleetDocuments, type FleetView, verifyFleet } from '../../core/fleet/fleet-view';

@@ -2,24 +2,27 @@
  * The verified status of a router's contribution in a decided round. Verifying it does not require the other
  * contributions (docs/design/protocol.md, "Inclusion proof").
  */
-import { type MerkleTree, merkleTree, type ProvenLeaf, verifyInclusion, verifyNeighbours } from '@secagg/crypto';
+import { type MerkleTree, merkleTree, verifyInclusion } from '@secagg/crypto';
+import { type ProvenLeaf, verifyNeighbours } from '@secagg/crypto/internal';
 import {
   type Bytes,
   type ContributionHeader,
   type Decision,
-  type HeaderLeaf,
-  headerMessage,
   type InclusionProof,
   type PartyId,
   type Report,
-  reportMessage,
-  roundConfigMessage,
   SecaggError,
   type Signed,
-  type Standing,
   type Transcript,
-  voteBodyMessage,
 } from '@secagg/schema';
+import {
+  type HeaderLeaf,
+  headerMessage,
+  reportMessage,
+  roundConfigMessage,
+  type Standing,
+  voteBodyMessage,
+} from '@secagg/schema/internal';
 import { sameBytes } from '../../core/wire/documents';
 import {
   bitOf,

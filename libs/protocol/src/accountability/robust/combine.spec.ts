@@ -1,11 +1,5 @@
-import {
-  type ClusterHash,
-  defaultFields,
-  encodeSignal,
-  requiredWordBits,
-  type RewardSignal,
-  type RoundConfig,
-} from '@secagg/schema';
+import { type ClusterHash, type RewardSignal, type RoundConfig } from '@secagg/schema';
+import { defaultFields, encodeSignal, requiredWordBits } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { combineGroups, type RobustCombination } from './combine';
 import { examineGroups } from './examine';

@@ -4,14 +4,13 @@
  */
 import {
   type Combination,
-  EntryBuilder,
   type KeyDetails,
   type Measure,
   type RewardSignal,
   type RoundConfig,
   type Withheld,
 } from '@secagg/schema';
-import { getDenominator, MEASURES, normalQuantile } from '@secagg/schema/internal';
+import { EntryBuilder, getDenominator, MEASURES, normalQuantile } from '@secagg/schema/internal';
 import { type ExaminedGroups } from './examine';
 import { type Fit, fitAll, normalDensity } from './fit';
 import { type GroupStatistic } from './group-statistics';

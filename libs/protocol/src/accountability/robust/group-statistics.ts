@@ -1,6 +1,6 @@
 /** Computes the statistics that are compared between groups: means, and counts per participant. */
-import { decodeSums, type Measure, type RoundConfig } from '@secagg/schema';
-import { isPlaceholder, MEASURES } from '@secagg/schema/internal';
+import { type Measure, type RoundConfig } from '@secagg/schema';
+import { decodeSums, isPlaceholder, MEASURES } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { type GroupSums } from './plausibility';
 

@@ -1,13 +1,5 @@
-import {
-  accumulate,
-  type ClusterHash,
-  defaultFields,
-  encodeSignal,
-  requestNorm,
-  requiredWordBits,
-  type RewardObservation,
-  type RoundConfig,
-} from '@secagg/schema';
+import { type ClusterHash, type RewardObservation, type RoundConfig } from '@secagg/schema';
+import { accumulate, defaultFields, encodeSignal, requestNorm, requiredWordBits } from '@secagg/schema/internal';
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import * as fc from 'fast-check';

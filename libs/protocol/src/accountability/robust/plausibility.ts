@@ -1,13 +1,16 @@
 /** Detects groups whose sums could not have come from honest routers (docs/design/annex.md, "Implausible groups"). */
-import { computeUnitNorm, DENOMINATOR, type FieldSpec, NOISE_TAIL_STD_DEVS, type RoundConfig } from '@secagg/schema';
+import { type FieldSpec, type RoundConfig } from '@secagg/schema';
 import {
-  HISTOGRAM_MEASURES,
+  computeUnitNorm,
+  DENOMINATOR,
   findHistogram,
   findScoreLimit,
   getDenominator,
   getKeyFields,
   getPairLimit,
+  HISTOGRAM_MEASURES,
   isWatchKey,
+  NOISE_TAIL_STD_DEVS,
   separatesComparisons,
 } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';

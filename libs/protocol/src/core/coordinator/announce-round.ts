@@ -1,15 +1,20 @@
-import { honestQuorum, planNoise, rhoToBudgetUnits, type Variance } from '@secagg/dp-noise';
+import { planNoise, rhoToBudgetUnits, type Variance } from '@secagg/dp-noise';
+import { honestQuorum } from '@secagg/dp-noise/internal';
 import {
   type ClusterHash,
   type Combination,
-  requiredWordBits,
   type RoundConfig,
-  roundConfigMessage,
   type RoundNumber,
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { getRoundVersion, omitLatencyCount, type PrivacyUnit } from '@secagg/schema/internal';
+import {
+  getRoundVersion,
+  omitLatencyCount,
+  type PrivacyUnit,
+  requiredWordBits,
+  roundConfigMessage,
+} from '@secagg/schema/internal';
 import { type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';

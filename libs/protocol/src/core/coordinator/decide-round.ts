@@ -2,14 +2,8 @@
  * The coordinator's handling of timeouts, reports and votes while it decides the set of a round
  * (docs/design/protocol.md, "Checking and reporting" and "Deciding").
  */
-import {
-  type AbortReason,
-  abortRequestMessage,
-  proposalMessage,
-  SecaggError,
-  type Signed,
-  type Vote,
-} from '@secagg/schema';
+import { type AbortReason, SecaggError, type Signed, type Vote } from '@secagg/schema';
+import { abortRequestMessage, proposalMessage } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { ownKey } from '../fleet/fleet-view';
 import { type Step } from '../role';

@@ -2,16 +2,10 @@
  * Builds the evidence that names senders of invalid inputs, and members that misreport them
  * (docs/design/verified-inputs.md).
  */
-import { holds, merkleTree } from '@secagg/crypto';
-import {
-  type Bytes,
-  type Contribution,
-  type Evidence,
-  type PartyId,
-  type Report,
-  type Signed,
-  type SubsetMask,
-} from '@secagg/schema';
+import { merkleTree } from '@secagg/crypto';
+import { holds } from '@secagg/crypto/internal';
+import { type Bytes, type Contribution, type PartyId, type Report, type Signed, type SubsetMask } from '@secagg/schema';
+import { type Evidence } from '@secagg/schema/internal';
 import { encodeEvidence, ProvenMisbehaviour, signedCertificate } from '../../accountability/evidence/verify-evidence';
 import { bitOf, type CheckedHeader } from '../round/decision';
 import { type VerifiedRound } from '../round/verified-round';

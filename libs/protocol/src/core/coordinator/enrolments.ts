@@ -2,8 +2,14 @@
  * Certificate requests that are waiting for the authority (docs/design/protocol.md, "Enrolment"). The coordinator only
  * stores them for the authority to fetch. They grant no rights.
  */
-import { type Bytes, enrolmentRequestMessage, enrolmentMessage, invitationMessage, SecaggError } from '@secagg/schema';
-import { checkBytes, DAY_MS } from '@secagg/schema/internal';
+import { type Bytes, SecaggError } from '@secagg/schema';
+import {
+  checkBytes,
+  DAY_MS,
+  enrolmentMessage,
+  enrolmentRequestMessage,
+  invitationMessage,
+} from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type FleetView } from '../fleet/fleet-view';
 import { isEnrolled, verifyEnrolment } from '../fleet/enrolment';

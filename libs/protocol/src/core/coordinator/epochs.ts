@@ -1,16 +1,7 @@
 /** The coordinator's side of setting up epochs and evicting them from memory (docs/design/protocol.md, "Epochs"). */
 import { sealingSuite } from '@secagg/crypto';
-import {
-  type Bytes,
-  epochMessage,
-  type EpochSignature,
-  type PartyId,
-  type Seat,
-  seatMessage,
-  SecaggError,
-  type Signed,
-  unlessRefused,
-} from '@secagg/schema';
+import { type Bytes, type EpochSignature, type PartyId, type Seat, SecaggError, type Signed } from '@secagg/schema';
+import { epochMessage, seatMessage, unlessRefused } from '@secagg/schema/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';
 import { isCurrent, minCommitteeSize, serveTogether, type VerifiedEpoch } from '../epoch/verified-epoch';

@@ -3,13 +3,13 @@
  * is protected by that router's own ledger (docs/design/protocol.md, "Privacy cost and ledger"). The entries are
  * derived from round events, so the ledger has no events of its own.
  */
+import { type Budget, type LedgerState } from '@secagg/dp-noise';
 import {
   allocateRound,
   type Allocation,
   applyLedgerEvent,
   availableAt,
   type Balance,
-  type Budget,
   DAY_MS,
   decideCharge,
   decideCorrection,
@@ -17,9 +17,8 @@ import {
   emptyLedger,
   finalCosts,
   ledgerBalance,
-  type LedgerState,
   unitsToRho,
-} from '@secagg/dp-noise';
+} from '@secagg/dp-noise/internal';
 import { type ClusterHash, type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { chargeKey, clusterBudget, formatAvailableAt } from '../round/budget';
 import { chargeEndMs, honestQuorum, roundCost, withNoise, withPrivacyErrors, worstCaseUnits } from '../round/privacy';

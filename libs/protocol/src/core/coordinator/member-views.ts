@@ -4,17 +4,14 @@
  */
 import {
   type Bytes,
-  closingMessage,
   type Contribution,
-  Encoded,
-  encodeCanonical,
-  itemsIn,
   type MemberIndex,
   type MemberViews,
   type PartyId,
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { closingMessage, encodeCanonical, Encoded, itemsIn } from '@secagg/schema/internal';
 import { ownKey } from '../fleet/fleet-view';
 import { roundBinding } from '../round/verified-round';
 import { signDocument } from '../wire/documents';

@@ -6,12 +6,9 @@
  * holder can be asked for one. The coordinator starts with the first 2t-1 voters, because at least t of them hold each
  * piece. It queries the others after a grace period, or immediately if a member could not use a box.
  */
-import { type CiphertextSum, holds } from '@secagg/crypto';
+import { checkPacked, type CiphertextSum, holds } from '@secagg/crypto/internal';
 import {
-  type Answer,
   type AnswerBody,
-  answerBodyMessage,
-  answerMessage,
   type AttestedOutcome,
   type Bytes,
   type MemberIndex,
@@ -19,10 +16,8 @@ import {
   SecaggError,
   type Signed,
   type SubsetMask,
-  transferMessage,
 } from '@secagg/schema';
-import { checkPacked } from '@secagg/crypto/internal';
-import { checkBytes } from '@secagg/schema/internal';
+import { type Answer, answerBodyMessage, answerMessage, checkBytes, transferMessage } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type Step } from '../role';
 import { type VerifiedDecision } from '../round/decision';

@@ -3,8 +3,8 @@
  * (docs/reference/rounds.md). The summary is derived from events and outlives the rounds, which are evicted from
  * memory soon after they finish.
  */
-import { WordSum } from '@secagg/crypto';
-import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
+import { WordSum } from '@secagg/crypto/internal';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
 import { implausibility } from '../../accountability/robust/plausibility';
 import { listRouters } from '../round/periods';
 import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';

@@ -5,17 +5,8 @@
  * A proof is verified only with the keys on the current roster. Earlier rosters and announcements prove nothing,
  * because a replaced key may have been stolen.
  */
-import {
-  type Decision,
-  type Epoch,
-  type EpochCertificate,
-  epochMessage,
-  SecaggError,
-  unlessRefused,
-  type VoteBody,
-  voteBodyMessage,
-} from '@secagg/schema';
-import { type ProgressProof } from '@secagg/schema/internal';
+import { type Decision, type Epoch, type EpochCertificate, SecaggError, type VoteBody } from '@secagg/schema';
+import { epochMessage, type ProgressProof, unlessRefused, voteBodyMessage } from '@secagg/schema/internal';
 import { epochHash } from '../epoch/verified-epoch';
 import { certificateOf, type FleetView } from '../fleet/fleet-view';
 import { type Step } from '../role';

@@ -1,15 +1,6 @@
 /** Determines who signed a read, and what that party may read (docs/design/protocol.md, "Signed reads"). */
-import {
-  type Bytes,
-  type Certificate,
-  handOverMessage,
-  type Invitation,
-  invitationMessage,
-  type PartyId,
-  type ProblemCode,
-  unlessRefused,
-} from '@secagg/schema';
-import { type ReadProof } from '@secagg/schema/internal';
+import { type Bytes, type Certificate, type Invitation, type PartyId, type ProblemCode } from '@secagg/schema';
+import { handOverMessage, invitationMessage, type ReadProof, unlessRefused } from '@secagg/schema/internal';
 import { LONGEST_INVITATION_MS, predates } from '../fleet/enrolment';
 import { certificateOf, type FleetView } from '../fleet/fleet-view';
 import { isReadSigned, parseReadProof } from '../fleet/signed-read';

@@ -1,18 +1,15 @@
 /** Validates incoming contributions and issues receipts (docs/design/protocol.md, "Collecting"). */
+import { type Bytes, type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import {
-  type Bytes,
+  checkBytes,
   contributionMessage,
-  type PartyId,
   quarantineMessage,
   type QuarantineNotice,
   type Receipt,
   receiptMessage,
-  SecaggError,
-  type Signed,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { checkLength } from '@secagg/crypto/internal';
-import { checkBytes } from '@secagg/schema/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { ensure, reject } from '../checks/check';
 import { type FleetView, isRevokedSince, ownKey } from '../fleet/fleet-view';

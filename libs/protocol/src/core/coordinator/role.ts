@@ -1,18 +1,17 @@
 /** The coordinator's role for the journal engine: its initial state, its event handling and its snapshot format. */
+import { type RoundPhase, SecaggError } from '@secagg/schema';
 import {
   answerBodyMessage,
   answerMessage,
+  checkBytes,
   epochMessage,
   proposalMessage,
   reportMessage,
   roundConfigMessage,
-  type RoundPhase,
   seatMessage,
-  SecaggError,
   transferMessage,
   voteBodyMessage,
-} from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { beginWith, evolveDocuments } from '../fleet/update-fleet';
 import { restoredLedger, storedLedger, type StoredLedger } from '../round/budget';
 import { checkTransition, type Role, type Transitions } from '../role';

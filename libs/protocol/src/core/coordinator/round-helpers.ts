@@ -2,14 +2,12 @@
 import {
   type Bytes,
   type Contribution,
-  headerMessage,
-  itemsIn,
   type MemberIndex,
   type PartyId,
   SecaggError,
   type Signed,
-  viewCanonical,
 } from '@secagg/schema';
+import { headerMessage, itemsIn, viewCanonical } from '@secagg/schema/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { type Step } from '../role';
 import { type CheckedHeader, headerHash, type VerifiedDecision } from '../round/decision';

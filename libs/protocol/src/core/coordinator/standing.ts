@@ -1,7 +1,7 @@
 /** Tracks proven misbehaviour and excludes parties as the policy requires. */
-import { type Bytes, type EvidenceKind, evidenceKind, type PartyId, type RoundConfig } from '@secagg/schema';
-import { domainHash } from '@secagg/crypto';
-import { checkBytes } from '@secagg/schema/internal';
+import { type Bytes, type EvidenceKind, type PartyId, type RoundConfig } from '@secagg/schema';
+import { checkBytes, evidenceKind } from '@secagg/schema/internal';
+import { domainHash } from '@secagg/crypto/internal';
 import { ensure } from '../checks/check';
 import { authorityKeysOf } from '../fleet/fleet-view';
 import { hex } from '../wire/documents';

@@ -2,16 +2,8 @@
  * Computes the work that the coordinator needs from a member. Work is derived from the state alone, so there is no
  * queue that could be lost.
  */
-import {
-  type Bytes,
-  decisionMessage,
-  epochCertificateMessage,
-  type MemberIndex,
-  type Message,
-  type PartyId,
-  type Work,
-  type WorkItem,
-} from '@secagg/schema';
+import { type Bytes, type MemberIndex, type Message, type PartyId, type Work } from '@secagg/schema';
+import { decisionMessage, epochCertificateMessage, type WorkItem } from '@secagg/schema/internal';
 import { isSkippedEpoch, newestEpoch } from './numbering';
 import { epochInForce, findPendingSetup } from './epochs';
 import { answerTurn, assignMissing, decidedRouters, isToAttest } from './open-sums';

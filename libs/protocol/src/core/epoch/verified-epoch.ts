@@ -1,14 +1,8 @@
 /** A verified epoch certificate, which fixes the committee and its keys (docs/design/protocol.md, "Epochs"). */
-import { domainHash, pieces, quorum, sealingSuite, usableThreshold } from '@secagg/crypto';
-import {
-  type Bytes,
-  type Epoch,
-  type EpochCertificate,
-  epochMessage,
-  type PartyId,
-  type SubsetMask,
-} from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { sealingSuite } from '@secagg/crypto';
+import { domainHash, pieces, quorum, usableThreshold } from '@secagg/crypto/internal';
+import { type Bytes, type Epoch, type EpochCertificate, type PartyId, type SubsetMask } from '@secagg/schema';
+import { checkBytes, epochMessage } from '@secagg/schema/internal';
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { allowsVersion, certificateOf, type FleetView } from '../fleet/fleet-view';

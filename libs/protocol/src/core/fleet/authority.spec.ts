@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { certificateMessage, createClusterHash, type PartyId, rosterMessage, SecaggError } from '@secagg/schema';
+import { createClusterHash, type PartyId, SecaggError } from '@secagg/schema';
+import { certificateMessage, rosterMessage } from '@secagg/schema/internal';
 import { generateIdentityKey } from '@secagg/crypto';
 import {
   type Authority,

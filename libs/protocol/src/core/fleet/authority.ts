@@ -3,24 +3,27 @@
  * (docs/design/protocol.md, "Fleet documents" and "Epochs"). The functions in this file are pure, so the CLI, the demo
  * and the tests all create fleets the same way.
  */
-import { generateIdentityKey, signMessage, tolerance } from '@secagg/crypto';
+import { generateIdentityKey, signMessage } from '@secagg/crypto';
+import { tolerance } from '@secagg/crypto/internal';
 import {
   type Bytes,
-  certificateMessage,
   type ClusterHash,
   type ClusterPolicy,
   type FleetPolicy,
-  type HandOver,
-  handOverMessage,
   type PartyId,
-  policyMessage,
   type RandomBytes,
-  type Role,
-  rosterMessage,
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import {
+  certificateMessage,
+  DAY_MS,
+  type HandOver,
+  handOverMessage,
+  policyMessage,
+  type Role,
+  rosterMessage,
+} from '@secagg/schema/internal';
 import { isSignedBy, signDocument } from '../wire/documents';
 import { corruptCandidates } from './fleet-view';
 

@@ -3,24 +3,29 @@
  * (docs/design/protocol.md, "Enrolment"). The coordinator only relays requests. The authority verifies them again
  * before signing the roster.
  */
-import { generateIdentityKey, identityPublicKey, signMessage, verifyMessage } from '@secagg/crypto';
+import { generateIdentityKey, signMessage, verifyMessage } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
 import {
   type Bytes,
   type Certificate,
   type ClusterHash,
   type Enrolment,
-  enrolmentMessage,
   type EnrolmentRequest,
   type Invitation,
-  invitationMessage,
-  type InvitationToken,
-  invitationTokenMessage,
   type ProblemCode,
   type RandomBytes,
   SecaggError,
-  unlessRefused,
 } from '@secagg/schema';
-import { checkBytes, DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import {
+  checkBytes,
+  DAY_MS,
+  enrolmentMessage,
+  HOUR_MS,
+  invitationMessage,
+  type InvitationToken,
+  invitationTokenMessage,
+  unlessRefused,
+} from '@secagg/schema/internal';
 import { ensure, reject } from '../checks/check';
 import { type Identity, openDocument, sameBytes, signDocument } from '../wire/documents';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';

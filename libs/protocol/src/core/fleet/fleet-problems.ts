@@ -1,7 +1,7 @@
 /** Diagnoses, for `/readyz`, why the verified fleet documents prevent a party from taking part. */
-import { identityPublicKey } from '@secagg/crypto';
-import { type ClusterPolicy, type NotReady, type Role, SecaggError, unlessRefused } from '@secagg/schema';
-import { formatShortList } from '@secagg/schema/internal';
+import { identityPublicKey } from '@secagg/crypto/internal';
+import { type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { formatShortList, type NotReady, type Role, unlessRefused } from '@secagg/schema/internal';
 import { type Identity, sameBytes } from '../wire/documents';
 import { minCommitteeSize, serveTogether } from '../epoch/verified-epoch';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';

@@ -1,25 +1,28 @@
 /** The policy and roster, as signed by the authority (docs/design/protocol.md, "Fleet documents"). */
-import { domainHash, identityPublicKey, verifyMessage } from '@secagg/crypto';
+import { verifyMessage } from '@secagg/crypto';
+import { domainHash, identityPublicKey } from '@secagg/crypto/internal';
 import {
   type Bytes,
   type Certificate,
-  certificateMessage,
   type ClusterHash,
   type ClusterPolicy,
   type FleetPolicy,
+  type PartyId,
+  type Roster,
+  SecaggError,
+  type Signed,
+} from '@secagg/schema';
+import {
+  certificateMessage,
+  checkBytes,
   type HandOver,
   type HandOverBody,
   handOverMessage,
-  type PartyId,
   policyMessage,
   type Role,
-  type Roster,
   rosterMessage,
-  SecaggError,
-  type Signed,
   unlessRefused,
-} from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { hex, type Identity, openDocument, sameBytes } from '../wire/documents';
 import { findPosition } from '../collections';

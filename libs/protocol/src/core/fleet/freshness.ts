@@ -6,22 +6,24 @@
  * Statements are ordered by time, so the authority and an online key need no shared counter. Parties reject statements
  * from the future, so that a stolen key cannot exhaust the timestamps.
  */
-import { domainHash } from '@secagg/crypto';
+import { domainHash } from '@secagg/crypto/internal';
 import {
   type Bytes,
   type Freshness,
   type FreshnessKey,
-  freshnessKeyMessage,
-  freshnessMessage,
   type FreshnessProof,
-  freshnessProofMessage,
   type PartyId,
-  policyMessage,
-  rosterMessage,
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import {
+  checkBytes,
+  freshnessKeyMessage,
+  freshnessMessage,
+  freshnessProofMessage,
+  policyMessage,
+  rosterMessage,
+} from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { openDocument, sameBytes, signDocument } from '../wire/documents';
 import { type Authority } from './authority';

@@ -3,10 +3,10 @@
  * classes and the test harnesses all derive their terms here. Every explicit choice is retained, and the other terms
  * follow from it. The functions do not validate the choices, because `signPolicy` rejects a fleet that is not viable.
  */
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import {
   chooseRequestsPerPair,
   DEFAULT_MEASURES,
+  DEFAULT_ROUND_PLAN,
   LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
   SCORES_PER_PAIR,

@@ -5,9 +5,10 @@
  * signature has its own header, because a proxy may need `Authorization`. It has no nonce, because that would cost a
  * database write for each poll.
  */
-import { identityPublicKey, type MessageDomain, signMessage, verifyMessage } from '@secagg/crypto';
-import { type Bytes, encodeCanonical, type PartyId, type Signed, unlessRefused } from '@secagg/schema';
-import { type ReadProof, readProofMessage } from '@secagg/schema/internal';
+import { type MessageDomain, signMessage, verifyMessage } from '@secagg/crypto';
+import { identityPublicKey } from '@secagg/crypto/internal';
+import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
+import { encodeCanonical, type ReadProof, readProofMessage, unlessRefused } from '@secagg/schema/internal';
 import { hex } from '../wire/documents';
 
 export interface ReaderKeys {

@@ -1,12 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import {
-  createClusterHash,
-  decodeCanonical,
-  encodeCanonical,
-  type PartyId,
-  rosterMessage,
-  type Signed,
-} from '@secagg/schema';
+import { createClusterHash, type PartyId, type Signed } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical, rosterMessage } from '@secagg/schema/internal';
 import { signDocument } from '../wire/documents';
 import { evolveFleet, restoreView, storedView } from './update-fleet';
 import { namedView } from './view-of-round';

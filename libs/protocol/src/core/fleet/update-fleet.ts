@@ -1,7 +1,8 @@
 /**
  * Verifies and applies newer fleet documents, which are never rolled back (docs/design/protocol.md, "Fleet documents").
  */
-import { type Bytes, freshnessProofMessage, SecaggError, type Signed } from '@secagg/schema';
+import { type Bytes, SecaggError, type Signed } from '@secagg/schema';
+import { freshnessProofMessage } from '@secagg/schema/internal';
 import { AUTHORITY, encodeEvidence, ProvenMisbehaviour } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';
 import { sameBytes } from '../wire/documents';

@@ -2,34 +2,35 @@
  * A member's duties after a decision: transferring seeds, answering with the keystream sums of exactly the decided set,
  * and attesting the recomputed sums (docs/design/protocol.md, "Answering" and "Attested outcome").
  */
+import { sealingSuite, wipe } from '@secagg/crypto';
 import {
   type CommitmentContext,
   copySecret,
   domainMessage,
   holds,
   matchesCommitment,
-  sealingSuite,
   secretBytes,
   SEED_BYTES,
-  wipe,
-} from '@secagg/crypto';
+} from '@secagg/crypto/internal';
 import {
-  type Answer,
   type AnswerBody,
-  answerMessage,
   type Bytes,
   type MemberIndex,
-  outcomeMessage,
   type PartyId,
-  type PieceSum,
   type RandomBytes,
-  type SealedBox,
   SecaggError,
   type Signed,
   type SubsetMask,
   type Transcript,
-  transferMessage,
 } from '@secagg/schema';
+import {
+  type Answer,
+  answerMessage,
+  outcomeMessage,
+  type PieceSum,
+  type SealedBox,
+  transferMessage,
+} from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type AuditedRound } from '../result/audited-round';
 import { type Step } from '../role';

@@ -3,20 +3,9 @@
  * (docs/design/protocol.md, "Checking and reporting").
  */
 import { sealingSuite, wipe } from '@secagg/crypto';
-import {
-  type Bytes,
-  closingMessage,
-  headerMessage,
-  type MemberIndex,
-  type MemberView,
-  type PartyId,
-  SecaggError,
-  type Signed,
-  type SubsetMask,
-  unlessRefused,
-} from '@secagg/schema';
+import { type Bytes, type MemberIndex, type PartyId, SecaggError, type Signed, type SubsetMask } from '@secagg/schema';
+import { checkBytes, closingMessage, headerMessage, type MemberView, unlessRefused } from '@secagg/schema/internal';
 import { checkLength } from '@secagg/crypto/internal';
-import { checkBytes } from '@secagg/schema/internal';
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { checkInRound, getCoordinator } from '../round/statements';

@@ -6,15 +6,12 @@ import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
 import {
   type Bytes,
   type EpochCertificate,
-  epochMessage,
   type EpochSignature,
   type RandomBytes,
-  seatMessage,
   SecaggError,
   type Signed,
-  type WorkItem,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, epochMessage, seatMessage, type WorkItem } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { canReach, checkEpochTerms, type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { type FleetView, ownKey } from '../fleet/fleet-view';

@@ -1,5 +1,6 @@
 /** Adds up the keystreams of a decided group, once for both openings of a round. */
-import { holds, wipe } from '@secagg/crypto';
+import { wipe } from '@secagg/crypto';
+import { holds } from '@secagg/crypto/internal';
 import { type Bytes, SecaggError, type SubsetMask } from '@secagg/schema';
 import { type DecidedGroup } from '../round/decision';
 import { hasPairMinimum } from '../round/openings';

@@ -2,7 +2,8 @@
  * Records when a member's epochs were replaced, which starts their grace period (docs/design/protocol.md, "The end of
  * an epoch").
  */
-import { type EpochCertificate, epochMessage, unlessRefused } from '@secagg/schema';
+import { type EpochCertificate } from '@secagg/schema';
+import { epochMessage, unlessRefused } from '@secagg/schema/internal';
 import { canReach, isCurrent } from '../epoch/verified-epoch';
 import { certificateOf } from '../fleet/fleet-view';
 import { isSignedBy } from '../wire/documents';

@@ -8,20 +8,22 @@
  */
 import {
   type AbortReason,
-  abortRequestMessage,
   type Bytes,
-  decisionMessage,
-  proposalMessage,
   type Report,
-  reportMessage,
   type SecaggError,
   type Signed,
   type Vote,
   type VoteBody,
+} from '@secagg/schema';
+import {
+  abortRequestMessage,
+  checkBytes,
+  decisionMessage,
+  proposalMessage,
+  reportMessage,
   voteBodyMessage,
   type WorkItem,
-} from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { type CheckName, ensure, openUnder, reject, under } from '../checks/check';
 import { canReach } from '../epoch/verified-epoch';

@@ -2,8 +2,8 @@
  * The signal that routers use, decoded from the opened sums of a round, in the canonical form in which it is published
  * and compared (docs/design/protocol.md, "The signal" and "Privacy cost and ledger").
  */
-import { type DecodedSums, decodeSums, type PartyId } from '@secagg/schema';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import { type DecodedSums, type PartyId } from '@secagg/schema';
+import { decodeSums, type PrivacyUnit } from '@secagg/schema/internal';
 import { combineGroups, computeMajority, type RobustCombination } from '../../accountability/robust/combine';
 import { examineGroups, type GroupScore } from '../../accountability/robust/examine';
 import { implausibility, type ImplausibleGroup } from '../../accountability/robust/plausibility';

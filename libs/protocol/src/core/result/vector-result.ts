@@ -1,5 +1,11 @@
 /** Decodes the result of a round that sums arbitrary vectors (docs/design/annex.md, "Results of vector rounds"). */
-import { computeUnitNorm, decodeVector, getVectorResolution, getVectorShape, type VectorLayout } from '@secagg/schema';
+import {
+  computeUnitNorm,
+  decodeVector,
+  getVectorResolution,
+  getVectorShape,
+  type VectorLayout,
+} from '@secagg/schema/internal';
 import { noiseVariance } from '../round/privacy';
 import { type OpenedSums } from './audited-round';
 

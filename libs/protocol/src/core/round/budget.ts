@@ -6,15 +6,11 @@ import {
   type Budget,
   type ChargeKey,
   type DayTotal,
-  endOpenCharges,
   type LedgerState,
-  mostCarriedUnits,
   type OpenCharge,
   type Protection,
-  protectionOf,
-  stricterProtection,
-  windowMs,
 } from '@secagg/dp-noise';
+import { endOpenCharges, protectionOf, stricterProtection, windowMs } from '@secagg/dp-noise/internal';
 import { type Bytes, type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import { type PrivacyUnit } from '@secagg/schema/internal';
 import { hex } from '../wire/documents';
@@ -108,18 +104,6 @@ export function effectiveBudget(
     [limits.maxRoundRhoUnits, policy.max_round_rho_units],
   );
 }
-
-/**
- * Returns the highest earlier charge that a request can have and still enter this round. There is no limit for a round
- * without noise, which charges nothing.
- */
-export const getCarriedUnitsLimit = (
-  { config, policy }: { readonly config: RoundConfig; readonly policy: ClusterPolicy },
-  limits: Parameters<typeof effectiveBudget>[0],
-): number =>
-  withNoise(config)
-    ? mostCarriedUnits(effectiveBudget(limits, policy), worstCaseUnits(config))
-    : Number.MAX_SAFE_INTEGER;
 
 /** A round without noise. It published exact values, so no ledger can account for its privacy cost. */
 export interface ExactRound {

@@ -1,5 +1,5 @@
 /** Selects the cipher suite for a round whose plan does not specify one (see docs/design/rlwe.md). */
-import { packedLength, suiteByName, suiteBytes, suiteHasRoom } from '@secagg/crypto';
+import { packedLength, suiteByName, suiteBytes, suiteHasRoom } from '@secagg/crypto/internal';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
 
 type SuiteName = RoundConfig['suite'];

@@ -3,7 +3,8 @@
  *
  * The waits end as soon as the members respond, so a generous estimate costs time only if a member fails.
  */
-import { layoutDimension, type RoundConfig } from '@secagg/schema';
+import { type RoundConfig } from '@secagg/schema';
+import { layoutDimension } from '@secagg/schema/internal';
 import { PREPARATION_MS } from './preparation-time';
 
 /** Like a router's allowances, this is about ten times the cost on an idle machine. */

@@ -4,25 +4,21 @@
  * Deriving the set from signed reports prevents the coordinator from choosing among several lists. A proposal does not
  * need more reports, because one invalid box could then block every round in which a member is absent.
  */
-import { domainHash, merkleRoot } from '@secagg/crypto';
+import { checkLength, domainHash, merkleRoot } from '@secagg/crypto/internal';
 import {
   type AbortReason,
   type Bytes,
   type ContributionHeader,
   type Decision,
-  headerMessage,
   type PartyId,
   type ProblemCode,
   type Report,
-  reportMessage,
   SecaggError,
   type Signed,
   type Vote,
   type VoteBody,
-  voteBodyMessage,
 } from '@secagg/schema';
-import { checkLength } from '@secagg/crypto/internal';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, headerMessage, reportMessage, voteBodyMessage } from '@secagg/schema/internal';
 import { type CheckName, ensure, reject, under } from '../checks/check';
 import { checkDisputes, checkProofDigests } from '../verified-inputs/contributions';
 import { hex, isSignedBy, sameBytes } from '../wire/documents';

@@ -2,7 +2,7 @@
  * A round with a minimum of routers per pair is opened twice: first only the presence coordinates, and then the pairs
  * that enough routers used (docs/design/protocol.md, "A minimum of routers per pair"). Other rounds have one opening.
  */
-import { domainHash, pack, unpack, WordSum } from '@secagg/crypto';
+import { domainHash, pack, unpack, WordSum } from '@secagg/crypto/internal';
 import { type Bytes, type RoundLayout } from '@secagg/schema';
 import { findPresence } from '@secagg/schema/internal';
 import { type VerifiedDecision } from './decision';

@@ -4,15 +4,15 @@
  * User Contribution" (PETS 2020), also publish a partition only if a noisy count of its contributors passes a
  * threshold.
  */
-import { type InputTerms } from '@secagg/crypto';
-import { getSumExcess } from '@secagg/crypto/internal';
+import { getSumExcess, type InputTerms } from '@secagg/crypto/internal';
 import { planNoise } from '@secagg/dp-noise';
-import { type ClusterPolicy, type FieldSpec, requestNorm, type RoundConfig } from '@secagg/schema';
+import { type ClusterPolicy, type FieldSpec, type RoundConfig } from '@secagg/schema';
 import {
   buildSignedFields,
   findPresence,
   isWatchKey,
   type PairMinimum,
+  requestNorm,
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';

@@ -1,14 +1,12 @@
 /** Derives a round's layout and sensitivity from its plan, before the noise and the word size are known. */
+import { type FieldSpec, type RoundLayout, SecaggError, type VectorShape } from '@secagg/schema';
 import {
   createVectorLayout,
-  type FieldSpec,
+  getVectorSensitivity,
   layoutDimension,
+  type PrivacyUnit,
   requestNorm,
-  type RoundLayout,
-  SecaggError,
-  type VectorShape,
-} from '@secagg/schema';
-import { getVectorSensitivity, type PrivacyUnit } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 
 export interface LayoutPlan {
   /** The catalogue of model–task pairs, sorted and without duplicates. Empty for a vector round. */

@@ -2,10 +2,17 @@
  * Computes the worst-case and actual privacy cost of a round (docs/design/protocol.md, "Privacy cost and ledger"). The
  * formulas are in libs/dp-noise.
  */
-import { costOfRound, costOfSum, DpNoiseError, type Release, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { amplifiedUnits, type Sampling } from '@secagg/dp-noise/internal';
-import { type Epoch, layoutDimension, requestNorm, type RoundConfig, SecaggError } from '@secagg/schema';
-import { DAY_MS, getVectorSensitivity, type PrivacyUnit } from '@secagg/schema/internal';
+import { DpNoiseError, rhoToEpsilon } from '@secagg/dp-noise';
+import {
+  amplifiedUnits,
+  costOfRound,
+  costOfSum,
+  type Release,
+  type Sampling,
+  unitsToRho,
+} from '@secagg/dp-noise/internal';
+import { type Epoch, type RoundConfig, SecaggError } from '@secagg/schema';
+import { DAY_MS, getVectorSensitivity, layoutDimension, type PrivacyUnit, requestNorm } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { computeTruncationDelta } from '../verified-inputs/terms';

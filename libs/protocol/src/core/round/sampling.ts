@@ -5,8 +5,14 @@
  * 12. Covering only integer orders would change the meaning of signed budgets, and one total per order would need a
  * migration of every ledger.
  */
-import { type Budget, rhoToBudgetUnits, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { coversSampledRounds, sampledEpsilon, sampledWindowEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
+import { type Budget, rhoToBudgetUnits, rhoToEpsilon } from '@secagg/dp-noise';
+import {
+  coversSampledRounds,
+  sampledEpsilon,
+  sampledWindowEpsilon,
+  unamplifiedRho,
+  unitsToRho,
+} from '@secagg/dp-noise/internal';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import {
   SAMPLED_ROUND_VERSION,

@@ -1,4 +1,5 @@
-import { DAY_MS, epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { DAY_MS } from '@secagg/dp-noise/internal';
 import { scheduleAdvice, type Schedule } from './schedule-advice';
 
 const delta = 1e-6;

@@ -1,14 +1,6 @@
 /** Checks a schedule of rounds against the privacy budget, and suggests alternatives (docs/reference/privacy.md). */
-import {
-  type Budget,
-  DAY_MS,
-  evenUnits,
-  fitSchedule,
-  type PlannedRounds,
-  rhoToEpsilon,
-  unitsToRho,
-  windowMs,
-} from '@secagg/dp-noise';
+import { type Budget, rhoToEpsilon } from '@secagg/dp-noise';
+import { DAY_MS, evenUnits, fitSchedule, type PlannedRounds, unitsToRho, windowMs } from '@secagg/dp-noise/internal';
 import { HOUR_MS, type PrivacyUnit } from '@secagg/schema/internal';
 
 export interface Schedule extends PlannedRounds {

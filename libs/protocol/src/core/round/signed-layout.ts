@@ -1,7 +1,8 @@
 /** Applies and enforces the layout that a cluster's policy signs (docs/design/protocol.md, "Signed layouts"). */
-import { type ClusterPolicy, encodeCanonical, type RoundConfig } from '@secagg/schema';
+import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import {
   buildSignedFields,
+  encodeCanonical,
   isWatchKey,
   listSignedKeys,
   type PairMinimum,

@@ -10,19 +10,16 @@ import {
   suiteHasRoom,
   type VectorCipher,
   vectorCipher,
-} from '@secagg/crypto';
+} from '@secagg/crypto/internal';
 import {
   type Bytes,
   type ClusterHash,
   type ClusterPolicy,
-  layoutDimension,
   type PartyId,
   type RoundConfig,
-  roundConfigMessage,
   type Signed,
-  wordBitsFor,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, layoutDimension, roundConfigMessage, wordBitsFor } from '@secagg/schema/internal';
 import { ensure, openUnder, under } from '../checks/check';
 import { type VerifiedEpoch } from '../epoch/verified-epoch';
 import {

@@ -2,22 +2,25 @@
  * A router's checks on an announced round, which run before it charges any budget or selects any data
  * (docs/design/protocol.md, "Announcement").
  */
-import { decideCharge, type LedgerEvent } from '@secagg/dp-noise';
+import { type LedgerEvent } from '@secagg/dp-noise';
+import { decideCharge } from '@secagg/dp-noise/internal';
 import {
   type Bytes,
   type ClusterHash,
   type OpenRound,
   type ProblemCode,
-  quarantineMessage,
-  type QuarantineNotice,
   type RoundConfig,
-  roundConfigMessage,
   SecaggError,
   type Signed,
-  signedMessage,
   type Transcript,
-  unlessRefused,
 } from '@secagg/schema';
+import {
+  quarantineMessage,
+  type QuarantineNotice,
+  roundConfigMessage,
+  signedMessage,
+  unlessRefused,
+} from '@secagg/schema/internal';
 import { evidenceOfTwo } from '../../accountability/evidence/verify-evidence';
 import {
   checkEpochSeen,

@@ -2,23 +2,21 @@
  * Builds a router's contribution, charges and records it before it is sent, and verifies the receipt
  * (docs/design/protocol.md, "Contribution").
  */
-import { boxPlaintext, commitmentList, drawSeeds, type Forgery, sealingSuite, type Seeds, wipe } from '@secagg/crypto';
+import { sealingSuite, wipe } from '@secagg/crypto';
+import { boxPlaintext, commitmentList, drawSeeds, type Forgery, type Seeds } from '@secagg/crypto/internal';
 import { addNoise, clipToL2Ball, DpNoiseError } from '@secagg/dp-noise';
 import {
   type Bytes,
   type Contribution,
   type ContributionHeader,
-  contributionMessage,
-  headerMessage,
   type InputProof,
   type MemberIndex,
   type RandomBytes,
-  receiptMessage,
   type RoundConfig,
-  type SealedBox,
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { contributionMessage, headerMessage, receiptMessage, type SealedBox } from '@secagg/schema/internal';
 import { ownKey } from '../fleet/fleet-view';
 import { type Step } from '../role';
 import { withNoise, withPrivacyErrors } from '../round/privacy';

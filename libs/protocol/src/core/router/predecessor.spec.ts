@@ -1,16 +1,13 @@
 /** Compares the bound with real ledgers that a coordinator fills as fast, and settles as late, as routers allow. */
+import { type Budget, epsilonToRho, type LedgerState, rhoToBudgetUnits } from '@secagg/dp-noise';
 import {
   applyLedgerEvent,
   assumeSpent,
-  type Budget,
   decideCharge,
   decideRelease,
   emptyLedger,
-  epsilonToRho,
   ledgerBalance,
-  type LedgerState,
-  rhoToBudgetUnits,
-} from '@secagg/dp-noise';
+} from '@secagg/dp-noise/internal';
 import { type Predecessor, type SpendingTerms } from '@secagg/schema/internal';
 import * as fc from 'fast-check';
 import { chargeEndMs } from '../round/privacy';

@@ -1,7 +1,8 @@
 /** A router's role for the journal engine: its initial state, its event handling and its snapshot format. */
-import { applyLedgerEvent, assumeSpent, type LedgerEvent } from '@secagg/dp-noise';
-import { type EpochCertificate, epochMessage, roundConfigMessage } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { type LedgerEvent } from '@secagg/dp-noise';
+import { applyLedgerEvent, assumeSpent } from '@secagg/dp-noise/internal';
+import { type EpochCertificate } from '@secagg/schema';
+import { checkBytes, epochMessage, roundConfigMessage } from '@secagg/schema/internal';
 import { type FleetDocuments } from '../fleet/fleet-view';
 import { beginWith, evolveDocuments, restoredProof, restoreView, storedProof, storedView } from '../fleet/update-fleet';
 import { type ExactRound, type SampledRounds, restoredLedger, storedLedger, type StoredLedger } from '../round/budget';

@@ -2,17 +2,16 @@
  * Settles a router's participation in a round, and its charge (docs/design/protocol.md, "Publishing and auditing",
  * "Attested outcome" and "Deciding").
  */
-import { decideCorrection, decideRelease } from '@secagg/dp-noise';
+import { decideCorrection, decideRelease } from '@secagg/dp-noise/internal';
 import {
   type AttestedOutcome,
   type Bytes,
   type Decision,
   type DecisionProof,
-  roundConfigMessage,
   SecaggError,
   type Transcript,
 } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, roundConfigMessage } from '@secagg/schema/internal';
 import { verifyAttestedOutcome } from '../../accountability/proofs/attested-outcome';
 import { type DecidedRound, verifyDecidedRound } from '../../accountability/proofs/decision-proof';
 import { type VerifiedInclusion } from '../../accountability/proofs/inclusion-proof';

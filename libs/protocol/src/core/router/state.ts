@@ -5,7 +5,8 @@
  * carries the charge, the selected observations and the bytes together, so that one durable write commits all three
  * before anything is sent (docs/design/protocol.md, "Contribution" and "Privacy cost and ledger").
  */
-import { emptyLedger, type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
+import { type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
+import { emptyLedger } from '@secagg/dp-noise/internal';
 import { type Bytes, type EpochCertificate, type Signed } from '@secagg/schema';
 import { type ExtendedReach, type ReachExtended } from '../epoch/verified-epoch';
 import { type FleetView } from '../fleet/fleet-view';

@@ -1,7 +1,7 @@
 /** The size of contributions with proofs, and the number of them that a transcript can store. */
-import { InputProofs, type InputTerms, pieces, type ProofCommittee, verifiedWordBits } from '@secagg/crypto';
-import { requestNorm, SecaggError } from '@secagg/schema';
-import { buildSignedFields, type SignedLayout } from '@secagg/schema/internal';
+import { InputProofs, type InputTerms, pieces, type ProofCommittee, verifiedWordBits } from '@secagg/crypto/internal';
+import { SecaggError } from '@secagg/schema';
+import { buildSignedFields, requestNorm, type SignedLayout } from '@secagg/schema/internal';
 
 /** The share of the 1 GB limit on a stored transcript that ciphertexts and their headers may use. */
 export const MAX_CONTRIBUTIONS_BYTES = 800_000_000;

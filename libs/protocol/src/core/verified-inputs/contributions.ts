@@ -12,7 +12,7 @@ import {
   lengthPrefixed,
   proofBinding,
   type Seeds,
-} from '@secagg/crypto';
+} from '@secagg/crypto/internal';
 import { addNoise } from '@secagg/dp-noise';
 import {
   type Bytes,

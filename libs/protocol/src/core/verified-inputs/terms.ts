@@ -15,6 +15,7 @@
 import {
   coarsenFields,
   findTermsProblem,
+  getPairTruncationProbability,
   InputProofs,
   type InputTerms,
   offsetBounds,
@@ -22,23 +23,16 @@ import {
   TRUNCATION_PROBABILITY,
   verifiedRequestNorm,
   verifiedWordBits,
-} from '@secagg/crypto';
-import { getPairTruncationProbability } from '@secagg/crypto/internal';
+} from '@secagg/crypto/internal';
+import { type ClusterPolicy, type FieldSpec, type FleetPolicy, type RoundConfig, SecaggError } from '@secagg/schema';
 import {
-  type ClusterPolicy,
-  type FieldSpec,
-  type FleetPolicy,
-  requestNorm,
-  type RoundConfig,
-  SecaggError,
-} from '@secagg/schema';
-import {
-  omitLatencyCount,
-  type PrivacyUnit,
   describeConflict,
   getModes,
   listConflicts,
   type Mode,
+  omitLatencyCount,
+  type PrivacyUnit,
+  requestNorm,
 } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { checkModes } from '../round/modes';

@@ -2,6 +2,7 @@
  * Domain separation for the hashes, sealed boxes and keystreams of a round. Every party must compute these identically
  * (docs/design/protocol.md, "Contribution", "Answering" and "Attested outcome").
  */
+import { wipe } from '@secagg/crypto';
 import {
   type CommitmentContext,
   domainHash,
@@ -9,20 +10,18 @@ import {
   openBoxPlaintext,
   padContext,
   type RouterPad,
-  wipe,
-} from '@secagg/crypto';
+} from '@secagg/crypto/internal';
 import {
   type Bytes,
   type MemberIndex,
   type PartyId,
   type RoundConfig,
-  type SealedBox,
   SecaggError,
   type SubsetMask,
   type Transcript,
-  unlessRefused,
   type VoteBody,
 } from '@secagg/schema';
+import { type SealedBox, unlessRefused } from '@secagg/schema/internal';
 import { type VerifiedEpoch } from '../epoch/verified-epoch';
 
 /** The values that identify a round: its configuration and its committee. */

@@ -1,15 +1,7 @@
 /** Attributes a failed check to a part of the transcript, so that the user knows which file to inspect. */
-import { type WordSum } from '@secagg/crypto';
-import {
-  type Bytes,
-  type Message,
-  policyMessage,
-  rosterMessage,
-  SecaggError,
-  type Signed,
-  type Transcript,
-  unlessRefused,
-} from '@secagg/schema';
+import { type WordSum } from '@secagg/crypto/internal';
+import { type Bytes, type Message, SecaggError, type Signed, type Transcript } from '@secagg/schema';
+import { policyMessage, rosterMessage, unlessRefused } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { isSignedBy, sameBytes } from './documents';
 

@@ -1,5 +1,6 @@
 /** The models and prompts that a routing study replays. */
-import { type ParsedRequest, type Preference, type Price, routeRequestSchema } from '@secagg/routing';
+import { type ParsedRequest, routeRequestSchema } from '@secagg/routing';
+import { type Preference, type Price } from '@secagg/routing/internal';
 
 export interface StudyModel {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** The layout and noise that `secagg fleet init --owners several` selects. */
 import { createSignedRoundLayout, planShareVariance } from '@secagg/fixtures/noisy-round';
 import { recommendTerms } from '@secagg/protocol/internal';
-import { getAdaptiveMinimum, type RoundLayout } from '@secagg/schema';
-import { createSignedLayout, sumPairLimits } from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import { createSignedLayout, getAdaptiveMinimum, sumPairLimits } from '@secagg/schema/internal';
 
 /** Omits speed and the minimum per pair. */
 export function createOwnersLayout(keys: readonly string[]): RoundLayout {

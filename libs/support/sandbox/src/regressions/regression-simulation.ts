@@ -6,7 +6,7 @@ import {
   planShareVariance,
   sumRows,
 } from '@secagg/fixtures/noisy-round';
-import { sampleGamma } from '@secagg/priors';
+import { sampleGamma } from '@secagg/priors/internal';
 import { recommendTerms } from '@secagg/protocol/internal';
 import {
   type RegressionState,
@@ -15,8 +15,8 @@ import {
   summariseRound,
   trackRegressions,
 } from '@secagg/regressions';
-import { getAdaptiveMinimum, type RandomBytes, type RoundLayout } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { type RandomBytes, type RoundLayout } from '@secagg/schema';
+import { DAY_MS, getAdaptiveMinimum } from '@secagg/schema/internal';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { sum } from '../statistics';
 import { createOwnersLayout } from './owners-fleet';

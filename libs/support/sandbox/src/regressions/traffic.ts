@@ -1,7 +1,7 @@
 /** Draws the rows that a simulated fleet contributes to one round. */
 import { type Rows } from '@secagg/fixtures/noisy-round';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, signalKey, splitSignalKey } from '@secagg/schema';
-import { buildWatchKeys, DAY_MS, parseWatchKeys } from '@secagg/schema/internal';
+import { signalKey, splitSignalKey } from '@secagg/schema';
+import { buildWatchKeys, DAY_MS, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, parseWatchKeys } from '@secagg/schema/internal';
 import { getWinChance, type SimulatedJudge } from '../compare/simulated-judge';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { getMean, sum } from '../statistics';

@@ -1,7 +1,13 @@
 /** Runs a round with the gateway's node, measures its responses during the round, and checks its contribution. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type RoundConfig, roundConfigMessage } from '@secagg/schema';
-import { findPairQuota, GENERAL_TASK, type PairQuota, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { type RoundConfig } from '@secagg/schema';
+import {
+  findPairQuota,
+  GENERAL_TASK,
+  type PairQuota,
+  roundConfigMessage,
+  SCORES_PER_PAIR,
+} from '@secagg/schema/internal';
 import { prepareContributions } from '../http/contributions';
 import { readMemoryMb } from '../memory';
 import { connectRouters } from '../owners/fleet';

@@ -1,6 +1,11 @@
 /** Measures how much of the time before its slot a node without quotas needs to prepare a round from a full store. */
-import { roundConfigMessage } from '@secagg/schema';
-import { GENERAL_TASK, REQUESTS_PER_PAIR, ROWS_PER_NODE, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import {
+  GENERAL_TASK,
+  REQUESTS_PER_PAIR,
+  roundConfigMessage,
+  ROWS_PER_NODE,
+  SCORES_PER_PAIR,
+} from '@secagg/schema/internal';
 import { type Benchmark, shareRun } from '../benchmark';
 import { prepareContributions } from '../http/contributions';
 import { connectRouters } from '../owners/fleet';

@@ -1,7 +1,14 @@
 /** Builds contributions for many routers ahead of the timed section, and computes their expected sum. */
 import { addNoise } from '@secagg/dp-noise';
-import { buildContribution, type FleetView, type Identity, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
-import { accumulate, type OpenRound, type RewardObservation, roundConfigMessage, splitSignalKey } from '@secagg/schema';
+import {
+  buildContribution,
+  type FleetView,
+  type Identity,
+  verifyAnnouncement,
+  verifyEpoch,
+} from '@secagg/protocol/internal';
+import { type OpenRound, type RewardObservation, splitSignalKey } from '@secagg/schema';
+import { accumulate, roundConfigMessage } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 export interface Prepared {

@@ -3,7 +3,8 @@
  * Retry-After.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { backoffDelay, type CoordinatorClient, waitAfter } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/client';
+import { backoffDelay, waitAfter } from '@secagg/coordinator-api';
 import { count, type Counts } from '@secagg/sandbox/report';
 import { SecaggError } from '@secagg/schema';
 

@@ -1,8 +1,8 @@
 /** Measures what consecutive rounds of the recommended fleet cost the coordinator and the committee. */
 import { getCpuSeconds } from '@secagg/fixtures/processes';
 import { auditTranscript } from '@secagg/protocol';
-import { roundConfigMessage, transcriptMessage } from '@secagg/schema';
-import { findPresence } from '@secagg/schema/internal';
+import { transcriptMessage } from '@secagg/schema';
+import { findPresence, roundConfigMessage } from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';
 import { type BenchFleet } from '../fleet';
 import { prepareContributions } from '../http/contributions';

@@ -1,5 +1,6 @@
 /** Starts a vector cluster in which the coordinator and every node are real processes. */
-import { MAX_VECTOR_LENGTH, type RoundConfig } from '@secagg/schema';
+import { type RoundConfig } from '@secagg/schema';
+import { MAX_VECTOR_LENGTH } from '@secagg/schema/internal';
 import { type BenchFleet, listIds } from '../fleet';
 
 export const NODES = 5;

@@ -3,17 +3,10 @@
  * published result.
  */
 import { clipToL2Ball, epsilonToRho } from '@secagg/dp-noise';
-import { type PublishedResult, publishedResult } from '@secagg/protocol';
-import {
-  accumulate,
-  defaultFields,
-  type FieldOptions,
-  type FieldSpec,
-  requestNorm,
-  type RewardObservation,
-  type RoundConfig,
-  signalKey,
-} from '@secagg/schema';
+import { type PublishedResult } from '@secagg/protocol';
+import { publishedResult } from '@secagg/protocol/internal';
+import { type FieldOptions, type FieldSpec, type RewardObservation, type RoundConfig, signalKey } from '@secagg/schema';
+import { accumulate, defaultFields, requestNorm } from '@secagg/schema/internal';
 import { CheckedFleet, DELTA_INVERSE } from '../checked-fleet';
 
 /** Maximum requests per router per round. The actual number is unknown when the layout is chosen. */

@@ -1,8 +1,7 @@
 /** Compares the displayed intervals with the exact statistics of the counted requests, in a default fleet of six. */
 import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from '@secagg/fixtures/noisy-round';
 import { getMean } from '@secagg/sandbox/statistics';
-import { accumulate, decodeSums } from '@secagg/schema';
-import { presentResult, readDisplayedValue } from '@secagg/schema/internal';
+import { accumulate, decodeSums, presentResult, readDisplayedValue } from '@secagg/schema/internal';
 import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 
 const REPETITIONS = 50;

@@ -9,17 +9,17 @@ import {
 } from '@secagg/fixtures/noisy-round';
 import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { getMean } from '@secagg/sandbox/statistics';
+import { type RewardObservation, type RoundLayout } from '@secagg/schema';
 import {
   accumulate,
   costPerToken,
-  DEFAULT_ROUND_PLAN,
+  createSignedLayout,
   decodeSums,
+  DEFAULT_ROUND_PLAN,
+  findMeasureBound,
   getAdaptiveMinimum,
   joinKey,
-  type RewardObservation,
-  type RoundLayout,
-} from '@secagg/schema';
-import { createSignedLayout, findMeasureBound } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { tabulate } from '../publish';
 
 interface StudyOptions {

@@ -1,5 +1,6 @@
 import { epsilonToRho, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { accumulate, defaultFields, type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { accumulate, defaultFields } from '@secagg/schema/internal';
 import fc from 'fast-check';
 import { routerClipNorm } from './fleet';
 

@@ -1,4 +1,5 @@
-import { decodeSums, defaultFields, type RoundLayout } from '@secagg/schema';
+import { type RoundLayout } from '@secagg/schema';
+import { decodeSums, defaultFields } from '@secagg/schema/internal';
 import { routersNeeded } from './tables';
 
 const layout: RoundLayout = {

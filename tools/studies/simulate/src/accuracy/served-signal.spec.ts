@@ -2,8 +2,8 @@
 import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
 import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from '@secagg/fixtures/noisy-round';
 import { getMean } from '@secagg/sandbox/statistics';
-import { decodeSums, type RewardObservation, type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { addBounds, createSignedLayout, readDisplayedValue } from '@secagg/schema/internal';
+import { type RewardObservation, type RewardSignal, type RoundLayout } from '@secagg/schema';
+import { addBounds, createSignedLayout, decodeSums, readDisplayedValue } from '@secagg/schema/internal';
 import { gaussianFrom, hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { planRound } from './recommended-round';
 

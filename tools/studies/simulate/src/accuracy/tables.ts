@@ -1,5 +1,5 @@
 /** Formats the report as Markdown tables. */
-import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
+import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
 import { DOCUMENTED_EPSILONS, table, tabulate } from '../publish';
 import { type AccuracyReport, type EpsilonRow, type FleetReport } from './report';
 import { RULES } from './routing';

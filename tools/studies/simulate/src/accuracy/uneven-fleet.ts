@@ -2,8 +2,14 @@
 import { type Rows } from '@secagg/fixtures/noisy-round';
 import { type Owners } from '@secagg/protocol/internal';
 import { getMean, sum } from '@secagg/sandbox/statistics';
-import { costPerToken, type RewardObservation } from '@secagg/schema';
-import { type DisplayedQuantity, type DisplayedValue, findScoreLimit, readMeasure } from '@secagg/schema/internal';
+import { type RewardObservation } from '@secagg/schema';
+import {
+  costPerToken,
+  type DisplayedQuantity,
+  type DisplayedValue,
+  findScoreLimit,
+  readMeasure,
+} from '@secagg/schema/internal';
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { table } from '../publish';
 import { buildAttacks } from './attacks';

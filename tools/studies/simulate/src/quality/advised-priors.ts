@@ -1,7 +1,6 @@
 /** Builds private priors from stated rates of a node's own requests and of one round, for tests of the fleet's advice. */
 import {
   addStatistics,
-  catalogueOf,
   noOwnStatistics,
   type OwnBucket,
   type PriorIndex,
@@ -10,8 +9,8 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { type FleetAgreement } from '@secagg/priors/internal';
-import { defaultFields } from '@secagg/schema';
+import { catalogueOf, type FleetAgreement } from '@secagg/priors/internal';
+import { defaultFields } from '@secagg/schema/internal';
 
 /** The requests of one model–task pair. If `quality` is given, every request has a score of 0 or 1 with this mean. */
 export interface PairData {

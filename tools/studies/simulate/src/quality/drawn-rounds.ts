@@ -1,17 +1,17 @@
 /** Sums the routers' requests as a round does, but draws the noise directly instead of running the protocol. */
-import { coarsenFields, verifiedRequestNorm } from '@secagg/crypto';
+import { coarsenFields, verifiedRequestNorm } from '@secagg/crypto/internal';
 import { epsilonToRho, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { unamplifiedRho } from '@secagg/dp-noise/internal';
+import { type RoundLayout } from '@secagg/schema';
 import {
   DEFAULT_ROUND_PLAN,
   defaultFields,
   encodeObservation,
   layoutDimension,
   requestNorm,
-  type RoundLayout,
+  TRIAL_SAMPLING_PPM,
   unitsPerRequest,
-} from '@secagg/schema';
-import { TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { type RequestBatch } from './request-batch';
 

@@ -1,7 +1,7 @@
 import { createAdvisedPriors, type PairData } from './advised-priors';
 import { uniform } from '@secagg/test-support/random';
-import { type RouteRequest, routeRequestSchema, scoreCandidates } from '@secagg/routing';
-import { type FleetAdvice } from '@secagg/routing/internal';
+import { type FleetAdvice, type RouteRequest, routeRequestSchema } from '@secagg/routing';
+import { scoreCandidates } from '@secagg/routing/internal';
 
 type Models = Record<string, { own?: PairData; fleet: PairData }>;
 

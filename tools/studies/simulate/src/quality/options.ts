@@ -1,8 +1,7 @@
 /** Command-line options of the `quality` scenario. */
 import { MIN_PARTICIPANTS } from '@secagg/fixtures/noisy-round';
-import { SCORED_SHARE } from '@secagg/routing';
-import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
-import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
+import { INITIAL_MAX_COST_RATIO, SCORED_SHARE } from '@secagg/routing/internal';
+import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema/internal';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { type InputLimits } from './drawn-rounds';
 import { FORGERY_KINDS } from './forged-scores';

@@ -1,8 +1,9 @@
 /** Reads the models and prompts of the quality study, and classifies the prompts as a node does. */
 import { join } from 'node:path';
 import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
-import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
-import { findTask, SAFE_TASKS } from '@secagg/tasks';
+import { DEFAULT_TASKS, modelSchema } from '@secagg/schema/internal';
+import { findTask } from '@secagg/tasks';
+import { SAFE_TASKS } from '@secagg/tasks/internal';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import { hashSeed } from '@secagg/test-support/random';
 import * as z from 'zod';

@@ -1,16 +1,14 @@
 /** Simulates gateways that route, score and learn for a number of rounds, and measures the policy that results. */
-import { type RoundEvidence } from '@secagg/priors';
+import { type PublishedPriors, type RoundEvidence } from '@secagg/priors';
 import {
   computePublishedPriors,
   drawIndex,
   limitTrialModels,
-  type PublishedPriors,
   tabulateTrial,
   TRIAL_FRACTION,
 } from '@secagg/priors/internal';
 import { type ParsedRequest } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema';
-import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Uniform } from '@secagg/test-support/random';
 import { BilledRouter, type Period, type Routed } from './billed-router';
 import { type RunRound, SAMPLING_RATE } from './drawn-rounds';

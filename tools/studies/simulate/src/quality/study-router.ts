@@ -1,7 +1,6 @@
 /** One simulated gateway and its node. It uses the node's priors and routing pipeline, without HTTP or storage. */
 import {
   addStatistics,
-  catalogueOf,
   noOwnStatistics,
   type OwnBucket,
   type OwnStatistics,
@@ -11,10 +10,9 @@ import {
   type RoundEvidence,
   statisticsOf,
 } from '@secagg/priors';
-import { groupBy } from '@secagg/priors/internal';
-import { type Priors, RoutingPipeline } from '@secagg/routing';
-import { type FleetAdvice } from '@secagg/routing/internal';
-import { joinKey } from '@secagg/schema';
+import { catalogueOf, groupBy } from '@secagg/priors/internal';
+import { type FleetAdvice, type Priors, RoutingPipeline } from '@secagg/routing';
+import { joinKey } from '@secagg/schema/internal';
 import { type Uniform } from '@secagg/test-support/random';
 import { type Period, type Routed } from './billed-router';
 import { type RequestBatch } from './request-batch';

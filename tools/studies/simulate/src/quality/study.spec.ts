@@ -1,5 +1,5 @@
 import { routeRequestSchema } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
 import { createDrawnRounds, getRho, type RunRound } from './drawn-rounds';
 import { createFalseReports } from './false-reports';
 import { createForgedScores } from './forged-scores';

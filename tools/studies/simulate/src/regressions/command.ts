@@ -8,7 +8,7 @@ import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/test-support/random';
 import { type Outcomes, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
 import { writeJson } from '@secagg/sandbox/report';
-import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
+import { DEFAULT_TASKS, modelSchema } from '@secagg/schema/internal';
 import * as z from 'zod';
 import { measureRecorded } from './recorded-study';
 import { readRecordings } from './recordings';

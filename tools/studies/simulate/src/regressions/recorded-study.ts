@@ -18,8 +18,8 @@ import {
 import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, signalKey } from '@secagg/schema';
-import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { signalKey } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { type ClientRound, type Recordings } from './recordings';
 
 const MODELS_AT_A_TIME = 12;

@@ -11,7 +11,7 @@ import {
   type Traffic,
 } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';
-import { DEFAULT_TASKS } from '@secagg/schema';
+import { DEFAULT_TASKS } from '@secagg/schema/internal';
 
 const BASELINE_ROUNDS = 28;
 /** Each run draws its watched models from this many of the most accurate ones. */

@@ -1,7 +1,7 @@
 /** Measures the regret of gateways that use the product's routing pipeline, on the quality study's simulated fleet. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { unamplifiedRho } from '@secagg/dp-noise/internal';
-import { SCORED_SHARE } from '@secagg/routing';
+import { SCORED_SHARE } from '@secagg/routing/internal';
 import { createDrawnRounds, getRho, type RunRound, SAMPLING_RATE } from '../quality/drawn-rounds';
 import { type FleetSettings } from '../quality/fleet-settings';
 import { runFleet } from '../quality/run-fleet';

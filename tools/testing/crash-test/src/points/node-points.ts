@@ -1,5 +1,5 @@
 /** Crash points of a node in its router and committee member roles (apps/router-node/src/failpoint.ts). */
-import { type MemberEvent, type RouterEvent } from '@secagg/protocol';
+import { type MemberEvent, type RouterEvent } from '@secagg/protocol/internal';
 import { around, type CrashPoint, type Need, points, serving } from './crash-point';
 
 /**

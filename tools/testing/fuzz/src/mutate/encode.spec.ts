@@ -1,4 +1,5 @@
-import { decodeCanonical, encodeCanonical, type SecaggError } from '@secagg/schema';
+import { type SecaggError } from '@secagg/schema';
+import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import fc from 'fast-check';
 import { type Tree } from './values';

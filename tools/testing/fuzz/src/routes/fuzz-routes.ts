@@ -5,19 +5,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { random, UnsafeDraw } from '@secagg/test-support/random';
+import { type Bytes } from '@secagg/schema';
 import {
-  type Bytes,
   fleetDocumentsMessage,
   freshnessProofMessage,
   openRoundMessage,
   problems,
   roundConfigMessage,
   signedMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { CoordinatorClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { listRoutes, type OpenApiDocument } from '@secagg/fixtures/operations';
-import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
+import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { type Finding, type Result, TargetReport } from '../fuzz';

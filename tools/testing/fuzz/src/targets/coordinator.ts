@@ -10,10 +10,10 @@ import {
   receiveVote,
   takeFreshness,
   updateFleet,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type Bytes } from '@secagg/schema';
 import {
   answerBodyMessage,
-  type Bytes,
   enrolmentRequestMessage,
   epochSignatureMessage,
   fleetDocumentsMessage,
@@ -22,7 +22,7 @@ import {
   seatMessage,
   transferMessage,
   voteMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { now, type Fixture } from '../fixture';
 import { contributions, createInputs } from './inputs';
 import { asBytes, createTargetFactory, type Target } from './target';

@@ -1,5 +1,5 @@
 /** Targets for every decoder in libs/schema. Any accepted input must re-encode to the same bytes. */
-import { sameBytes } from '@secagg/protocol';
+import { sameBytes } from '@secagg/protocol/internal';
 import * as schema from '@secagg/schema';
 import * as internal from '@secagg/schema/internal';
 import { type Message } from '@secagg/schema';

@@ -1,13 +1,7 @@
 /** Generates inputs that pass signature checks, by mutating a message and re-signing it with the sender's real key. */
-import { sameBytes } from '@secagg/protocol';
-import {
-  type Bytes,
-  contributionMessage,
-  type Message,
-  type Signed,
-  signedMessage,
-  unlessRefused,
-} from '@secagg/schema';
+import { sameBytes } from '@secagg/protocol/internal';
+import { type Bytes, type Message, type Signed } from '@secagg/schema';
+import { contributionMessage, signedMessage, unlessRefused } from '@secagg/schema/internal';
 import { type UnsafeDraw } from '@secagg/test-support/random';
 import { envelope, type Fixture, getMessages, recomputeHeader } from '../fixture';
 import { decodeCached, encodeTree, mutateMessage } from '../mutate/message';

@@ -16,13 +16,13 @@ import {
   verifyEpoch,
   voteAbort,
   voteReady,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type Bytes } from '@secagg/schema';
 import {
-  type Bytes,
   abortRequestMessage,
   closingMessage,
-  decodeCanonical,
   decisionMessage,
+  decodeCanonical,
   encodeCanonical,
   epochCertificateMessage,
   epochMessage,
@@ -31,7 +31,7 @@ import {
   roundConfigMessage,
   transferMessage,
   workMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { now, type Fixture } from '../fixture';
 import { createInputs, plain } from './inputs';
 import { asBytes, createTargetFactory, type Make, type Target } from './target';

@@ -1,7 +1,7 @@
 /** Targets for transcripts, proofs and evidence, which any party can submit. */
+import { auditTranscript } from '@secagg/protocol';
 import {
   auditFiles,
-  auditTranscript,
   publishedResult,
   roundOf,
   verifyAttestedOutcome,
@@ -10,10 +10,10 @@ import {
   verifyEvidence,
   verifyInclusionProof,
   verifyReceiptEvidence,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type Bytes, type Transcript, transcriptMessage } from '@secagg/schema';
 import {
   attestedOutcomeMessage,
-  type Bytes,
   cohortRoundMessage,
   decisionProofMessage,
   decodeCanonical,
@@ -21,9 +21,7 @@ import {
   evidenceMessage,
   inclusionProofMessage,
   receiptEvidenceMessage,
-  type Transcript,
-  transcriptMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { mutateBytes } from '../mutate/bytes';
 import { mutateMessage } from '../mutate/message';
 import { type Fixture } from '../fixture';

@@ -1,14 +1,13 @@
 /** Targets for the messages that a router receives from a malicious coordinator. */
-import { checkRound, receiveQuarantine, receiveReceipt, settleAborted, settlePublished } from '@secagg/protocol';
 import {
-  decisionMessage,
-  openRoundMessage,
-  quarantineMessage,
-  receiptMessage,
-  SecaggError,
-  type Transcript,
-  transcriptMessage,
-} from '@secagg/schema';
+  checkRound,
+  receiveQuarantine,
+  receiveReceipt,
+  settleAborted,
+  settlePublished,
+} from '@secagg/protocol/internal';
+import { SecaggError, type Transcript, transcriptMessage } from '@secagg/schema';
+import { decisionMessage, openRoundMessage, quarantineMessage, receiptMessage } from '@secagg/schema/internal';
 import { now, type Fixture } from '../fixture';
 import { createInputs } from './inputs';
 import { asBytes, createTargetFactory, type Target } from './target';

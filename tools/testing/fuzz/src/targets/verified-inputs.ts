@@ -2,7 +2,7 @@
  * Targets for rounds with verified inputs. Besides surviving every input, the coordinator must accept only valid proofs
  * and build only valid evidence, and evidence must never name an honest party.
  */
-import { domainHash } from '@secagg/crypto';
+import { domainHash } from '@secagg/crypto/internal';
 import {
   checkContribution,
   evidenceOfDisputes,
@@ -11,18 +11,17 @@ import {
   receiveReport,
   roundOf,
   verifyEvidence,
-} from '@secagg/protocol';
+} from '@secagg/protocol/internal';
+import { type Bytes, type MemberIndex } from '@secagg/schema';
 import {
-  type Bytes,
   contributionMessage,
   evidenceMessage,
   headerMessage,
-  type MemberIndex,
   memberViewsMessage,
   reportMessage,
   signedMessage,
   unlessRefused,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { envelope, type Fixture, getMessages, recomputeHeader } from '../fixture';
 import { mutateMessage } from '../mutate/message';
 import { GUILTY } from '../verified-fixture';

@@ -3,10 +3,9 @@
  * policy that lacks its defence.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type RoundPlan } from '@secagg/protocol';
+import { type RoundPlan } from '@secagg/protocol/internal';
 import { count } from '@secagg/sandbox/report';
-import { defaultFields } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, GENERAL_TASK } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout, defaultFields, GENERAL_TASK } from '@secagg/schema/internal';
 import { MEASURES } from '@secagg/testbed/crashes/policy';
 import {
   BATCH,
@@ -96,7 +95,7 @@ const layoutAttacks: Record<string, Attack> = {
         request_bounds: { latency_s: id === VICTIM ? 30 : 60 },
         reward_signals: { [`${id}:${GENERAL_TASK}`]: { total_samples: BATCH, success_rate: 1, avg_latency: 1 } },
       };
-      await fleet.callNode(id, 'accept a signal', (client) => client.putSignal(signal).then(() => true));
+      await fleet.callNode(id, 'accept a signal', (client) => client.submitSignal(signal).then(() => true));
     }
     const bound = { latencyBoundSeconds: 30 };
     const signed = buildSignedFields(createSignedLayout({ input: 'signals', measures: MEASURES, ...bound }));

@@ -1,7 +1,8 @@
 /** Checks the announcements of a coordinator across all of its databases and keys. */
 import { type ProxiedAnswer } from '@secagg/fixtures/proxy';
-import { hex } from '@secagg/protocol';
-import { roundConfigMessage, type Signed, workMessage } from '@secagg/schema';
+import { hex } from '@secagg/protocol/internal';
+import { type Signed } from '@secagg/schema';
+import { roundConfigMessage, workMessage } from '@secagg/schema/internal';
 import { type Exchange, Witness } from '@secagg/testbed/crashes/witness';
 
 /** Also reads the members' work, because a router does not poll for a number that it has already answered. */

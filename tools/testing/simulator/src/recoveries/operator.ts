@@ -2,8 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { generateIdentityKey } from '@secagg/crypto';
-import { auditTranscript, publishedResult, signDocument } from '@secagg/protocol';
-import { epochMessage, operatorRequestMessage, type PartyId, SecaggError, type Signed } from '@secagg/schema';
+import { auditTranscript } from '@secagg/protocol';
+import { publishedResult, signDocument } from '@secagg/protocol/internal';
+import { type PartyId, SecaggError, type Signed } from '@secagg/schema';
+import { epochMessage, operatorRequestMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
 import { type Machine } from '../platform/machine';

@@ -2,10 +2,10 @@
  * The keys and policies that the crash test and the simulator share. This class starts no services, because each of the
  * two runs them in its own way. The fleet has six or seven nodes, four of which form the committee.
  */
-import { type Forgery } from '@secagg/crypto';
+import { type Forgery } from '@secagg/crypto/internal';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
-import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
+import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { createAttributionTerms, createPrivacyTerms } from './policy';

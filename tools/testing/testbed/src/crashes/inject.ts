@@ -1,6 +1,6 @@
 /** Submits contributions from routers that the test itself controls. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type VerifiedRound, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
+import { type VerifiedRound, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol/internal';
 import { type Bytes, type OpenRound, type ProblemCode, SecaggError } from '@secagg/schema';
 import { retryUntil, type Fixture } from './fixture';
 

@@ -1,12 +1,6 @@
 /** Operator requests to the coordinator, retried while the coordinator is being killed. */
-import {
-  epochMessage,
-  type RoundConfig,
-  type RoundOverrides,
-  roundConfigMessage,
-  type OpenRound,
-  SecaggError,
-} from '@secagg/schema';
+import { type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
+import { epochMessage, roundConfigMessage, type RoundOverrides } from '@secagg/schema/internal';
 import { retryUntil, type Fixture } from './fixture';
 
 /** Setting up an epoch needs three members, which can crash or be unreachable repeatedly. */

@@ -26,7 +26,7 @@ async function post({ fleet, node }: Fixture, batch: Batch): Promise<void> {
   const header = { aggregation_round: 1, cluster_hash: fleet.cluster, timestamp: new Date().toISOString() };
   await retryUntil(`batch ${id} to be accepted`, POST_LIMIT_MS, async () => {
     const client = node(router);
-    if (isSignal) await client?.putSignal(signalFromObservations(observations, header));
+    if (isSignal) await client?.submitSignal(signalFromObservations(observations, header));
     else await client?.postObservations(observations, { idempotencyKey: id });
     return client && true;
   });

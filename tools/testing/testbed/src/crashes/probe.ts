@@ -2,8 +2,9 @@
  * Sends the requests that operators and monitoring tools send, to reach their crash points. Responses are not checked.
  */
 import { request } from 'undici';
-import { askToEnrol, encodeEvidence, invite, issueCertificate, signDocument } from '@secagg/protocol';
-import { enrolmentRequestMessage, type PartyId, receiptMessage } from '@secagg/schema';
+import { askToEnrol, encodeEvidence, invite, issueCertificate, signDocument } from '@secagg/protocol/internal';
+import { type PartyId } from '@secagg/schema';
+import { enrolmentRequestMessage, receiptMessage } from '@secagg/schema/internal';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type OpenApiDocument, listRoutes } from '@secagg/fixtures/operations';
 import { type Fixture } from './fixture';

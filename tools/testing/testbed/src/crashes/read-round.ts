@@ -1,16 +1,16 @@
 /** Verifies a finished round as a third party would, using only its transcript and the authority's key. */
-import { domainHash } from '@secagg/crypto';
-import { auditFiles, auditTranscript, hex, type OpenedRound, publishedResult, splitTranscript } from '@secagg/protocol';
-import { screenResult } from '@secagg/protocol/internal';
+import { domainHash } from '@secagg/crypto/internal';
+import { auditTranscript } from '@secagg/protocol';
 import {
-  encodeCanonical,
-  type RoundConfig,
-  type RoundStatus,
-  SecaggError,
-  type Transcript,
-  voteBodyMessage,
-} from '@secagg/schema';
-import { findPresence } from '@secagg/schema/internal';
+  auditFiles,
+  hex,
+  type OpenedRound,
+  publishedResult,
+  screenResult,
+  splitTranscript,
+} from '@secagg/protocol/internal';
+import { type RoundConfig, type RoundStatus, SecaggError, type Transcript } from '@secagg/schema';
+import { encodeCanonical, findPresence, voteBodyMessage } from '@secagg/schema/internal';
 import { QUORUM } from './crash-fleet';
 import { type FinishedRound, retryUntil, type Fixture } from './fixture';
 

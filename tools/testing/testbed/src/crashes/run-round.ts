@@ -1,17 +1,15 @@
 /** Runs one round, from submitting observations to checking the result, while processes may crash at any time. */
 import {
-  defaultFields,
   type FederatedRewardSignal,
   type FieldSpec,
   type OpenRound,
-  type RoundOverrides,
   type RoundStatus,
   signalFromObservations,
   signalKey,
 } from '@secagg/schema';
-import { GENERAL_TASK } from '@secagg/schema/internal';
-import { buildContribution, type PublishedResult } from '@secagg/protocol';
-import { listEligibleRouters } from '@secagg/protocol/internal';
+import { defaultFields, GENERAL_TASK, type RoundOverrides } from '@secagg/schema/internal';
+import { type PublishedResult } from '@secagg/protocol';
+import { buildContribution, listEligibleRouters } from '@secagg/protocol/internal';
 import { sealingSuite } from '@secagg/crypto';
 import { computePairSignal } from '@secagg/fixtures/recommended';
 import { hasMissedPeriod, isDatedBefore, type Period } from './periods';

@@ -1,14 +1,13 @@
-import { decisionHash } from '@secagg/protocol';
-import { getPresenceHash } from '@secagg/protocol/internal';
+import { decisionHash, getPresenceHash } from '@secagg/protocol/internal';
+import { type Signed } from '@secagg/schema';
 import {
   type Answer,
   answerBodyMessage,
   answerMessage,
   receiptMessage,
-  type Signed,
   signedMessage,
   voteMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 import { Witness } from './witness';
 
 const digest = new Uint8Array(32).fill(1);

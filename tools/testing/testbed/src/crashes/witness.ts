@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import { type ProxiedAnswer, type ProxiedRequest } from '@secagg/fixtures/proxy';
-import { decisionHash, hex } from '@secagg/protocol';
-import { getPresenceHash } from '@secagg/protocol/internal';
+import { decisionHash, getPresenceHash, hex } from '@secagg/protocol/internal';
+import { type RoundConfig } from '@secagg/schema';
 import {
   answerBodyMessage,
   answerMessage,
@@ -16,11 +16,10 @@ import {
   receiptMessage,
   reportMessage,
   roundConfigMessage,
-  type RoundConfig,
   seatMessage,
   signedMessage,
   voteMessage,
-} from '@secagg/schema';
+} from '@secagg/schema/internal';
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 

@@ -7,17 +7,17 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
-import { auditTranscript, clusterTerms } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { clusterTerms } from '@secagg/protocol/internal';
 import { sum } from '@secagg/sandbox/statistics';
+import { type ClusterPolicy, type PartyId, type RoundConfig, SecaggError } from '@secagg/schema';
 import {
-  type ClusterPolicy,
-  type PartyId,
-  type RoundConfig,
+  createSignedLayout,
+  DAY_MS,
+  GENERAL_TASK,
   roundConfigMessage,
   type RoundOverrides,
-  SecaggError,
-} from '@secagg/schema';
-import { createSignedLayout, DAY_MS, GENERAL_TASK } from '@secagg/schema/internal';
+} from '@secagg/schema/internal';
 import { isSettled, retryUntil, type Subject } from '../crashes/fixture';
 import { createAttributionTerms, createPrivacyTerms, MEASURES } from '../crashes/policy';
 import { DEFAULT_KIND, type FleetKind, fleetTerms } from '../crashes/terms';

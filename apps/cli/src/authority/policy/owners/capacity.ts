@@ -3,21 +3,28 @@
  * no round can run. A round has two limits: its transcript must have space for every router's contribution, and its
  * words must be wide enough for their sum.
  */
-import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
-import { suiteHasRoom } from '@secagg/crypto';
-import { unitsToRho } from '@secagg/dp-noise';
-import { type PolicyTerms } from '@secagg/protocol';
-import { estimateProvenBytes, HEADER_BYTES, MAX_CONTRIBUTIONS_BYTES } from '@secagg/protocol/internal';
-import { DEFAULT_ROUND_PLAN, MAX_WORD_BITS, requestNorm, SecaggError, wordBitsFor } from '@secagg/schema';
+import { MAX_PROVEN_PAIRS, suiteHasRoom } from '@secagg/crypto/internal';
+import { unitsToRho } from '@secagg/dp-noise/internal';
+import {
+  estimateProvenBytes,
+  HEADER_BYTES,
+  MAX_CONTRIBUTIONS_BYTES,
+  type PolicyTerms,
+} from '@secagg/protocol/internal';
+import { SecaggError } from '@secagg/schema';
 import {
   buildSignedFields,
   clamp,
   countPairs,
   DAY_MS,
+  DEFAULT_ROUND_PLAN,
   findPairQuota,
   isWatchKey,
+  MAX_WORD_BITS,
+  requestNorm,
   type SignedPairs,
   WATCHED_PAIR_QUOTA,
+  wordBitsFor,
 } from '@secagg/schema/internal';
 import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
 import { UsageError, pluralise } from '../../../base/output';

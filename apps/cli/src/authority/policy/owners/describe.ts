@@ -1,6 +1,6 @@
 /** Describes a cluster's signed pairs, and how a new policy changes its terms. */
-import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { describePairMinimum, type SignedPairs } from '@secagg/schema/internal';
 import { describeLayout, formatPeriod } from '../signed-terms/describe';

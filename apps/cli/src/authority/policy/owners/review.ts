@@ -1,6 +1,6 @@
 /** Checks the next policy of an existing cluster with signed pairs against the coordinator's plan. */
 import { isDeepStrictEqual } from 'node:util';
-import { type PolicyTerms } from '@secagg/protocol';
+import { type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
 import { findLocalPlan } from '../signed-terms/configured-terms';

@@ -16,12 +16,14 @@
  *
  * A new cluster's defaults are added to the options before they reach this module (../owners/recommended-options.ts).
  */
-import { type PolicyTerms } from '@secagg/protocol';
-import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
+import { type PolicyTerms } from '@secagg/protocol/internal';
+import { type ClusterHash, type ClusterPolicy, SecaggError } from '@secagg/schema';
 import {
   countListedPairs,
   createSignedLayout,
   DAY_MS,
+  DEFAULT_ROUND_PLAN,
+  DEFAULT_TASKS,
   GENERAL_TASK,
   getModes,
   LAYOUT_V2_ROUND_VERSION,

@@ -5,7 +5,7 @@
  *
  * A conflict that earlier releases accepted is "tolerated", and causes only a warning.
  */
-import { type PolicyTerms } from '@secagg/protocol';
+import { type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import {
   describeConflict,

@@ -3,7 +3,7 @@
  * hide each router's totals, and what a change of the terms requires.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { unitsToRho } from '@secagg/dp-noise';
+import { unitsToRho } from '@secagg/dp-noise/internal';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, HOUR_MS, ROWS_PER_NODE } from '@secagg/schema/internal';

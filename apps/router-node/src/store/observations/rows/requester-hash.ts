@@ -1,6 +1,6 @@
 /** The keyed hash that replaces the ids of requesters, callers and requests before they are stored. */
 import { createHmac } from 'node:crypto';
-import { hkdfExpand, hkdfExtract } from '@secagg/crypto';
+import { hkdfExpand, hkdfExtract } from '@secagg/crypto/internal';
 
 const INFO = new TextEncoder().encode('secagg/v1/requester-id');
 const KEY_BYTES = 32;

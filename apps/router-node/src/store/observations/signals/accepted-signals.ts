@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { compareKeys, type RequestSignal } from '@secagg/schema';
-import { MAX_SIGNAL_SKEW_MS } from '@secagg/schema/internal';
+import { type RequestSignal } from '@secagg/schema';
+import { compareKeys, MAX_SIGNAL_SKEW_MS } from '@secagg/schema/internal';
 import { MAX_REMEMBERED_SIGNALS } from '../../retention-limits';
 import { type SignalRecords } from './signal-records';
 

@@ -1,5 +1,6 @@
 /** With `abort.signed` disabled, a member accepts unsigned abort requests. */
-import { type AbortReason, abortRequestMessage, type WorkItem } from '@secagg/schema';
+import { type AbortReason } from '@secagg/schema';
+import { abortRequestMessage, type WorkItem } from '@secagg/schema/internal';
 import { ensure, openUnder, reject, under } from '../../../../src/core/checks/check';
 import { checkInRound, getCoordinator } from '../../../../src/core/round/statements';
 import { type VerifiedRound } from '../../../../src/core/round/verified-round';

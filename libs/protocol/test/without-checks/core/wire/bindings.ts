@@ -1,7 +1,8 @@
 /**
  * With `box.bound` or `pad.bound` disabled, boxes or keystreams use these constants instead of the round and router.
  */
-import { domainMessage, openBoxPlaintext, padContext, seedsFromPlaintext, wipe } from '@secagg/crypto';
+import { wipe } from '@secagg/crypto';
+import { domainMessage, openBoxPlaintext, padContext, seedsFromPlaintext } from '@secagg/crypto/internal';
 import {
   type Bytes,
   type MemberIndex,
