@@ -1,0 +1,241 @@
+/**
+ * Records a stored fleet with the programs of a release, through their commands and HTTP routes only. The fleet has
+ * published round 1, every node has contributed to the undecided round 2, and further requests are waiting.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually, pollUntil } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '../held-round';
+import { fetchWithToken, findNodeToken } from '../node-token';
+import { type FindProgram } from '../release-archive';
+import { ShiftedClock } from '../shifted-clock';
+import { type Manifest, packFleet, type Responses } from './archive';
+import { fetchResponse } from './responses';
+
+export interface Recipe {
+  readonly nodes: readonly string[];
+  readonly pair: Manifest['pair'];
+  /** The options of `fleet init`, apart from the coordinator. */
+  readonly options: string;
+  /** The fields that the operator adds to the cluster's plan. */
+  readonly plan?: object;
+  /** The settings that each owner adds to the node's file. */
+  readonly nodeSettings?: object;
+  /** Sends a node's reports in another way than as observations. */
+  readonly report?: (post: (path: string, body: object) => Promise<unknown>, count: number) => Promise<void>;
+  /** Stores the coordinator's data in this empty PostgreSQL database. The fleet must have no periods. */
+  readonly databaseUrl?: string;
+}
+
+const COORDINATOR_DIRECTORY = 'fleet/parties/coordinator';
+/** Leaves a test enough time to read the fleet before round 2 closes. */
+const UNDECIDED_ROUND_MS = 3_600_000;
+const WAIT_LIMIT_MS = 300_000;
+
+class Recorder {
+  private readonly root = realpathSync(mkdtempSync(join(tmpdir(), 'secagg-recording-')));
+  private readonly clock = new ShiftedClock();
+  private readonly processes: ServiceProcess[] = [];
+  private readonly nodes = new Map<string, { readonly url: string; readonly directory: string }>();
+  private url = '';
+  private cluster = '';
+  private token = '';
+
+  constructor(
+    private readonly findProgram: FindProgram,
+    private readonly recipe: Recipe,
+  ) {}
+
+  async record(): Promise<Buffer> {
+    const { nodes, pair, options, databaseUrl } = this.recipe;
+    const port = await freePort();
+    this.url = `http://127.0.0.1:${port}`;
+    await this.createFleet();
+    await this.startCoordinator();
+    await this.startNodes();
+    // A published row takes no space in the archive, and a latency needs thousands of requests.
+    for (let batch = 0; batch < 5; batch++) await this.report(1000);
+    await this.contribute(1, `--max-participants ${nodes.length} --duration-ms ${HELD_ROUND_MS}`);
+    await this.waitForPriors();
+    await this.report(60);
+    await this.contribute(2, `--max-participants ${nodes.length + 1} --duration-ms ${UNDECIDED_ROUND_MS}`);
+    await this.report(20);
+    const responses = await this.readResponses();
+    await this.exportFiles();
+    for (const service of this.processes.splice(0).reverse()) await service.stop();
+    if (databaseUrl) await this.exec('pg_dump', ['--no-owner', '--file', 'coordinator.sql', databaseUrl]);
+    rmSync(join(this.root, COORDINATOR_DIRECTORY, 'manual.json'));
+    const { cluster, token } = this;
+    return packFleet(this.root, { options, cluster, nodes, pair, token, timeMs: this.clock.nowMs, port, responses });
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.processes.map((service) => service.kill()));
+    rmSync(this.root, { recursive: true });
+  }
+
+  private async createFleet(): Promise<void> {
+    const { options, plan } = this.recipe;
+    this.cluster = String((await this.run(`fleet init acme --coordinator ${this.url} ${options}`)).cluster);
+    this.token = String((await this.run('login add reader --role operator --file logins')).token);
+    if (plan) this.writePlan('coordinator.json', plan);
+  }
+
+  /** The stored configuration retains its schedule, so the recording starts its rounds under a copy. */
+  private async startCoordinator(): Promise<void> {
+    const { databaseUrl } = this.recipe;
+    const database = databaseUrl ? { databaseUrl, dataDir: undefined } : {};
+    this.writePlan('manual.json', { trigger: { kind: 'manual' } }, database);
+    const environment = { SECAGG_LOGINS_FILE: join(this.root, 'logins') };
+    await this.start('coordinator', `${COORDINATOR_DIRECTORY}/manual.json`, environment);
+  }
+
+  private async startNodes(): Promise<void> {
+    const { nodes, nodeSettings } = this.recipe;
+    for (const id of nodes) await this.run(`join ${this.url} ${await this.invite(id)} --dir ${id}`);
+    await this.run('routers approve --all');
+    for (const id of nodes) {
+      const file = `${id}/router-node.json`;
+      if (nodeSettings) this.writeJson(file, { ...this.readJson(file), ...nodeSettings });
+      const url = await this.start('router-node', file, { ...HELD_SLOT, SECAGG_PORT: '0' });
+      this.nodes.set(id, { url, directory: join(this.root, id) });
+    }
+    const hasEpoch = () => fetchResponse(`${this.url}/v1/epochs/current`, this.token).then(Boolean, () => false);
+    await eventually('a committee', hasEpoch, WAIT_LIMIT_MS);
+    await this.waitForPolls();
+  }
+
+  private async invite(id: string): Promise<string> {
+    const file = [`fleet/invitations/${id}.txt`, 'fleet/invitations.txt'].find((name) =>
+      existsSync(join(this.root, name)),
+    );
+    if (file) return `@${file}`;
+    const { invitations } = await this.run(`routers invite ${id}`);
+    return (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
+  }
+
+  /** Waits until every node is active. After a skip of the clock, a node is inactive until its next poll. */
+  private waitForPolls(): Promise<void> {
+    const haveAllPolled = async (): Promise<boolean> => {
+      const response = await fetch(`${this.url}/metrics`, { headers: { authorization: `Bearer ${this.token}` } });
+      const [, count] = /^federation_nodes_active (\d+)$/m.exec(await response.text()) ?? [];
+      return Number(count) === this.nodes.size;
+    };
+    return eventually('every node to poll', haveAllPolled, WAIT_LIMIT_MS);
+  }
+
+  private async report(count: number): Promise<void> {
+    for (const { url, directory } of this.nodes.values()) {
+      const post = async (path: string, body: object): Promise<unknown> => {
+        const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+        const response = await fetchWithToken(directory, url + path, request);
+        if (!response.ok) throw new Error(`${path} responded with status ${response.status}: ${await response.text()}`);
+        return response.json();
+      };
+      const createRow = (i: number) => ({ ...this.recipe.pair, success: i % 10 > 0, latency_s: 1 + (i % 3) });
+      const rows = Array.from({ length: count }, (_, i) => createRow(i));
+      await (this.recipe.report?.(post, count) ?? post('/v1/observations', rows));
+    }
+  }
+
+  /** Starts a round, after skipping the rest of its period if it has one, and lets every node contribute. */
+  private async contribute(round: number, options: string): Promise<void> {
+    const command = `round start ${this.url} --cluster ${this.cluster} --operator fleet/parties/operator ${options}`;
+    let problem = '';
+    const start = async (): Promise<boolean> => {
+      problem = await this.run(command).then(() => '', String);
+      const dueAt = /is due at (\S+) at the earliest/.exec(problem)?.[1];
+      if (dueAt) this.clock.advanceTo(Date.parse(dueAt) + 1);
+      if (problem) await pause(1000).then(() => this.waitForPolls());
+      return problem === '';
+    };
+    if (!(await pollUntil(start, WAIT_LIMIT_MS))) throw new Error(problem);
+    await sendContributions(this.clock, [...this.nodes.values()], round);
+  }
+
+  private async waitForPriors(): Promise<void> {
+    for (const { url, directory } of this.nodes.values()) {
+      const hasRound = async (): Promise<boolean> => {
+        const pack = await fetchResponse(`${url}/v1/priors`, findNodeToken(directory)).catch(() => undefined);
+        return (pack as { rounds?: unknown[] } | undefined)?.rounds?.length === 1;
+      };
+      await eventually(`round 1 in the priors of ${directory}`, hasRound, WAIT_LIMIT_MS);
+    }
+  }
+
+  private async readResponses(): Promise<Record<string, Responses>> {
+    const read = async (url: string, token: string | undefined, paths: readonly string[]): Promise<Responses> =>
+      Object.fromEntries(await Promise.all(paths.map(async (path) => [path, await fetchResponse(url + path, token)])));
+    const cluster = ['rounds', 'rounds/1/outcome', 'rounds/1/transcript', 'signal'];
+    const coordinator = ['/v1/fleet', ...cluster.map((path) => `/v1/clusters/${this.cluster}/${path}`)];
+    const responses: Record<string, Responses> = { coordinator: await read(this.url, this.token, coordinator) };
+    const history = `/v1/history?${new URLSearchParams(this.recipe.pair).toString()}`;
+    for (const [id, { url, directory }] of this.nodes)
+      responses[id] = await read(url, findNodeToken(directory), [
+        '/v1/signal',
+        history,
+        '/v1/budget/history',
+        '/v1/status',
+      ]);
+    return responses;
+  }
+
+  /** Writes the first node's priors and backup, and the coordinator's backup. */
+  private async exportFiles(): Promise<void> {
+    const [[id, { url, directory }]] = this.nodes;
+    const token = findNodeToken(directory) ? ['--token-file', `${id}/token.key`] : [];
+    const pack = await this.exec(process.execPath, [this.findProgram('cli'), 'priors', 'export', url, ...token]);
+    writeFileSync(join(this.root, 'pack.json'), pack);
+    await this.run(`backup ${id}/data node.backup`);
+    await this.run(
+      `backup ${this.recipe.databaseUrl ? '--postgres' : `${COORDINATOR_DIRECTORY}/data`} coordinator.backup`,
+    );
+  }
+
+  private start(name: 'coordinator' | 'router-node', file: string, settings: Record<string, string>): Promise<string> {
+    const environment = { ...this.clock.environment, ...settings, SECAGG_CONFIG: join(this.root, file) };
+    const service = new ServiceProcess({ name, script: this.findProgram(name), cwd: this.root, environment });
+    this.processes.push(service);
+    return service.url;
+  }
+
+  private async run(line: string): Promise<Record<string, unknown>> {
+    const output = await this.exec(process.execPath, [this.findProgram('cli'), ...line.split(' '), '--json']);
+    return JSON.parse(output) as Record<string, unknown>;
+  }
+
+  private async exec(command: string, args: readonly string[]): Promise<string> {
+    const env = { PATH: process.env.PATH, DATABASE_URL: this.recipe.databaseUrl, ...this.clock.environment };
+    return (await promisify(execFile)(command, args, { cwd: this.root, env })).stdout;
+  }
+
+  private writePlan(name: string, plan: object, config: object = {}): void {
+    const saved = this.readJson(`${COORDINATOR_DIRECTORY}/coordinator.json`) as { clusters: object[] };
+    const clusters = [{ ...saved.clusters[0], ...plan }];
+    this.writeJson(`${COORDINATOR_DIRECTORY}/${name}`, { ...saved, ...config, clusters });
+  }
+
+  private readJson(file: string): object {
+    return JSON.parse(readFileSync(join(this.root, file), 'utf8')) as object;
+  }
+
+  private writeJson(file: string, value: object): void {
+    writeFileSync(join(this.root, file), JSON.stringify(value, undefined, 2));
+  }
+}
+
+/** Runs a fleet with these programs, and returns its archive. */
+export async function recordFleet(findProgram: FindProgram, recipe: Recipe): Promise<Buffer> {
+  const recorder = new Recorder(findProgram, recipe);
+  try {
+    return await recorder.record();
+  } finally {
+    await recorder.close();
+  }
+}
