@@ -9,7 +9,7 @@ import { count, formatStack } from '@secagg/sandbox/report';
 import { pollUntil } from '@secagg/test-support/wait';
 import { finalChecks, isUndecided } from '@secagg/testbed/crashes/final-checks';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
-import { type FleetKind, fleetTerms } from '@secagg/testbed/crashes/terms';
+import { acceptsSignals, type FleetKind } from '@secagg/testbed/crashes/terms';
 import { drainBacklog, runRound, type RoundKind, SLOW_ROUND } from '@secagg/testbed/crashes/run-round';
 import { subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { fetchEpoch, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
@@ -169,8 +169,7 @@ function chooseRound({ fleet, draw }: Fixture, wanted: ReadonlySet<Need>): Round
   if (kinds.length > 0 && (draw.chance(0.7) || !needsOrdinary)) return draw.pick(kinds);
   // Prefer ordinary rounds, because a crash in an aborted round puts less data at risk.
   if (needsOrdinary || !draw.chance(VARIETY)) return 'ordinary';
-  const acceptsSignals = fleetTerms(fleet.kind).privacyUnit === 'router';
-  return draw.pick<RoundKind>(['abort', 'transfer', 'observe', acceptsSignals ? 'signal' : 'ordinary']);
+  return draw.pick<RoundKind>(['abort', 'transfer', 'observe', acceptsSignals(fleet.kind) ? 'signal' : 'ordinary']);
 }
 
 /** Number of kill orders that are carried out concurrently. */

@@ -43,7 +43,10 @@ const command = () =>
       '--scene <name>',
       'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts, periods, status and recoveries)',
     )
-    .option('--verified', 'make every fleet verify inputs, and attack it (default: every fifth seed without a scene)')
+    .option(
+      '--verified',
+      'give every fleet proofs without periods, and two forgers (default: every fifth seed without a scene)',
+    )
     .option(
       '--policy <name>',
       'recommended or basic: the policy of seeds without --verified (default: recommended for scenes, --soak and odd seeds)',

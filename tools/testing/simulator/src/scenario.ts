@@ -12,7 +12,7 @@ import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { fetchEpoch, fillCommittee, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
-import { type FleetKind, fleetTerms, FIRST_SLOTS, hasProofs } from '@secagg/testbed/crashes/terms';
+import { acceptsSignals, type FleetKind, FIRST_SLOTS, hasProofs, isRecommended } from '@secagg/testbed/crashes/terms';
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { runDeadNode } from './dead-node';
@@ -129,7 +129,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
 
 /** Nodes decline a period that began before they received a new task, which would abort a round that must publish. */
 async function deliverAddedTasks(fixture: Fixture): Promise<void> {
-  if (fixture.fleet.signedSlots === FIRST_SLOTS) return;
+  if (!isRecommended(fixture.fleet.kind) || fixture.fleet.signedSlots === FIRST_SLOTS) return;
   await renewFleet(fixture);
   await pause(MARK_DELAY_MS);
 }
@@ -175,7 +175,7 @@ const listRoundKinds = (kind: FleetKind): readonly RoundKind[] => [
   'abort',
   'transfer',
   'observe',
-  fleetTerms(kind).privacyUnit === 'request' ? 'ordinary' : 'signal',
+  acceptsSignals(kind) ? 'signal' : 'ordinary',
 ];
 
 function createFixture(stage: Stage): Fixture {

@@ -4,7 +4,7 @@ import { DEFAULT_KIND, type FleetKind } from '@secagg/testbed/crashes/terms';
 
 /** Every seventh seed runs a scene, in rotation, so that 100 seeds cover all scenes. */
 export const SCENE_EVERY = 7;
-/** Every fifth ordinary seed, starting with seed 2, verifies inputs with limits per router. */
+/** Every fifth ordinary seed, starting with seed 2, has proofs without periods. */
 const VERIFIED = { every: 5, first: 2 };
 
 export interface FleetChoice {
@@ -12,7 +12,7 @@ export interface FleetChoice {
   readonly isLong: boolean;
   /** A key of `scenes`, or `dead-node`. By default, the seed determines whether a scene runs, and which one. */
   readonly scene?: string | undefined;
-  /** Whether the fleet verifies inputs with limits per router, and is attacked. By default, the seed determines this. */
+  /** Whether the fleet has proofs without periods, so that two forgers can attack it. By default, the seed determines this. */
   readonly verified?: boolean | undefined;
   /** The policy of a fleet that is not `verified`. Scenes, soak tests and odd seeds default to `recommended`. */
   readonly policy?: 'recommended' | 'basic' | undefined;

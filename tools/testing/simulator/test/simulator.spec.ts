@@ -12,7 +12,7 @@ describe('with random faults', () => {
   let verified: Outcome;
   let recommended: Outcome;
   beforeAll(async () => {
-    // Seed 2 verifies inputs with limits per router. It runs first, so that leaked state would change seed 1's digest.
+    // Seed 2 has both forgers. It runs first, so that leaked state would change seed 1's digest.
     verified = await run({ seed: 2 });
     recommended = await run({ seed: 1 });
   });
@@ -53,13 +53,19 @@ describe('the recommended fleet', () => {
 
 describe('when a coordinator tries to isolate a router', () => {
   const timing = ['a dropped upload', 'an overlapping period', 'a short period', 'an abort that only the victim sees'];
-  const layout = ['a false catalogue', 'a chosen bound'];
+  const catalogue = ['a false catalogue', 'a narrowed catalogue'];
+  const layout = ['a narrowed catalogue', 'a chosen bound'];
 
   it.each([
-    ['fails against the recommended fleet', 'isolation', [...timing, layout[0]], 'did not isolate'],
+    ['fails against the recommended fleet', 'isolation', [...timing, ...catalogue], 'did not isolate'],
     ['succeeds if that fleet has no periods', 'isolation-without-periods', timing, 'isolated'],
-    ['cannot choose the layout of a fleet with periods', 'isolation-without-pairs', layout, 'did not isolate'],
-    ['succeeds if it can choose the layout', 'isolation-basic', layout, 'isolated'],
+    [
+      'cannot choose the layout of a fleet with signals',
+      'isolation-signals',
+      [catalogue[0], ...layout],
+      'did not isolate',
+    ],
+    ['succeeds if no party checks the layout', 'isolation-unchecked-layout', layout, 'isolated'],
   ])('%s', async (_, scene, attacks, outcome) => {
     const { coverage } = await run({ seed: 1, scene });
     expect(Object.keys(coverage.attacks)).toEqual(attacks.map((attack) => `${attack} ${outcome} the victim`));

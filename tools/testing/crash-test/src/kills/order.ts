@@ -3,7 +3,7 @@ import { type UnsafeDraw } from '@secagg/test-support/random';
 import { type CrashPoint, crashPoints } from '../points';
 import { getProcessesByRole } from '../create-fixture';
 import { type Fixture } from '@secagg/testbed/crashes/fixture';
-import { type FleetKind, fleetTerms, getPairMinimum, isRecommended } from '@secagg/testbed/crashes/terms';
+import { acceptsSignals, type FleetKind, getPairMinimum, isRecommended } from '@secagg/testbed/crashes/terms';
 
 export interface KillOrder {
   /** The name of the process. */
@@ -30,7 +30,7 @@ export interface Orders {
 /** Returns the crash points that random kills can use, which are those that can be triggered in a running fleet. */
 const getRandomPoints = (kind: FleetKind): CrashPoint[] =>
   crashPoints.filter(({ need }) => {
-    if (need === 'signal') return fleetTerms(kind).privacyUnit === 'router';
+    if (need === 'signal') return acceptsSignals(kind);
     if (need === 'presence') return getPairMinimum(kind) !== undefined;
     // Periods do not allow the low minimum that makes a node decline a round.
     return need === 'observe' ? !isRecommended(kind) : need !== 'birth' && need !== 'undecided';

@@ -7,6 +7,7 @@ import { Launcher } from '@secagg/sandbox/launcher';
 import { random, UnsafeDraw } from '@secagg/test-support/random';
 import { type Bytes } from '@secagg/schema';
 import {
+  createSignedLayout,
   fleetDocumentsMessage,
   freshnessProofMessage,
   openRoundMessage,
@@ -17,6 +18,7 @@ import {
 import { CoordinatorClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { listRoutes, type OpenApiDocument } from '@secagg/fixtures/operations';
+import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
@@ -184,13 +186,16 @@ async function start(folder: string, launcher: Launcher, scripts: string, fixtur
   fleet.writeStoreKey(member.id);
   const operator = fleet.certify('operator', ['operator']);
   const routers = ['router-0', 'router-1'].map((id) => fleet.certify(id, ['router']));
+  const pairs = { models: ['m'], tasks: ['t', 'u'], maxRequests: 1000, proofs: false };
   fleet.signDocuments({
+    protocol_versions: RECOMMENDED_FLEET_TERMS.protocol_versions,
     clusters: [
       clusterTerms(cluster, {
         min_participants_per_group: 2,
         max_round_rho_units: UNLIMITED,
         budget_rho_units: UNLIMITED,
-        privacy_units: ['request', 'router'],
+        privacy_units: ['request'],
+        layout: createSignedLayout({ input: 'signals', pairs }),
       }),
     ],
     committee: { candidates: [member.id], size: 1, threshold: 1 },
@@ -207,8 +212,7 @@ async function start(folder: string, launcher: Launcher, scripts: string, fixtur
   };
   const plan = {
     cluster,
-    keys: ['m:t', 'm:u'],
-    maxRequestsPerRouter: 1000,
+    models: pairs.models,
     minParticipantsPerGroup: 2,
     maxParticipants: 8,
     privacy: { unit: 'request', rho: 0.1 },
@@ -218,10 +222,7 @@ async function start(folder: string, launcher: Launcher, scripts: string, fixtur
   const settings = { loginsFile: fleet.at('logins'), limits, clusters: [plan] };
   const coordinator = launch('coordinator', fleet.configureCoordinator(settings));
   const url = await coordinator.url;
-  const node = launch(
-    'router-node',
-    fleet.configureRouter(member.id, url, { privacyUnit: 'router', maxObservations: 50_000 }),
-  );
+  const node = launch('router-node', fleet.configureRouter(member.id, url, { maxObservations: 50_000 }));
   await node.url;
   const client = new CoordinatorClient({ url });
   try {

@@ -91,8 +91,8 @@ async function runSchedule(stage: Stage): Promise<void> {
 export const periodScenes: Readonly<Partial<Record<string, (stage: Stage) => Promise<void>>>> = {
   isolation: (stage) => runIsolation(stage, 'recommended'),
   'isolation-without-periods': (stage) => runIsolation(stage, 'without-periods'),
-  'isolation-without-pairs': (stage) => runIsolation(stage, 'without-pairs'),
-  'isolation-basic': (stage) => runIsolation(stage, 'basic'),
+  'isolation-signals': (stage) => runIsolation(stage, 'signals'),
+  'isolation-unchecked-layout': (stage) => runIsolation(stage, 'unchecked-layout'),
   'period-faults': runWithFaults,
   'period-outages': runOutages,
   'period-schedule': runSchedule,

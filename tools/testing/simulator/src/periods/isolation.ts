@@ -1,11 +1,11 @@
 /**
- * A coordinator tries to publish one router's own totals. Every attack must fail with periods, and succeed under a
- * policy that lacks its defence.
+ * A coordinator tries to publish one router's own totals. Every attack must fail against the product, and succeed once
+ * its defence is removed.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RoundPlan } from '@secagg/protocol/internal';
 import { count } from '@secagg/sandbox/report';
-import { buildSignedFields, createSignedLayout, defaultFields, GENERAL_TASK } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout, GENERAL_TASK } from '@secagg/schema/internal';
 import { MEASURES } from '@secagg/testbed/crashes/policy';
 import {
   BATCH,
@@ -27,7 +27,6 @@ const EVERY_ROUTER = { minParticipantsPerGroup: ROUTERS.length };
 interface Attacker {
   readonly fleet: PeriodFleet;
   readonly lose: Stage['lose'];
-  readonly hasPeriods: boolean;
   /** Runs a round whose period, if the fleet has periods, starts at the last publication unless `plan` changes it. */
   readonly announce: (plan?: Partial<RoundPlan>) => Promise<PublishedCounts | undefined>;
 }
@@ -78,12 +77,16 @@ const layoutAttacks: Record<string, Attack> = {
     await fleet.kill([VICTIM]);
     await announce({ keys: ['none:none'], ...EVERY_ROUTER });
     await fleet.start([VICTIM]);
-    // The first batch fills the quota of unlisted rows.
+    // A node that believed this catalogue would treat both batches as unlisted, and could discard the second.
     await fleet.report(ROUTERS, 'other');
     await fleet.report();
     return announce();
   },
-  async 'a chosen bound'({ fleet, hasPeriods, announce }) {
+  async 'a narrowed catalogue'({ fleet, announce }) {
+    await fleet.report();
+    return announce({ keys: ROUTERS.map((id) => `${id}:${id === VICTIM ? GENERAL_TASK : 'none'}`) });
+  },
+  async 'a chosen bound'({ fleet, announce }) {
     for (const id of ROUTERS) {
       const signal = {
         schema_version: 1 as const,
@@ -97,25 +100,39 @@ const layoutAttacks: Record<string, Attack> = {
       };
       await fleet.callNode(id, 'accept a signal', (client) => client.submitSignal(signal).then(() => true));
     }
-    const bound = { latencyBoundSeconds: 30 };
-    const signed = buildSignedFields(createSignedLayout({ input: 'signals', measures: MEASURES, ...bound }));
-    return announce({ fields: hasPeriods ? signed : defaultFields({ latencySamples: true, ...bound }) });
+    const layout = createSignedLayout({ input: 'signals', measures: MEASURES, latencyBoundSeconds: 30 });
+    return announce({ fields: buildSignedFields(layout) });
   },
 };
 
-const ATTACKS: Readonly<Record<PeriodPolicy, Record<string, Attack>>> = {
+const { 'a chosen bound': _bound, ...catalogueAttacks } = layoutAttacks;
+const { 'a false catalogue': _catalogue, ...acceptedLayoutAttacks } = layoutAttacks;
+
+interface Variant {
+  readonly policy: PeriodPolicy;
+  readonly attacks: Record<string, Attack>;
+  readonly isDefended: boolean;
+}
+
+const VARIANTS = {
   // The recommended fleet accepts no signals, so it has no bound to choose.
-  recommended: { ...timingAttacks, 'a false catalogue': layoutAttacks['a false catalogue'] },
-  'without-periods': timingAttacks,
-  'without-pairs': layoutAttacks,
-  basic: layoutAttacks,
-};
+  recommended: { policy: 'recommended', attacks: { ...timingAttacks, ...catalogueAttacks }, isDefended: true },
+  'without-periods': { policy: 'without-periods', attacks: timingAttacks, isDefended: false },
+  signals: { policy: 'signals', attacks: layoutAttacks, isDefended: true },
+  // Only the policy decides what a node stores, so a false catalogue fails even if the node accepts its round.
+  'unchecked-layout': { policy: 'signals', attacks: acceptedLayoutAttacks, isDefended: false },
+} satisfies Record<string, Variant>;
 
 const isVictimAlone = (counts: readonly number[] | undefined): boolean =>
   counts?.every((requests, i) => requests > 0 === (ROUTERS[i] === VICTIM)) ?? false;
 
-export async function runIsolation(stage: Stage, policy: PeriodPolicy): Promise<void> {
-  const fleet = await startFleet(stage, { policy, node: { maxUnlistedObservations: BATCH } });
+export async function runIsolation(stage: Stage, name: keyof typeof VARIANTS): Promise<void> {
+  tampering.skipsLayoutCheck = name === 'unchecked-layout';
+  await runAttacks(stage, VARIANTS[name]).finally(() => (tampering.skipsLayoutCheck = false));
+}
+
+async function runAttacks(stage: Stage, { policy, attacks, isDefended }: Variant): Promise<void> {
+  const fleet = await startFleet(stage, { policy });
   const hasPeriods = fleet.view.policy.clusters[0].periods !== undefined;
   let publishedMs = (await fleet.runRound())?.config.round_time_ms;
   const announce: Attacker['announce'] = async (plan) => {
@@ -125,14 +142,14 @@ export async function runIsolation(stage: Stage, policy: PeriodPolicy): Promise<
     await pause(SETTLE_MS);
     return result;
   };
-  for (const [name, attack] of Object.entries(ATTACKS[policy])) {
+  for (const [name, attack] of Object.entries(attacks)) {
     await pause(PERIOD_MS);
-    const result = await attack({ fleet, lose: stage.lose, hasPeriods, announce });
+    const result = await attack({ fleet, lose: stage.lose, announce });
     const isIsolated = result !== undefined && [result.requests, result.latencies].some(isVictimAlone);
     const outcome = `${name} ${isIsolated ? 'isolated' : 'did not isolate'} the victim`;
     count(stage.coverage.attacks, outcome);
     const detail = `${outcome}: ${(result?.latencies ?? result?.requests)?.join() ?? 'no result'}`;
-    if (isIsolated === hasPeriods) stage.fail(detail);
+    if (isIsolated === isDefended) stage.fail(detail);
     else stage.logProgress(detail);
     await pause(PERIOD_MS);
     await fleet.report();

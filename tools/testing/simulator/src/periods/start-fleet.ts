@@ -10,16 +10,15 @@ interface FleetOptions {
   readonly hasNoise?: boolean;
   readonly hasFaults?: boolean;
   readonly plan?: object;
-  readonly node?: object;
 }
 
 export async function startFleet(
   stage: Stage,
-  { policy = 'recommended', hasNoise = true, hasFaults, plan, node }: FleetOptions,
+  { policy = 'recommended', hasNoise = true, hasFaults, plan }: FleetOptions,
 ): Promise<PeriodFleet> {
   if (!hasFaults) stage.chaos.calm();
   const fleet = new PeriodFleet(stage.folder, stage.urlOf('coordinator'), { policy, hasNoise, periodMs: PERIOD_MS });
-  for (const [name, file] of fleet.writeConfigs(plan, node)) {
+  for (const [name, file] of fleet.writeConfigs(plan)) {
     if (!hasFaults) stage.chaos.setClock(name, 0);
     fleet.subjects.set(name, stage.add(name, name === 'coordinator' ? name : 'router-node', file));
   }

@@ -1,4 +1,8 @@
 import { type RoundPlan } from '@secagg/protocol/internal';
 
-/** While `plan` is set, the patched coordinator applies it to every announcement and skips its own checks. */
-export const tampering: { plan?: Partial<RoundPlan> | undefined } = {};
+export const tampering: {
+  /** The patched coordinator applies this plan to every announcement, and skips its own checks. */
+  plan?: Partial<RoundPlan> | undefined;
+  /** While this is set, no party compares a round's layout with the policy. */
+  skipsLayoutCheck?: boolean;
+} = {};

@@ -23,8 +23,8 @@ export function applyPatches(workspace: string, patches: readonly Patch[]): Map<
 }
 
 const ANNOUNCER = 'libs/protocol/src/core/coordinator/announce-round.ts';
-const importTampering = (depth: number): string =>
-  `require('${'../'.repeat(depth)}tools/testing/simulator/src/periods/tampering').tampering.plan`;
+const importTampering = (depth: number, field = 'plan'): string =>
+  `require('${'../'.repeat(depth)}tools/testing/simulator/src/periods/tampering').tampering.${field}`;
 
 /** The patches that every simulation needs. */
 export const hooks: readonly Patch[] = [
@@ -62,6 +62,12 @@ export const hooks: readonly Patch[] = [
     file: ANNOUNCER,
     find: 'return verifyAnnouncement(',
     replace: `return (${importTampering(5)} ? require('../round/verified-round').deriveRound : verifyAnnouncement)(`,
+  },
+  // Let a scene show that an attack succeeds without the check of the layout.
+  {
+    file: 'libs/protocol/src/core/round/signed-layout.ts',
+    find: "createPolicyCheck(config)('policy.layout', isMet,",
+    replace: `createPolicyCheck(config)('policy.layout', isMet || !!${importTampering(5, 'skipsLayoutCheck')},`,
   },
   // Enlarge the cache, because all parties share one process and each rereads the fleet documents on startup.
   { file: 'libs/protocol/src/core/fleet/fleet-view.ts', find: 'KNOWN_VIEWS = 3;', replace: 'KNOWN_VIEWS = 64;' },

@@ -1,7 +1,9 @@
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal } from '@secagg/schema';
+import { defaultFields } from '@secagg/schema/internal';
 import { differences } from './run-round';
 
+const fields = defaultFields({ latencyBoundSeconds: 4, unitsPerRequest: 65_536 });
 const truth = {
   reward_signals: { 'r:s': { success_rate: 0.5, avg_latency: 1, total_samples: 10 } },
 } as unknown as FederatedRewardSignal;
@@ -30,12 +32,12 @@ describe('comparing a result with the truth', () => {
     ['within eight standard errors', result(0.5 + 7.9 * 0.01, 1, 0.01), 0],
     ['off by more than eight standard errors', result(0.5 + 8.2 * 0.01, 1, 0.01), 1],
   ])('classifies a result that is %s', (_what, published, problems) => {
-    expect(differences(published, truth)).toHaveLength(problems);
+    expect(differences(published, truth, fields)).toHaveLength(problems);
   });
 
   it('reports missing values', () => {
     expect(
-      differences({ signal: { reward_signals: {} }, details: {} } as unknown as PublishedResult, truth),
+      differences({ signal: { reward_signals: {} }, details: {} } as unknown as PublishedResult, truth, fields),
     ).toHaveLength(2);
   });
 });

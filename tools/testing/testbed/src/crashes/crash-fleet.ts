@@ -8,17 +8,18 @@ import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
-import { createAttributionTerms, createPrivacyTerms } from './policy';
+import { createAttributionTerms, createBasicLayout, createPrivacyTerms } from './policy';
 import {
+  acceptsSignals,
   FIRST_SLOTS,
   type FleetKind,
   fleetTerms,
   getPairMinimum,
   getSlotKey,
+  hasProofs,
   isRecommended,
   isVerified,
   MAX_REQUESTS_PER_PAIR,
-  MAX_REQUESTS_PER_ROUTER,
   PERIOD_MS,
 } from './terms';
 
@@ -46,7 +47,7 @@ export class CrashFleet extends FleetFiles {
   readonly forgers = new Map<Forgery, Identity>();
   /** The test's login, if only members and logins can read from the coordinator. */
   readonly token: string | undefined;
-  /** The slots that the next policy lists, if it signs pairs. */
+  /** The slots that the next policy lists. */
   signedSlots = FIRST_SLOTS;
 
   constructor(
@@ -78,14 +79,12 @@ export class CrashFleet extends FleetFiles {
     const policy = {
       clusters: [
         clusterTerms(this.cluster, {
-          ...(isRecommended(this.kind) && this.createPairTerms()),
+          ...this.createPairTerms(),
           min_participants_per_group: fleetTerms(this.kind).leastParticipants,
           ...createPrivacyTerms(this.kind),
-          ...(isVerified(this.kind) && {
-            verified_inputs: { max_requests_per_router: MAX_REQUESTS_PER_ROUTER, max_scored_per_router: 100 },
-          }),
         }),
       ],
+      protocol_versions: RECOMMENDED_FLEET_TERMS.protocol_versions,
       ...(isRecommended(this.kind) && RECOMMENDED_FLEET_TERMS),
       committee: { candidates: [...this.members], ...COMMITTEE },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },
@@ -94,9 +93,12 @@ export class CrashFleet extends FleetFiles {
   }
 
   private createPairTerms(): Partial<ClusterPolicy> {
-    const { routers, signedSlots } = this;
+    const { kind, routers, signedSlots } = this;
     const tasks = signedSlots.map((slot) => getSlotKey(routers[0], slot).task);
-    const limits = { maxRequests: MAX_REQUESTS_PER_PAIR, minimum: getPairMinimum(this.kind) };
-    return createAttributionTerms({ routers, tasks, periodMs: PERIOD_MS, ...limits });
+    const pairs = { routers, tasks, maxRequests: MAX_REQUESTS_PER_PAIR };
+    if (isRecommended(kind))
+      return createAttributionTerms({ ...pairs, periodMs: PERIOD_MS, minimum: getPairMinimum(kind) });
+    const input = acceptsSignals(kind) ? 'signals' : 'requests';
+    return { layout: createBasicLayout({ ...pairs, input, proofs: hasProofs(kind) }) };
   }
 }

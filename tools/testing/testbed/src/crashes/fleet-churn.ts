@@ -7,10 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type PartyId } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
-import { changeKeys } from './configs';
 import { fetchLatestRound, publishDocuments, renewEpoch } from './operator';
 import { retryUntil, fetchStatus, subject, type Fixture } from './fixture';
-import { isRecommended } from './terms';
 
 /** Each operation succeeds once the injected faults have passed, which can take minutes. */
 const LIMIT_MS = 600_000;
@@ -135,17 +133,10 @@ export class FleetChurn {
 
   /** Adds one model–task pair per node to the catalogue, and stops using another. */
   private async changeModels(): Promise<void> {
-    const { fleet, backlog, logProgress } = this.fixture;
-    const coordinator = subject(this.fixture, 'coordinator');
+    const { fleet, backlog } = this.fixture;
     const { slots, done } = backlog.replaceSlot(fleet.routers);
-    if (isRecommended(fleet.kind)) {
-      fleet.signedSlots = [...new Set([...slots.values()].flat())];
-      return this.publish('the signed tasks changed').then(done);
-    }
-    await coordinator.kill();
-    changeKeys(fleet, slots);
-    logProgress('changing the catalogue');
-    await coordinator.start();
+    fleet.signedSlots = [...new Set([...slots.values()].flat())];
+    await this.publish('the signed tasks changed');
     done();
   }
 

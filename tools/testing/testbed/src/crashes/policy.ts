@@ -1,8 +1,9 @@
 /** The policies of the fleets that the simulator and the crash test run. */
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createRecommendedTerms } from '@secagg/fixtures/recommended';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type PairMinimum } from '@secagg/schema/internal';
+import { createSignedLayout, type PairMinimum, type SignedLayout } from '@secagg/schema/internal';
 import { type FleetKind, fleetTerms } from './terms';
 
 export const MEASURES = ['success', 'latency'];
@@ -26,12 +27,22 @@ interface AttributionOptions {
 export const createAttributionTerms = ({ routers, periodMs, ...pairs }: AttributionOptions): Partial<ClusterPolicy> =>
   createRecommendedTerms({ ...pairs, models: routers, measures: MEASURES }, periodMs);
 
+interface BasicOptions extends Pick<AttributionOptions, 'routers' | 'tasks'> {
+  readonly input: SignedLayout['input'];
+  readonly maxRequests: number;
+  readonly proofs: boolean;
+}
+
+/** Returns signed pairs without quotas or a minimum per pair, in which each router has a model of its own. */
+export const createBasicLayout = ({ routers, input, ...pairs }: BasicOptions): SignedLayout =>
+  createSignedLayout({ input, measures: MEASURES, suites: [suiteUnderTest()], pairs: { ...pairs, models: routers } });
+
 /** Returns a cluster's privacy terms. They allow less noise than a real fleet, so that batches can be small. */
 export function createPrivacyTerms(kind: FleetKind) {
-  const { assumedColluders, privacyUnit, maxRoundRho, budgetRho, noise } = fleetTerms(kind);
+  const { assumedColluders, maxRoundRho, budgetRho, noise } = fleetTerms(kind);
   return {
     min_assumed_colluders: assumedColluders,
-    privacy_units: [privacyUnit],
+    privacy_units: ['request'],
     max_round_rho_units: rhoToBudgetUnits(maxRoundRho),
     budget_rho_units: rhoToBudgetUnits(budgetRho),
     unsafe_no_noise: !noise,

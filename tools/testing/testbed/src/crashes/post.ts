@@ -1,7 +1,7 @@
 /** Submits observations to the nodes as a gateway would, retrying until they are acknowledged. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { signalFromObservations } from '@secagg/schema';
-import { fleetTerms, getPairMinimum } from './terms';
+import { fleetTerms, getPairMinimum, LATENCY_BOUND_S } from './terms';
 import { retryUntil, fetchStatus, isSettled, type Fixture } from './fixture';
 import { type Batch } from './backlog';
 
@@ -10,23 +10,27 @@ const SETTLE_LIMIT_MS = 1500;
 
 /**
  * Submits a batch to every node that has a free slot, and resolves once all are acknowledged.
- * @param asSignals uploads signals instead, except to nodes whose pending signal would be replaced
+ * @param asSignals uploads signals instead
  */
 export async function postBatches(fixture: Fixture, asSignals = false): Promise<void> {
   const { fleet, draw, backlog } = fixture;
   const options = { isSignal: asSignals, shared: getPairMinimum(fleet.kind)?.requests };
-  const batches = fleet.routers
-    .filter((router) => !(asSignals && backlog.waiting(router).some(({ isSignal }) => isSignal)))
-    .flatMap((router) => backlog.draw(draw, router, fleetTerms(fleet.kind).batch, options) ?? []);
+  const batches = fleet.routers.flatMap(
+    (router) => backlog.draw(draw, router, fleetTerms(fleet.kind).batch, options) ?? [],
+  );
   await Promise.all(batches.map((batch) => post(fixture, batch)));
 }
 
 async function post({ fleet, node }: Fixture, batch: Batch): Promise<void> {
   const { id, router, observations, isSignal } = batch;
   const header = { aggregation_round: 1, cluster_hash: fleet.cluster, timestamp: new Date().toISOString() };
+  const createSignal = () => ({
+    ...signalFromObservations(observations, header),
+    request_bounds: { latency_s: LATENCY_BOUND_S },
+  });
   await retryUntil(`batch ${id} to be accepted`, POST_LIMIT_MS, async () => {
     const client = node(router);
-    if (isSignal) await client?.submitSignal(signalFromObservations(observations, header));
+    if (isSignal) await client?.submitSignal(createSignal(), { idempotencyKey: id });
     else await client?.postObservations(observations, { idempotencyKey: id });
     return client && true;
   });

@@ -7,7 +7,7 @@ import {
   signalFromObservations,
   signalKey,
 } from '@secagg/schema';
-import { defaultFields, GENERAL_TASK, type RoundOverrides } from '@secagg/schema/internal';
+import { GENERAL_TASK, type RoundOverrides } from '@secagg/schema/internal';
 import { type PublishedResult } from '@secagg/protocol';
 import { buildContribution, listEligibleRouters } from '@secagg/protocol/internal';
 import { sealingSuite } from '@secagg/crypto';
@@ -19,6 +19,7 @@ import { awaitSettled, postBatches } from './post';
 import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
 import {
+  acceptsSignals,
   DURATION_MS,
   type FleetKind,
   fleetTerms,
@@ -27,7 +28,6 @@ import {
   isRecommended,
   LATENCY_BOUND_S,
   SHARED_PAIR,
-  UNITS_PER_REQUEST,
 } from './terms';
 import { type FinishedRound, retryUntil, subject, type Fixture } from './fixture';
 import { random } from '@secagg/test-support/random';
@@ -60,7 +60,7 @@ const getOverrides = (fixture: Fixture, kind: RoundKind): Parameters<typeof star
   switch (kind) {
     case 'abort':
       if (isRecommended(fleet.kind)) return () => requireSaboteur(fixture);
-      return requireEveryRouter(fixture, 900);
+      return requireEveryRouter(fixture, DURATION_MS);
     case 'transfer':
     case 'attack':
       return { max_participants: all + 1 };
@@ -99,14 +99,15 @@ export async function runRound(
   if (finished.result) {
     const { result, presence, config } = finished;
     const published = { ...result, presence };
+    for (const batch of due) if (awaitsSignalRound(fixture, batch, finished)) batch.mayBeHeld = true;
     const { included, problems } = attribute(fleet.kind, backlog, fleet.routers, round, published, due, config);
     const observations = included
       .flatMap((batch) => batch.observations)
       .filter(({ model, task }) => !presence || signalKey(model, task) in result.signal.reward_signals);
     const header = { aggregation_round: round, cluster_hash: fleet.cluster, timestamp: result.signal.timestamp };
-    const truth = (isRecommended(fleet.kind) ? computePairSignal : signalFromObservations)(observations, header);
+    const truth = (acceptsSignals(fleet.kind) ? signalFromObservations : computePairSignal)(observations, header);
     const inOpenings = checkOpenings(fleet.kind, published, included);
-    for (const problem of [...problems, ...inOpenings, ...differences(result, truth, config?.layout.fields)])
+    for (const problem of [...problems, ...inOpenings, ...differences(result, truth, config?.layout.fields ?? [])])
       fail(`round ${round}: ${problem}`);
   }
   if (finished.outcome === 'undecided')
@@ -153,7 +154,6 @@ const MAX_STANDARD_ERRORS = 8;
 /** Maximum rounding error of a mean when the same numbers are added in a different order. */
 const ROUNDING = 1e-9;
 
-const DEFAULT_FIELDS = defaultFields({ latencyBoundSeconds: LATENCY_BOUND_S, unitsPerRequest: UNITS_PER_REQUEST });
 const fieldByMeasure = { success_rate: 'successes', avg_latency: 'latency' } as const;
 
 /**
@@ -163,7 +163,7 @@ const fieldByMeasure = { success_rate: 'successes', avg_latency: 'latency' } as 
 export function differences(
   { signal, details, withheld }: PublishedResult,
   truth: FederatedRewardSignal,
-  fields: readonly FieldSpec[] = DEFAULT_FIELDS,
+  fields: readonly FieldSpec[],
 ): string[] {
   // Without noise, the maximum error of a mean is half a unit of its field.
   const resolution = Object.fromEntries(fields.map(({ name, scale }) => [name, 0.5 / scale]));
@@ -267,6 +267,14 @@ export function attribute(
         `although ${batch.router} took part`,
     );
   return { included, problems };
+}
+
+/** Returns whether a node that has contributed signals sees new pairs. Such a round uses signals, even if none waits. */
+function awaitsSignalRound({ backlog, rounds }: Fixture, { router }: Batch, { config }: FinishedRound): boolean {
+  const signals = backlog.batches.filter((batch) => batch.isSignal && batch.router === router);
+  if (!signals.some(({ publishedIn }) => publishedIn !== undefined)) return false;
+  const previous = [...rounds.values()].filter(({ participants }) => participants.includes(router)).at(-2);
+  return previous?.config?.layout.keys.join() !== config?.layout.keys.join();
 }
 
 /** An uploaded signal is contributed on its own, so the node's observations wait for the next round. */

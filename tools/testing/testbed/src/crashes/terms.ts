@@ -8,9 +8,9 @@ import { GENERAL_TASK, type PairMinimum } from '@secagg/schema/internal';
  *   members can read results. Batches can still be identified, because their sizes are many standard errors apart.
  * - `recommended` adds no noise, so every value must match the truth to within its resolution.
  * - `undecided` is like the default, but gives up on rounds after a few seconds.
- * - `exact` and `noisy` have the basic policy of the first releases. `exact` adds no noise, and uses the privacy unit
- *   `router`, so that nodes also accept uploaded signals.
- * - `verified` and `verified-noisy` add verified inputs with limits per router to the basic policy.
+ * - `exact` and `noisy` have the basic policy: signed pairs without proofs, quotas, a minimum per pair or periods.
+ *   `exact` adds no noise, and signs the input `signals`, so that rounds also use uploaded signals.
+ * - `verified` and `verified-noisy` add proofs to the basic policy.
  */
 export type FleetKind =
   | 'exact'
@@ -25,22 +25,20 @@ export const DEFAULT_KIND: FleetKind = 'recommended-noisy';
 
 export const DURATION_MS = 3000;
 export const SEND_DELAY_MS = 100;
-export const MAX_REQUESTS_PER_ROUTER = 2048;
 /** Exceeds the size of every batch. A higher limit would only lengthen the rounds. */
 export const MAX_REQUESTS_PER_PAIR = 64;
 export const PERIOD_MS = 1000;
 export const LATENCY_BOUND_S = 4;
-export const UNITS_PER_REQUEST = 65_536;
 
 const isNoisy = (kind: FleetKind): boolean => kind.endsWith('noisy') || kind === 'undecided';
 export const isRecommended = (kind: FleetKind): boolean => kind.startsWith('recommended') || kind === 'undecided';
 export const isVerified = (kind: FleetKind): boolean => kind === 'verified' || kind === 'verified-noisy';
 export const hasProofs = (kind: FleetKind): boolean =>
-  isVerified(kind) || (isRecommended(kind) && suiteUnderTest() === 'pad');
+  (isVerified(kind) || isRecommended(kind)) && suiteUnderTest() === 'pad';
+export const acceptsSignals = (kind: FleetKind): boolean => kind === 'exact';
 
 export const fleetTerms = (kind: FleetKind) => ({
   noise: isNoisy(kind),
-  privacyUnit: isNoisy(kind) || isVerified(kind) || isRecommended(kind) ? ('request' as const) : ('router' as const),
   minParticipants: 3,
   /** At this minimum, the last node declines to contribute and only observes the round. */
   leastParticipants: 2,

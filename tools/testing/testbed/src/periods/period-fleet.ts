@@ -11,15 +11,9 @@ import { auditTranscript } from '@secagg/protocol';
 import { clusterTerms } from '@secagg/protocol/internal';
 import { sum } from '@secagg/sandbox/statistics';
 import { type ClusterPolicy, type PartyId, type RoundConfig, SecaggError } from '@secagg/schema';
-import {
-  createSignedLayout,
-  DAY_MS,
-  GENERAL_TASK,
-  roundConfigMessage,
-  type RoundOverrides,
-} from '@secagg/schema/internal';
+import { DAY_MS, GENERAL_TASK, roundConfigMessage, type RoundOverrides } from '@secagg/schema/internal';
 import { isSettled, retryUntil, type Subject } from '../crashes/fixture';
-import { createAttributionTerms, createPrivacyTerms, MEASURES } from '../crashes/policy';
+import { createAttributionTerms, createBasicLayout, createPrivacyTerms } from '../crashes/policy';
 import { DEFAULT_KIND, type FleetKind, fleetTerms } from '../crashes/terms';
 
 export const ROUTERS = Array.from({ length: 6 }, (_, i) => `router-${i}`);
@@ -31,10 +25,10 @@ const ONCE = { attempts: 1, timeoutMs: 10_000 };
 /**
  * - `recommended` has signed pairs, proofs, quotas and periods, and only members can read results.
  * - `without-periods` differs from it only in the periods.
- * - `without-pairs` has periods and a signed layout for signals, but the coordinator chooses the catalogue.
- * - `basic` has neither periods nor a signed layout.
+ * - `signals` has periods and signed pairs with the input `signals`, but neither proofs nor quotas.
+ * - `basic` has no signed pairs, so only an earlier release runs its rounds.
  */
-export type PeriodPolicy = 'recommended' | 'without-periods' | 'without-pairs' | 'basic';
+export type PeriodPolicy = 'recommended' | 'without-periods' | 'signals' | 'basic';
 
 export interface PeriodFleetOptions {
   readonly policy: PeriodPolicy;
@@ -54,8 +48,10 @@ export interface PublishedCounts {
 
 function createPeriodTerms(policy: PeriodPolicy, periodMs: number, quotas: boolean): Partial<ClusterPolicy> {
   if (policy === 'basic') return {};
-  if (policy === 'without-pairs')
-    return { periods: { min_ms: periodMs }, layout: createSignedLayout({ input: 'signals', measures: MEASURES }) };
+  if (policy === 'signals') {
+    const pairs = { routers: ROUTERS, tasks: [], maxRequests: 1000, proofs: false };
+    return { periods: { min_ms: periodMs }, layout: createBasicLayout({ ...pairs, input: 'signals' }) };
+  }
   const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs, quotas });
   return policy === 'without-periods' ? terms : { ...terms, periods };
 }
@@ -90,7 +86,7 @@ export class PeriodFleet extends FleetFiles {
   signPolicy(policy: PeriodPolicy, { quotas = true }: { readonly quotas?: boolean } = {}): void {
     const terms = createPeriodTerms(policy, this.periodMs, quotas);
     this.signDocuments({
-      ...(terms.layout && (terms.layout.pairs ? RECOMMENDED_FLEET_TERMS : { protocol_versions: [1, 3] })),
+      ...(terms.layout && RECOMMENDED_FLEET_TERMS),
       clusters: [
         clusterTerms(this.cluster, { ...terms, min_participants_per_group: 3, ...createPrivacyTerms(this.kind) }),
       ],
@@ -100,13 +96,12 @@ export class PeriodFleet extends FleetFiles {
   }
 
   /** Returns the configuration file of each party. */
-  writeConfigs(plan: object = {}, node: object = {}): Map<string, string> {
+  writeConfigs(plan: object = {}): Map<string, string> {
     const { noise, rho, maxRoundRho, budgetRho } = fleetTerms(this.kind);
     const cluster = {
       cluster: this.cluster,
-      keys: ROUTERS.map((id) => `${id}:${GENERAL_TASK}`),
-      fields: { latencySamples: true },
-      maxRequestsPerRouter: 1000,
+      models: ROUTERS,
+      tasks: [GENERAL_TASK],
       minParticipantsPerGroup: 3,
       maxParticipants: ROUTERS.length,
       sendDelayMs: 0,
@@ -116,7 +111,7 @@ export class PeriodFleet extends FleetFiles {
     };
     const timings = { proposalTimeoutMs: 30_000, undecidedTimeoutMs: 100_000 };
     const port = Number(new URL(this.url).port);
-    const settings = { unsafeNoNoise: !noise, maxRoundRho, budgetRho, retryMaxMs: 1000, ...node };
+    const settings = { unsafeNoNoise: !noise, maxRoundRho, budgetRho, retryMaxMs: 1000 };
     return new Map([
       ['coordinator', this.configureCoordinator({ port, timings, clusters: [cluster] })],
       ...ROUTERS.map((id) => [id, this.configureRouter(id, this.url, settings)] as const),
