@@ -36,7 +36,7 @@ const SOURCE = `
   import { openObservationStore } from './apps/router-node/src/worker/observation-store';
   import { serveStore } from '@secagg/host';
   import { startRouterNode } from './apps/router-node/src/service';
-  import { coordinatorRole, memberRole, routerRole } from '@secagg/protocol';
+  import { coordinatorRole, memberRole, routerRole } from '@secagg/protocol/internal';
 
   export { startCoordinator as coordinator, startRouterNode as 'router-node' };
   export const observations = (port, data) => serveStore(port, () => openObservationStore(data, openFeatures));
