@@ -1,4 +1,4 @@
-import { rejectLongDashes } from '@secagg/host';
+import { describeRemovedUsage, rejectLongDashes } from '@secagg/host';
 import { type Command, CommanderError, type Option } from 'commander';
 import { version } from '../package.json';
 import { group, PrintingCommand } from './commands/command';
@@ -35,7 +35,7 @@ import { priorsCommand } from './commands/features/priors';
 import { startCommand } from './commands/features/start';
 import { unwatchCommand, watchCommand } from './commands/features/watch';
 import { addGroupedCommands } from './commands/help';
-import { ExitWithStatus, type Output, sanitiseOutput } from './base/output';
+import { ExitWithStatus, type Output, sanitiseOutput, UsageError } from './base/output';
 import { getLocalHost, getWorkingDirectory } from './system/installed-services';
 import { parseText } from './base/parse';
 import { CommandLine, findDeclaration } from './target/command-line';
@@ -104,6 +104,8 @@ export async function runCli(args: readonly string[], terminal: Output, selectio
   let listWarnings = (): string[] => [];
   try {
     rejectLongDashes(ownArgs);
+    const removed = describeRemovedUsage(ownArgs);
+    if (removed) throw new UsageError(removed);
     const line = CommandLine.parse(program, args);
     if (line) rejectJoinWithoutUrl(line);
     if (line) ({ target, listWarnings } = bindTarget(line, output, selection));

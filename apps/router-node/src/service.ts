@@ -13,7 +13,7 @@ import {
   startTraces,
   wipeStoreKey,
 } from '@secagg/host';
-import { type Config, configSchema, named, type RouterNodeSettings } from './config';
+import { type Config, configSchema, type RouterNodeSettings } from './config';
 import { startFeatures } from './features/main';
 import { type RouterNode } from './handle';
 import { createNode } from './node';
@@ -46,8 +46,6 @@ export function startRouterNode(
 
 async function openNode(context: ServiceContext<Config>, options: WorkerOptions): Promise<OpenedService<DirectCalls>> {
   const { config, logger, environment, registry, start } = context;
-  if (config.auditorsPerRound !== undefined)
-    logger.warn(`${named('auditorsPerRound')} has no effect; run \`secagg audit\` on a schedule instead`);
 
   // Open the keys, the traces, the client for the coordinator, and the databases. A part that has only `stop` frees
   // its resource at shutdown, or if a later step fails.

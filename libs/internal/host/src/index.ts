@@ -110,6 +110,7 @@ export {
 export { isLoopbackHost } from './loopback';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
 export { commonVariables, ConfigError, type Environment, readSettings, settingRows } from './settings/read-settings';
+export { describeRemovedUsage, findRemovedOption } from './settings/retired';
 export { decodeTextFile, parseJsonFile, parseStrictJson, requireUtf8 } from './settings/text-file';
 export {
   expandHome,

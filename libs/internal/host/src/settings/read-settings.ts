@@ -8,7 +8,8 @@ import { dirname, isAbsolute, resolve } from 'node:path';
 import { withoutNulls } from '@secagg/schema/internal';
 import type * as z from 'zod';
 import { exitCodes, HostFault, describeFileError } from '../faults';
-import { type JsonSchema, toJsonSchema, type Setting, listSettings, toVariableName } from './setting';
+import { listRetiredVariables, removeRetiredFields, type RetiredUse } from './retired';
+import { type JsonSchema, toJsonSchema, type Setting, listSettings } from './setting';
 import { parseJsonFile } from './text-file';
 import { formatSuggestion, nearest, InvalidValueError, parseSettingValue } from './text-value';
 
@@ -89,6 +90,7 @@ export function readSettings<Schema extends z.ZodType>(
   if (file) reader.loadFile(configFile);
   reader.loadVariables();
   if (values) reader.loadValues(values);
+  reader.removeRetired(shared);
   reader.rejectUnknown(
     others.map(({ variable }) => variable),
     shared,
@@ -101,7 +103,7 @@ export function readSettings<Schema extends z.ZodType>(
 }
 
 class SettingsReader {
-  readonly values: Record<string, unknown> = {};
+  values: Record<string, unknown> = {};
   /** Keyed by field, so that the schema does not report an unparsable value a second time. */
   readonly problems = new Map<string, string>();
   readonly notices: string[] = [];
@@ -119,7 +121,6 @@ class SettingsReader {
     for (const { variable, replaces } of this.settings)
       if (replaces && variable && this.environment[variable]) delete this.values[replaces];
     for (const setting of this.settings) {
-      this.migrateFormerName(setting);
       const value = valueAt(this.values, setting.path);
       if (typeof value !== 'string' || setting.type === 'json') continue;
       this.setFromText(setting, value, (path) => this.resolvePath(path, setting, dirname(resolve(file))));
@@ -132,9 +133,7 @@ class SettingsReader {
       if (replaces && valueAt(given, path) !== undefined) delete this.values[replaces];
     Object.assign(this.values, merge(this.values, given));
     for (const setting of this.settings) {
-      const formerValue = setting.formerly === undefined ? undefined : valueAt(given, [setting.formerly]);
-      const value = valueAt(given, setting.path) ?? formerValue;
-      this.migrateFormerName(setting);
+      const value = valueAt(given, setting.path);
       if (typeof value !== 'string' || setting.type === 'json') continue;
       this.setFromText(setting, value, (path) => path && resolve(path));
     }
@@ -143,18 +142,13 @@ class SettingsReader {
   loadVariables(): void {
     const foreign = serviceVariables(this.environment);
     for (const setting of this.settings) {
-      const { variable, formerly, path } = setting;
+      const { variable } = setting;
       if (variable === undefined) continue;
-      const former = formerly === undefined ? undefined : toVariableName(formerly);
-      const used = former !== undefined && !this.environment[variable] && this.environment[former] ? former : variable;
-      const text = this.environment[used];
+      const text = this.environment[variable];
       if (text === undefined || text === '') continue;
-      if (used !== variable) this.notices.push(`${used} is now called ${variable}`);
-      else if (former !== undefined && this.environment[former])
-        this.problem(path, `is set twice: ${former} is its former name`);
-      if (foreign.has(used)) {
+      if (foreign.has(variable)) {
         this.notices.push(
-          `ignoring ${used}, which holds the address of a Kubernetes service with the same name (set ` +
+          `ignoring ${variable}, which holds the address of a Kubernetes service with the same name (set ` +
             'enableServiceLinks: false to remove such variables)',
         );
         continue;
@@ -163,18 +157,27 @@ class SettingsReader {
     }
   }
 
+  /** @param shared whether the variables belong to a service, which reports them itself */
+  removeRetired(shared: boolean): void {
+    const { values, uses } = removeRetiredFields(this.values);
+    this.values = values;
+    const variables: RetiredUse[] = shared ? [] : listRetiredVariables().filter(({ name }) => this.environment[name]);
+    for (const { name, effect, message } of [...uses, ...variables])
+      if (effect === 'ignored') this.notices.push(message);
+      else this.problems.set(name, message);
+  }
+
   rejectUnknown(others: readonly string[], shared: boolean): void {
     const known = new Set([
       ...others,
       ...COMMAND_VARIABLES,
-      ...this.settings.flatMap(({ variable, formerly }) => [
-        ...(variable === undefined ? [] : [variable]),
-        ...(formerly === undefined ? [] : [toVariableName(formerly)]),
-      ]),
+      ...this.settings.flatMap(({ variable }) => variable ?? []),
     ]);
     const foreign = serviceVariables(this.environment);
+    const retired = new Set(listRetiredVariables().map(({ name }) => name));
     for (const name of Object.keys(this.environment)) {
-      if (!name.toUpperCase().startsWith('SECAGG_') || known.has(name) || foreign.has(name)) continue;
+      if (!name.toUpperCase().startsWith('SECAGG_') || known.has(name) || retired.has(name) || foreign.has(name))
+        continue;
       if (shared && nearest(name, known) === undefined) continue;
       this.problems.set(name, `${name}: unknown variable${formatSuggestion(name, known)}`);
     }
@@ -221,16 +224,6 @@ class SettingsReader {
           "file's directory; use an absolute path",
       );
     return found;
-  }
-
-  private migrateFormerName(setting: Setting): void {
-    const { formerly, path } = setting;
-    if (formerly === undefined || this.values[formerly] === undefined) return;
-    const name = path.join('.');
-    if (this.values[name] !== undefined) this.problem(path, `is set twice: ${formerly} is its former name`);
-    else this.notices.push(`the field ${formerly} is now called ${name}`);
-    this.set(setting, this.values[formerly]);
-    delete this.values[formerly];
   }
 
   private set({ path }: Setting, value: unknown): void {
@@ -316,10 +309,7 @@ export const settingRows = (schema: z.ZodType, others: readonly OtherVariable[] 
     field: setting.path.join('.'),
     values: describeValues(setting),
     default: setting.required ? 'required' : formatDefault(setting.default),
-    description:
-      setting.formerly === undefined
-        ? setting.description
-        : `${setting.description.replace(/\.$/, '')}. The former name ${setting.formerly} is still accepted.`,
+    description: setting.description,
   })),
   ...others.map(({ variable, description }) => ({ variable, field: '', values: '', default: '', description })),
 ];

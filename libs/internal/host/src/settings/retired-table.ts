@@ -1,0 +1,52 @@
+/** The one table of settings, options and commands that no longer exist. `retired.ts` applies it. */
+
+interface Row {
+  /** What to do instead. It completes a message, so it starts in lower case and has no full stop. */
+  readonly advice: string;
+}
+
+export interface RetiredSetting extends Row {
+  /** The field's path, in which `*` stands for every entry of a list. A path without `*` also retires its variable. */
+  readonly setting: string;
+  /**
+   * A setting that the product has ever written into a file must be `ignored`, because that file is stored data. Any
+   * other setting is `rejected` if ignoring it would change the meaning of a fleet.
+   */
+  readonly effect: 'ignored' | 'rejected';
+  /**
+   * Restricts the row, if the field still has other uses. Such a row does not retire a variable.
+   * @param entry the innermost list entry that contains the field, or else the whole configuration
+   */
+  readonly when?: (value: unknown, entry: Readonly<Record<string, unknown>>) => boolean;
+}
+
+export interface RemovedOption extends Row {
+  readonly option: `--${string}`;
+  /** The commands that had the option, such as `fleet init`. */
+  readonly commands: readonly string[];
+  /**
+   * Restricts the row, if the option still has other uses.
+   * @param flags every option of the command line
+   */
+  readonly matches?: (value: string | undefined, flags: readonly string[]) => boolean;
+}
+
+export interface RemovedCommand extends Row {
+  readonly command: string;
+}
+
+export type RetiredRow = RetiredSetting | RemovedOption | RemovedCommand;
+
+export const RETIRED: readonly RetiredRow[] = [
+  // Sampled rounds
+
+  // Robust groups
+
+  // Proofs with limits per router
+
+  // Reward signals without signed pairs, and their unit `router`
+
+  // Other settings
+  { setting: 'auditorsPerRound', effect: 'ignored', advice: 'run `secagg audit` on a schedule instead' },
+  { setting: 'keyFile', effect: 'rejected', advice: 'rename it to identityKeyFile (SECAGG_IDENTITY_KEY_FILE)' },
+];
