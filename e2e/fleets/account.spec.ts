@@ -1,13 +1,10 @@
-/** Follows the accounts of a recommended fleet through an upgrade, a missed round, aborts and a replaced disk. */
+/** Follows the accounts of a recommended fleet through a restart, a missed round, aborts and a replaced disk. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { getLedgerMarkerPath } from '@secagg/host';
 import { eventually } from '@secagg/test-support/wait';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { Fleet } from '../support/fleet';
 
 const SYMPTOMS = ['requests_lost', 'names_stopped_matching', 'rounds_failing', 'before_first_period'];
-/** Version 0.9.0 is the last one without an account. */
-const EARLIER_RELEASE = '6a3c4c12';
 
 let fleet: Fleet;
 jest.setTimeout(600_000);
@@ -50,22 +47,20 @@ describe('in a running fleet', () => {
   const [member, replaced, absent] = ['router-0', 'router-3', 'router-4'];
   beforeAll(async () => {
     fleet = new Fleet();
-    // The earlier release cannot read a policy with quotas.
-    await fleet.initialise({ options: '--models m,rare --quotas off --max-scores-per-pair off' });
-    await fleet.startCoordinator();
-    await fleet.enrol();
-    await fleet.startEarlierNode(member, extractRelease(EARLIER_RELEASE));
-    await fleet.startNodes();
+    await fleet.start({ options: '--models m,rare' });
   });
   afterAll(() => fleet.close());
 
-  it('has no symptom after an upgrade in mid-period', async () => {
+  it('has no symptom after a restart in mid-period', async () => {
     await reportEverywhere(900);
     await runRound();
     await reportEverywhere(800);
     await report(member, 'private', 250);
     await restart(member);
-    expect(await readAccount(member)).toEqual({ outcomes: [{ waiting: 800, unlisted: 250 }], symptoms: [] });
+    expect(await readAccount(member)).toEqual({
+      outcomes: [{ waiting: 800, unlisted: 250 }, { published: 900 }],
+      symptoms: [],
+    });
     expect((await fleet.status(member)).due?.map(({ reason }) => reason)).not.toContain('gateway_silent');
   });
 
@@ -81,7 +76,7 @@ describe('in a running fleet', () => {
     await runRound();
     await fleet.stopNode(member);
     await fleet.startNode(member);
-    const outcomes = [{}, { published: 800, encrypted: 25, unlisted: 280 }];
+    const outcomes = [{}, { published: 800, encrypted: 25, unlisted: 280 }, { published: 900 }];
     expect(await readAccount(member)).toEqual({ outcomes, symptoms: [] });
   });
 

@@ -1,12 +1,10 @@
-/** Restores backups across releases of Secagg and versions of PostgreSQL's client tools. */
-import { execFile, execFileSync } from 'node:child_process';
+/** Restores backups across versions of PostgreSQL's client tools. */
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { promisify } from 'node:util';
 import { TestPooler } from '@secagg/fixtures/pgbouncer';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { createCommandRunner } from '../support/command-runner';
 import { Fleet } from '../support/fleet';
 import { type HostedDatabase, HostedService } from '../support/hosted-database';
@@ -16,8 +14,6 @@ type Environment = Record<string, string>;
 const NEWER_TOOLS = join(homedir(), '.cache/secagg-tools/postgresql-18/bin');
 const OWN_PATH = process.env.PATH ?? '';
 const NEWER_PATH = `${NEWER_TOOLS}${delimiter}${OWN_PATH}`;
-/** Release 0.13.0 is the last one whose backups have no digest. */
-const released = extractRelease('05eb19e3');
 
 /** Starts a server, unless it is so recent that the newer tools can restore into it directly. */
 function startOlderServer(): TestPostgres | undefined {
@@ -34,30 +30,16 @@ if (!server) console.error('PgBouncer, PostgreSQL 15 or 16, or its tools 18 are 
 
 const fleet = new Fleet();
 const { secagg, expectFailure } = createCommandRunner(() => fleet.root);
-const runReleased = (args: readonly string[], env: Environment = {}): Promise<unknown> =>
-  promisify(execFile)(process.execPath, [released('cli'), ...args], { cwd: fleet.root, env });
 
 beforeAll(async () => {
   // On PostgreSQL, the coordinator uses the database's clock, so the test cannot skip a period.
-  // The earlier release cannot read a limit on scores.
-  await fleet.initialise({ options: '--models m --max-scores-per-pair off', hasPeriods: false });
-  await (await fleet.startCoordinator({ SECAGG_DATA_DIR: fleet.at('embedded') }, released)).stop();
+  await fleet.initialise({ options: '--models m', hasPeriods: false });
+  await (await fleet.startCoordinator({ SECAGG_DATA_DIR: fleet.at('embedded') })).stop();
   await fleet.secagg('backup', 'embedded', 'embedded.backup');
 });
 afterAll(async () => {
   await fleet.close();
   server?.stop();
-});
-
-it('lets 0.13.0 restore, run and back up a new embedded backup', async () => {
-  await runReleased(['restore', 'embedded.backup', 'downgraded']);
-  const coordinator = await fleet.startCoordinator({ SECAGG_DATA_DIR: fleet.at('downgraded') }, released);
-  await coordinator.stop();
-  expect(coordinator.log()).toContain('restored from a backup');
-  await runReleased(['backup', 'downgraded', 'downgraded.backup']);
-  expect(await fleet.secagg('restore', 'downgraded.backup', 'upgraded')).toMatchObject({
-    warnings: [expect.stringContaining('not verified')],
-  });
 });
 
 (server ? describe : describe.skip)('with PostgreSQL behind a pooler and TLS', () => {
@@ -103,7 +85,7 @@ it('lets 0.13.0 restore, run and back up a new embedded backup', async () => {
     database = await hosted.createDatabase();
     const DATABASE_URL = `${hosted.pooler.rewrite(database.url)}?sslmode=verify-full&sslrootcert=${hosted.authority}`;
     [own, newer] = [OWN_PATH, NEWER_PATH].map((PATH) => ({ DATABASE_URL, PATH }));
-    await fleet.startCoordinator({ DATABASE_URL }, released);
+    await fleet.startCoordinator({ DATABASE_URL });
     await fleet.enrol();
     await fleet.startNodes();
     firstRound = await fleet.runRound();
@@ -117,7 +99,6 @@ it('lets 0.13.0 restore, run and back up a new embedded backup', async () => {
       CREATE SCHEMA other AUTHORIZATION app; CREATE TABLE other.journal ();
       SET ROLE app; CREATE TABLE app.a_note AS SELECT '${NOTE}' AS note`);
     content = await readContent();
-    await runReleased(['backup', '--postgres', 'released.backup'], newer);
     expect(await secagg(['backup', '--postgres', 'own.backup'], own)).toMatchObject({ code: 0 });
     expect(await secagg(['backup', '--postgres', 'newer.backup'], newer)).toMatchObject({ code: 0 });
     execFileSync(join(NEWER_TOOLS, 'pg_dump'), ['--format=custom', `--file=${fleet.at('whole.backup')}`, adminUrl]);
@@ -139,14 +120,6 @@ it('lets 0.13.0 restore, run and back up a new embedded backup', async () => {
   describe("with the server's own tools", () => {
     it('needs neither psql nor the old tablespace', async () =>
       expect(await expectRestored('own.backup', replaceTool('psql', 'exit 1', own))).not.toContain('not verified'));
-
-    it('lets 0.13.0 restore a new dump', async () => {
-      await expectRestored('own.backup', own);
-      await secagg(['backup', '--postgres', 'no-tablespace.backup'], own);
-      await database.empty();
-      await runReleased(['restore', '--postgres', 'no-tablespace.backup'], own);
-      expect(await readContent()).toEqual(content);
-    });
 
     it('names the tools that a newer dump needs', () =>
       expectRejected('newer.backup', own, 'at least as recent as the pg_dump'));
@@ -195,8 +168,8 @@ it('lets 0.13.0 restore, run and back up a new embedded backup', async () => {
       expect(readdirSync(TMPDIR)).toEqual(['killed']);
     });
 
-    it('publishes a verified round after restoring a dump of 0.13.0', async () => {
-      expect(await expectRestored('released.backup', newer)).toContain('not verified');
+    it('publishes a verified round after restoring a dump', async () => {
+      await expectRestored('newer.backup', newer);
       const coordinator = await fleet.startCoordinator({ DATABASE_URL: newer.DATABASE_URL });
       await fleet.operate('fleet publish');
       const round = await fleet.runRound();

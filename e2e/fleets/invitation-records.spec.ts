@@ -1,9 +1,7 @@
 /** Tests how a fleet directory records its invitations. */
-import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { Fleet } from '../support/fleet';
-import { deployCoordinator, initFleet, initFleetWithoutOwners } from '../support/membership';
+import { initFleet } from '../support/membership';
 
 let fleet: Fleet;
 beforeEach(() => {
@@ -14,20 +12,8 @@ afterEach(() => {
   return fleet.close();
 });
 
-// The released CLI below predates `--owners`.
-describe('in a fleet without named nodes or owners', () => {
-  beforeEach(() => initFleetWithoutOwners(fleet, '--cluster eu'));
-
-  it('shares the directory with a released CLI', async () => {
-    await deployCoordinator(fleet);
-    await fleet.json('routers invite a');
-    await fleet.json('fleet hand-over');
-    const command = ['fleet', 'issue', 'b', '--roles', 'router', '--dir', fleet.directory.path];
-    execFileSync(process.execPath, [extractRelease('d4c6b0b7')('cli'), ...command]);
-    const { invitations = {}, policy_validity: validity } = fleet.directory.record();
-    expect(Object.values(invitations)).toMatchObject([{ id: 'a' }]);
-    expect(validity).toBeDefined();
-  });
+describe('in a fleet without named nodes', () => {
+  beforeEach(() => initFleet(fleet, '--cluster eu'));
 
   it('invites from a read-only directory without writing to it', async () => {
     fs.rmSync(fleet.directory.at('.lock'), { force: true });

@@ -57,8 +57,7 @@ describe.each(['the embedded database', ...(server ? ['PostgreSQL'] : [])])('wit
 
   beforeAll(async () => {
     fleet = new Fleet(IDS);
-    // The last release cannot read a limit on scores.
-    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d --max-scores-per-pair off' });
+    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d' });
     // A member that starts slowly must not leave an empty seat.
     fleet.configure({}, { epochSetupTimeoutMs: 600_000 });
     const databaseUrl = database === 'PostgreSQL' ? server?.createDatabase() : undefined;

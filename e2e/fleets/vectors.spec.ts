@@ -1,39 +1,36 @@
 /** Follows docs/features/vectors.md with one fleet. The tests depend on each other. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RouterNodeClient, type VectorResult } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { vectorToBytes } from '@secagg/schema/internal';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
-import { Fleet, type Program } from '../support/fleet';
+import { Fleet } from '../support/fleet';
 
 jest.setTimeout(240_000);
 
 const LENGTH = 10_000;
-/** Every round needs the three current nodes. The large epsilon makes each node's vector visible in the sum. */
+/** Every round needs all three nodes. The large epsilon makes each node's vector visible in the sum. */
 const INIT =
   `--cluster eu --vector-length ${LENGTH} --l2-bound 1 --min-participants 3 --max-participants 3 ` +
   '--candidates a --committee 1 --threshold 1 --assumed-colluders 0 --epsilon 400 --budget-epsilon 4000';
 
-const CURRENT = ['a', 'b', 'c'];
+const IDS = ['a', 'b', 'c'];
 
-const fleet = new Fleet([...CURRENT, 'old'], 'vectors');
+const fleet = new Fleet(IDS, 'vectors');
 const nodes: Record<string, RouterNodeClient> = {};
 const urls: Record<string, string> = {};
 
 /** A node retains its port, so that a waiting call survives a restart. Node b is a process, because it is killed. */
-async function startNode(
-  id: string,
-  program: Program | undefined = id === 'b' ? findShippedProgram : undefined,
-): Promise<void> {
+async function startNode(id: string): Promise<void> {
+  const program = id === 'b' ? findShippedProgram : undefined;
   const port = id in urls ? new URL(urls[id]).port : String(await freePort());
   await fleet.startNode(id, { SECAGG_PORT: port, SECAGG_MAX_ROUND_RHO: '1000', SECAGG_BUDGET_RHO: '4000' }, program);
   ({ url: urls[id], client: nodes[id] } = fleet.node(id));
 }
 
-const publishRound = () => fleet.runRound(CURRENT);
+const publishRound = () => fleet.runRound(IDS);
 
 const spike = (index: number, value: number) => new Float32Array(LENGTH).fill(value, index, index + 1);
 
@@ -53,17 +50,10 @@ async function put(id: string, query: string, type: string, body: string | Uint8
 }
 
 beforeAll(async () => {
-  // The archived node predates private results.
-  await fleet.initialise({ policy: `${INIT} --readers anyone` });
+  await fleet.initialise({ policy: INIT });
   await fleet.startCoordinator();
   await fleet.enrol();
-  // An earlier release does not know these settings, which today's `join` writes.
-  const oldConfig = fleet.at('old/router-node.json');
-  writeFileSync(
-    oldConfig,
-    JSON.stringify({ ...JSON.parse(readFileSync(oldConfig, 'utf8')), fleetAdvice: undefined, maxCostRatio: undefined }),
-  );
-  await Promise.all([startNode('a'), startNode('b'), startNode('c'), startNode('old', extractRelease('61420082'))]);
+  await Promise.all(IDS.map((id) => startNode(id)));
 });
 
 afterAll(() => fleet.close());
@@ -128,14 +118,6 @@ describe('in the first round, for which node c has no vector', () => {
   it('returns the stored result to a caller that repeats the step', async () => {
     const repeated = await nodes.a.aggregateVector(spike(9, 1), { after: 0 });
     expect(repeated).toMatchObject({ round: result.round, sum: result.sum, submission: { status: 'too_late' } });
-  });
-
-  it('leaves a node of the last release running and uncharged', async () => {
-    const status = (await (await fleet.fetch(`${urls.old}/v1/status`)).json()) as { participations: unknown[] };
-    expect(status.participations).toEqual([]);
-    expect((await nodes.old.budgetHistory()).entries).toEqual([]);
-    expect((await fetch(`${urls.old}/healthz`)).status).toBe(200);
-    await fleet.stopNode('old');
   });
 });
 

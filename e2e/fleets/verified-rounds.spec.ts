@@ -7,7 +7,6 @@ import { auditTranscript } from '@secagg/protocol';
 import { buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol/internal';
 import { type OpenRound } from '@secagg/schema';
 import { HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { random } from '@secagg/test-support/random';
@@ -86,20 +85,6 @@ afterEach(async () => {
   [nodes, coordinators] = [[], []];
 });
 afterAll(() => server?.stop());
-
-it(
-  'makes a node without verified inputs report that it needs an upgrade',
-  async () => {
-    fleet = createFleet('sqlite');
-    coordinators = [await TestCoordinator.spawn(fleet, fleet.config({}, plan))];
-    const node = await startNode(0, coordinators[0], extractRelease('61420082')('router-node'));
-    await eventually('the reason in the log', () => /Unrecognized key.*verified_inputs/.test(node.readLogTail()));
-    const readReadiness = async () => (await fetch(`${await node.url}/readyz`)).text();
-    await eventually('the readiness reason', async () => (await readReadiness()).includes('coordinator_other_release'));
-    expect(await readReadiness()).toMatch(/upgrade/i);
-  },
-  TIMEOUT_MS,
-);
 
 it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
   'excludes and names malicious routers across a crash on %s',

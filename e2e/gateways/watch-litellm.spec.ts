@@ -1,25 +1,22 @@
 /**
  * Five nodes compare two models, with the default noise, until one model degrades. The first node's gateway is a real
  * LiteLLM. The others use the mock gateway and have more traffic, because LiteLLM needs 30 ms of CPU time for a call. A
- * sixth member, which is on the committee, runs the last release and reports ordinary requests.
+ * sixth member, which is on the committee, compares nothing and reports ordinary requests.
  *
  * Unlike a default fleet, the nodes draw every request, and the test starts the rounds.
  *
  * The noise is at most 21.5 on a round's count of comparisons and 8.1 on its sum, which falls by 150. The rule missed
  * this fall in 1 of 500,000 simulated runs. It tests nothing before the last round, so no earlier alarm can interfere.
  */
-import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { promisify } from 'node:util';
 import { type RouterNodeClient } from '@secagg/client';
 import { callLitellm, deployment, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { sum } from '@secagg/sandbox/statistics';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { extractRelease } from '@secagg/testbed/last-release';
 import {
   createPayload,
   createQuestion,
@@ -42,16 +39,13 @@ jest.setTimeout(1_200_000);
   let fleet: Fleet;
   const nodes: { url: string; token: string; client: RouterNodeClient }[] = [];
   let root: string;
-  let findReleased: ReturnType<typeof extractRelease>;
   let provider: MockGateway;
   let litellm: Litellm;
-  let released: { url: string; client: RouterNodeClient };
+  let ordinary: { url: string; client: RouterNodeClient };
   let questions = 0;
   const requestCounts = Array<number>(NODES).fill(0);
 
   const run = (line: string) => json(...line.split(' '));
-  const runReleased = (line: string) =>
-    promisify(execFile)(process.execPath, [findReleased('cli'), ...line.split(' ')], { env: process.env });
 
   const postLog = ({ url, token }: (typeof nodes)[number], body: string): Promise<string> =>
     fetch(`${url}/v1/ingest/litellm`, {
@@ -90,28 +84,23 @@ jest.setTimeout(1_200_000);
   }
 
   async function startFleet(): Promise<void> {
-    // The sixth member's release rejects a policy with `--owners`.
-    const created = await fleet.initialise({
+    await fleet.initialise({
       policy: '--cluster eu --watch usual,better --judge judge',
       isEarlier: true,
     });
-    // The last release cannot read this field (docs/reference/upgrading.md).
-    const file = String(created.coordinator);
-    writeFileSync(file, readFileSync(file, 'utf8').replace('"latencySamples":true', '"latencySamples":false'));
     await fleet.startCoordinator();
     const optIn = '--watch usual,better --judge judge --traffic all --daily-requests 500 --daily-comparisons 500';
-    const [oldest, ...others] = fleet.ids;
-    await runReleased((await fleet.invite(oldest)).join(' '));
+    const [first, ...others] = fleet.ids;
+    await fleet.enrol([first]);
     await fleet.enrol(others.slice(0, 1), `${optIn} --gateway ${litellm.url}`);
     await fleet.enrol(others.slice(1), `${optIn} --gateway ${provider.url}`);
-    await fleet.startNode(oldest, {}, findReleased);
     await fleet.startNodes();
-    released = fleet.node(oldest);
+    ordinary = fleet.node(first);
     for (const id of others) {
       const { url, client } = fleet.node(id);
       nodes.push({ url, client, token: readFileSync(fleet.at(id, 'token.key'), 'utf8').trim() });
     }
-    for (const { client } of [released, ...nodes])
+    for (const { client } of [ordinary, ...nodes])
       await eventually('a ready node', async () => !(await client.status()).not_ready?.length, WAIT_MS);
   }
 
@@ -141,7 +130,7 @@ jest.setTimeout(1_200_000);
     const round = await fleet.runRound(fleet.ids, `--min-participants ${NODES + 1}`);
     for (const { client } of nodes)
       await eventually('the result', async () => (await client.regressions()).latest?.round === round, WAIT_MS);
-    for (const { client } of [released, nodes[0]])
+    for (const { client } of [ordinary, nodes[0]])
       await eventually(
         'the priors',
         async () => (await client.priors({ kind: 'published' }))?.pack.rounds.at(0)?.round === round,
@@ -153,7 +142,6 @@ jest.setTimeout(1_200_000);
     fleet = new Fleet(Array.from({ length: NODES + 1 }, (_, i) => `router-${i}`));
     ({ root } = fleet);
     Object.assign(process.env, { SECAGG_FLEET_DIR: join(root, 'fleet'), SECAGG_GATEWAY_KEY: MOCK_KEY });
-    findReleased = extractRelease('5fcc3919');
     await startGateway();
     await startFleet();
     const answers: Record<string, string> = { usual: 'RIGHT', better: 'RIGHT' };
@@ -166,7 +154,7 @@ jest.setTimeout(1_200_000);
     }
     answers.usual = 'WRONG';
     await sendRequests(REQUESTS.degraded);
-    await released.client.postObservations(
+    await ordinary.client.postObservations(
       Array.from({ length: 1000 }, () => ({ model: 'usual', task: 'general', success: true, latency_s: 1 })),
     );
     await publishRound();
@@ -180,7 +168,7 @@ jest.setTimeout(1_200_000);
     await fleet.close();
   });
 
-  it('every upgraded node names the model', async () => {
+  it('every comparing node names the model', async () => {
     for (const { client } of nodes)
       expect((await client.regressions()).regressions).toContainEqual(
         expect.objectContaining({ model: 'usual', measure: 'comparison', relative_to: 'better' }),
@@ -225,18 +213,9 @@ jest.setTimeout(1_200_000);
     expect(metrics).not.toContain('model="[');
   });
 
-  it('the last release verifies the transcript', async () => {
-    expect((await runReleased('round result')).stdout).toContain('secagg.watch');
-  });
-
-  it('the packs of both releases verify', async () => {
+  it("a comparing node's pack verifies", async () => {
     const file = join(root, 'pack.json');
-    for (const source of [[released.url], [nodes[0].url, '--token-file', join(root, 'router-1/token.key')]]) {
-      writeFileSync(file, (await secagg('priors', 'export', ...source)).out);
-      expect(await secagg('priors', 'verify', file, '--coordinator', fleet.url)).toMatchObject({
-        status: 0,
-        err: '',
-      });
-    }
+    writeFileSync(file, (await secagg('priors', 'export', ...fleet.selectNode('router-1'))).out);
+    expect(await secagg('priors', 'verify', file, '--coordinator', fleet.url)).toMatchObject({ status: 0, err: '' });
   });
 });

@@ -34,7 +34,6 @@ import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { readJson } from '../../apps/cli/src/base/files';
-import { readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
@@ -205,13 +204,6 @@ export class Fleet {
     this.clients.push(client);
     this.nodes.set(id, Object.assign(node, { client }));
     return node;
-  }
-
-  /** Starts an archived node after this release's `join`, without the setting that earlier releases reject. */
-  startEarlierNode(id: string, program: Program): Promise<Running> {
-    const { scoresPerPair: _target, ...earlier } = readNodeSettings(this.at(id)) ?? {};
-    writeNodeSettings(this.at(id), earlier);
-    return this.startNode(id, {}, program);
   }
 
   /** Starts the nodes that are not running yet, and waits until all are connected. */

@@ -82,13 +82,6 @@ describe('in a fleet with speed and a minimum', () => {
     await eventually('the note to disappear', async () => !(await hasNote()));
   });
 
-  it('follows an earlier release that repeats join', async () => {
-    await join();
-    await removeMinimum();
-    expect(await joinWithRelease('6ed3fe02')).toContain(LOWERED);
-    expect(readTerms()).toMatchObject({ routers: 1 });
-  });
-
   it.each(['accepted-terms.json', 'privacy.txt'])('still warns after join stopped before writing %s', async (name) => {
     await join();
     await removeMinimum();

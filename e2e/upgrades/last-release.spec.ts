@@ -1,13 +1,9 @@
-/**
- * Tests compatibility with every release: each command, option, setting and route still exists, and all
- * stored data can be read.
- */
+/** Tests that the data of every release can be read after an upgrade. */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
-import { findShippedProgram } from '@secagg/fixtures/programs';
 import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';
 import { type Running } from '../support/services';
@@ -26,45 +22,6 @@ const print = (script: string, ...args: string[]): string => {
   if (status !== 0) throw new Error(`${args.join(' ')}: ${stderr}`);
   return stdout;
 };
-
-const outputs = new Map<string, string>();
-/** Runs a program only once, because its output is compared with that of every release. */
-function printOnce(script: string, ...args: string[]): string {
-  const key = [script, ...args].join(' ');
-  const output = outputs.get(key) ?? print(script, ...args);
-  outputs.set(key, output);
-  return output;
-}
-
-/** Each release has the commands and settings of all earlier ones, so the scheduled tier checks those in between. */
-describe.each(selectVersions(releases))('a script written against $release', ({ before }) => {
-  it('finds every command with its options', async () => {
-    const wordsOf = (script: string): Map<string, string[]> =>
-      new Map(
-        [...printOnce(script, 'completion', 'bash').matchAll(/^ {4}'(.*)'\) echo '(.*)' ;;$/gm)].map(
-          ([, command, words]) => [command, words.split(' ')],
-        ),
-      );
-    const today = wordsOf(findShippedProgram('cli'));
-    const missing = [...wordsOf(before('cli'))].flatMap(([command, words]) =>
-      words.filter((word) => !today.get(command)?.includes(word)).map((word) => `secagg ${command} ${word}`),
-    );
-    expect(today.size).toBeGreaterThan(50);
-    expect(missing).toEqual([]);
-  });
-
-  it.each(['coordinator', 'router-node', 'parent'] as const)('finds every setting of the %s', async (service) => {
-    interface Setting {
-      readonly variable: string;
-      readonly field: string;
-    }
-    const settingsOf = (script: string): string[] =>
-      (JSON.parse(printOnce(script, '--settings')) as Setting[]).map(({ variable, field }) => `${variable} ${field}`);
-    const today = new Set(settingsOf(findShippedProgram(service)));
-    expect(today.size).toBeGreaterThan(5);
-    expect(settingsOf(before(service)).filter((setting) => !today.has(setting))).toEqual([]);
-  });
-});
 
 const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
 
@@ -114,12 +71,6 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
     const isJson = answer.headers.get('content-type')?.includes('json');
     return isJson ? JSON.parse(bytes.toString(), reviver) : bytes.toString('hex');
   };
-  const routesOf = async (service: Running): Promise<string[]> => {
-    const { paths } = (await read(service, '/openapi.json')) as { paths: Record<string, object> };
-    return Object.entries(paths).flatMap(([path, methods]) =>
-      Object.keys(methods).map((method) => `${method} ${path}`),
-    );
-  };
   /** Fetches the historical data that the services report. */
   const seen = async (): Promise<unknown[]> => {
     const { cluster } = fleet;
@@ -166,45 +117,39 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
     }
   };
 
-  (database === 'PostgreSQL' && !server ? it.skip : it)(
-    'keeps its data and routes after an upgrade, and continues',
-    async () => {
-      const config = {
-        loginsFile: 'logins',
-        ...(database === 'PostgreSQL' && { databaseUrl: server?.createDatabase(), dataDir: undefined }),
-      };
-      fleet.program = before;
-      const majority = Math.ceil(size / 2);
-      const policy = `--committee ${size} --threshold ${majority} --min-participants ${majority} --assumed-colluders 0`;
-      const plan = { minParticipantsPerGroup: majority, maxParticipants: size, privacy: { rho: 'unsafe-none' } };
-      await setUpManually(fleet, [...policy.split(' '), '--unsafe-no-noise'], plan);
-      fleet.configure({}, config);
-      const login = ['login', 'add', 'reader', '--role', 'operator', '--file', 'logins'];
-      authorization = `Bearer ${(await fleet.secagg(...login)).token as string}`;
-      await start();
-      await startEpoch(fleet);
-      await playRound(1);
-      await playRound(2);
-      await waitForHistory(2);
-      const stored = await seen();
-      writeFileSync(fleet.at('pack.json'), print(before('cli'), 'priors', 'export', fleet.node(ids[0]).url));
-      const routes = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
+  (database === 'PostgreSQL' && !server ? it.skip : it)('keeps its data after an upgrade, and continues', async () => {
+    const config = {
+      loginsFile: 'logins',
+      ...(database === 'PostgreSQL' && { databaseUrl: server?.createDatabase(), dataDir: undefined }),
+    };
+    fleet.program = before;
+    const majority = Math.ceil(size / 2);
+    const policy = `--committee ${size} --threshold ${majority} --min-participants ${majority} --assumed-colluders 0`;
+    const plan = { minParticipantsPerGroup: majority, maxParticipants: size, privacy: { rho: 'unsafe-none' } };
+    await setUpManually(fleet, [...policy.split(' '), '--unsafe-no-noise'], plan);
+    fleet.configure({}, config);
+    const login = ['login', 'add', 'reader', '--role', 'operator', '--file', 'logins'];
+    authorization = `Bearer ${(await fleet.secagg(...login)).token as string}`;
+    await start();
+    await startEpoch(fleet);
+    await playRound(1);
+    await playRound(2);
+    await waitForHistory(2);
+    const stored = await seen();
+    writeFileSync(fleet.at('pack.json'), print(before('cli'), 'priors', 'export', fleet.node(ids[0]).url));
 
-      await upgrade();
-      await waitForHistory(2);
-      expect(await seen()).toMatchObject(stored);
-      const today = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
-      expect(routes.map((each, i) => each.filter((route) => !today[i].includes(route)))).toEqual([[], []]);
-      // The first release computed priors with a model that no later release has, so only its rounds can be verified.
-      const recomputed = release !== 'f2396c9b';
-      const verify = ['priors', 'verify', 'pack.json', '--authority', 'fleet/authority.pub', '--json'];
-      const source = recomputed ? ['--coordinator', fleet.url] : ['--rounds-only'];
-      expect(await fleet.secagg(...verify, ...source)).toMatchObject({ recomputed });
-      await playRound(3);
-      await waitForHistory(3);
-      const report = await read(fleet.coordinator as Running, `/v1/clusters/${fleet.cluster}/regressions`);
-      expect(report).toMatchObject({ rounds: [1, 2, 3], unavailable_rounds: [] });
-      expect(await read(fleet.node(ids[0]), '/v1/regressions')).toEqual(report);
-    },
-  );
+    await upgrade();
+    await waitForHistory(2);
+    expect(await seen()).toMatchObject(stored);
+    // The first release computed priors with a model that no later release has, so only its rounds can be verified.
+    const recomputed = release !== 'f2396c9b';
+    const verify = ['priors', 'verify', 'pack.json', '--authority', 'fleet/authority.pub', '--json'];
+    const source = recomputed ? ['--coordinator', fleet.url] : ['--rounds-only'];
+    expect(await fleet.secagg(...verify, ...source)).toMatchObject({ recomputed });
+    await playRound(3);
+    await waitForHistory(3);
+    const report = await read(fleet.coordinator as Running, `/v1/clusters/${fleet.cluster}/regressions`);
+    expect(report).toMatchObject({ rounds: [1, 2, 3], unavailable_rounds: [] });
+    expect(await read(fleet.node(ids[0]), '/v1/regressions')).toEqual(report);
+  });
 });

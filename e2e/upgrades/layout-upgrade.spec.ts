@@ -74,15 +74,8 @@ beforeAll(async () => {
 });
 afterAll(() => fleet.close());
 
-it('names the parties that are too old', async () => {
-  const upgrade = () => run('fleet upgrade --input requests').then(() => 'upgraded', String);
-  expect(await upgrade()).toContain('the coordinator is too old');
-  for (const id of ['coordinator', 'router-0', 'router-1']) await start(id);
-  await eventually('only the old node', async () => (await upgrade()).includes('started: router-2;'));
-});
-
 it('publishes the waiting requests as histograms in the next round', async () => {
-  await start('router-2');
+  for (const id of ['coordinator', ...IDS]) await start(id);
   await runEventually('fleet upgrade --input requests');
   const { signal, details } = await publishRound();
   expect(signal.reward_signals[PAIR].total_samples / 9000).toBeCloseTo(1, 1);

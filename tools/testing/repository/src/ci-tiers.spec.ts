@@ -38,12 +38,7 @@ describe('the jobs of the GitHub workflow', () => {
   });
 
   it('repeat the property tests and the version matrices every week', () => {
-    const names = [
-      'canonical-cbor.spec.ts',
-      'hook-proxy.spec.ts',
-      'node-versions.spec.ts',
-      'rank-compatibility.spec.ts',
-    ];
+    const names = ['canonical-cbor.spec.ts', 'hook-proxy.spec.ts', 'node-versions.spec.ts'];
     expect(scheduled.map((path) => basename(path))).toEqual(expect.arrayContaining(names));
     expect(scheduled).toContain('apps/router-node/test/quotas/neighbours.spec.ts');
   });
@@ -74,7 +69,7 @@ describe('the gate', () => {
     'malicious-',
     'ceiling',
     'one-package',
-    'upgrades/quotas',
+    'changes/quotas',
     'recovery/node',
     'fleets/maintainer',
     'signal-trial.spec',

@@ -1,5 +1,5 @@
 /** Provides the programs of each release for compatibility tests. `tools/build/keep-release.mjs` archives them. */
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { extractArchive, type FindProgram } from './release-archive';
 
 /** The released commits, latest first. */
@@ -29,9 +29,5 @@ const workspace = join(__dirname, '../../../..');
 
 /** Extracts a release, and returns a function that gives a program's main script. */
 export const extractRelease = (release: ReleaseId): FindProgram => extractArchive(release, workspace);
-
-/** Extracts a release, and returns the path of its `@secagg/client` as a CommonJS module. */
-export const extractClient = (release: ReleaseId): string =>
-  join(dirname(extractArchive(release, workspace)('cli')), '../client/index.cjs');
 
 export const lastRelease = (): FindProgram => extractRelease(RELEASES[0]);
