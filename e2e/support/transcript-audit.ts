@@ -3,7 +3,8 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { auditTranscript, type OpenedRound, publishedResult, splitTranscript } from '@secagg/protocol';
+import { auditTranscript } from '@secagg/protocol';
+import { type OpenedRound, publishedResult, splitTranscript } from '@secagg/protocol/internal';
 import { type Fleet } from './fleet';
 
 const SECOND_AUDITOR = resolve(__dirname, '../../tools/testing/second-auditor/audit.mjs');
