@@ -23,6 +23,7 @@ import { rosterTooSmall } from '../conditions/router-conditions';
 import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
 import { eligibleRouters, findCluster, requireCluster } from '../fleet/routers';
 import { estimateCost, getConfiguredUnits, getTargetUnits } from './round-cost';
+import { withSignedUnit } from './conversion';
 import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
 import { withPeriodMinimum } from './periods';
@@ -60,7 +61,7 @@ interface Requirement {
 
 /** Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. */
 export function planProblems(view: FleetView, configured: ClusterPlan): PlanProblem[] {
-  const plan = withPeriodMinimum(view, withRosterLimit(view, configured));
+  const plan = withPeriodMinimum(view, withRosterLimit(view, withSignedUnit(view, configured)));
   const policy = findCluster(view, plan.cluster);
   const policyName = `the policy (version ${view.policy.version})`;
   if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${policyName}` }];

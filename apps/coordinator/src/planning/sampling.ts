@@ -15,6 +15,7 @@ import {
 } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 import { notSampled } from '../conditions/schedule-conditions';
+import { withSignedUnit } from './conversion';
 
 type View = Pick<FleetView, 'policy'>;
 type Interval = Extract<Trigger, { kind: 'interval' }>;
@@ -37,7 +38,7 @@ export const getSamplingPpm = (view: View, plan: ClusterPlan): number | undefine
 /** Returns the plan with the fields of its next round. A signed layout has different fields in sampled rounds. */
 export function withActiveFields(view: View, plan: ClusterPlan): ClusterPlan {
   const policy = view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
-  return applySignedLayout(policy, plan, getSamplingPpm(view, plan) !== undefined);
+  return applySignedLayout(policy, withSignedUnit(view, plan), getSamplingPpm(view, plan) !== undefined);
 }
 
 /** Warns if the policy enables sampled rounds, but the cluster has to run ordinary rounds. */

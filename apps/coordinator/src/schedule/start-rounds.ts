@@ -18,6 +18,7 @@ import { type WaitingRouters } from '../fleet/waiting-routers';
 import { TASKS } from '../tasks';
 import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
 import { withTargetCost } from '../planning/round-cost';
+import { withSignedUnit } from '../planning/conversion';
 import { getActiveDuration } from '../planning/duration';
 import { collectingRounds } from '../state/live-rounds';
 import { type UnstoredRounds } from '../rounds/unstored-rounds';
@@ -254,5 +255,6 @@ export const createAnnouncementStep =
     const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, withRosterLimit(state.view, plan)));
     assertMinimumAccepted(state.view, sized);
     const durationMs = getActiveDuration(state.view, plan);
-    return announceRound(state, context, { ...withTargetCost(state, sized, now()), startMs, durationMs }, now(), force);
+    const planned = withTargetCost(state, withSignedUnit(state.view, sized), now());
+    return announceRound(state, context, { ...planned, startMs, durationMs }, now(), force);
   };
