@@ -47,7 +47,7 @@ export class DemoFleet extends ProcessFleet {
   startedInMs = 0;
 
   constructor(
-    readonly options: DemoOptions & { readonly verifiedInputs?: boolean },
+    readonly options: DemoOptions,
     readonly plan: DemoPlan,
     scripts: Scripts,
   ) {
@@ -60,29 +60,20 @@ export class DemoFleet extends ProcessFleet {
     for (const id of this.routers)
       this.enrolSealed(id, this.members.includes(id) ? ['router', 'committee'] : ['router']);
     this.attackers = Array.from({ length: options.malicious }, (_, i) => this.enrol(`malicious-${i}`, ['router']).id);
-    const limits = {
-      max_requests_per_router: plan.maxRequestsPerRouter,
-      max_scored_per_router: plan.maxRequestsPerRouter,
-    };
     const terms = clusterTerms(this.cluster, {
       min_participants_per_group: options.minParticipants,
       min_assumed_colluders: options.assumedColluders,
       max_round_rho_units: rhoToBudgetUnits(plan.rho),
       budget_rho_units: rhoToBudgetUnits(this.budgetRho),
       unsafe_no_noise: options.unsafeNoNoise,
-      ...(plan.layout && { layout: plan.layout }),
-      ...(options.verifiedInputs && {
-        privacy_units: ['request'],
-        verified_inputs: limits,
-        quarantine_rounds: QUARANTINE_ROUNDS,
-      }),
+      privacy_units: ['request'],
+      layout: plan.layout,
+      ...(options.malicious > 0 && { quarantine_rounds: QUARANTINE_ROUNDS }),
     });
     this.signDocuments({
       clusters: [terms],
-      ...(plan.layout && {
-        protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, LAYOUT_V2_ROUND_VERSION],
-      }),
-      ...(options.verifiedInputs && { suites: ['pad'] }),
+      protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, LAYOUT_V2_ROUND_VERSION],
+      suites: [plan.suite],
       committee: { candidates: [...this.members], size: options.committee, threshold: options.threshold },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },
     });
@@ -153,9 +144,8 @@ export class DemoFleet extends ProcessFleet {
       clusters: [
         {
           cluster: this.cluster,
-          keys: plan.keys,
-          ...(!plan.layout && { fields: plan.fieldOptions }),
-          maxRequestsPerRouter: plan.maxRequestsPerRouter,
+          models: plan.layout.pairs.models,
+          tasks: plan.layout.pairs.tasks,
           minParticipantsPerGroup: options.minParticipants,
           maxParticipants: options.routers + options.malicious,
           privacy: {

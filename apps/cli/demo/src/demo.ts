@@ -1,7 +1,6 @@
 /** Runs the demo: creates a fleet, starts its processes, runs the rounds and reports the result. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { computePairSignal } from '@secagg/fixtures/recommended';
 import { getErrorMessage, getInstalledCommand, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol/internal';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
@@ -23,7 +22,6 @@ import { describeSignal } from './report/signal';
 import { accuracy, isFinished, table } from './report/table';
 import { wrap } from './report/wrap';
 import { chooseDropouts, type Demo, postObservations, type RoundReport, runRound, waitUntilSettled } from './run-round';
-import { addSignedPairs } from './signed-pairs';
 import { Backlog, ServedSignal, splitRows } from './truth';
 
 const GENERATED_ROWS = 40_000;
@@ -49,13 +47,11 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   if (options.transcript !== undefined) checkTranscriptDirectory(options.transcript);
   const rows = loadRows(options, print);
   const isFullTour = options.input === undefined;
-  const plan = makePlan(rows, options);
-  const fleet = new DemoFleet(options, isFullTour ? addSignedPairs(plan, rows, options) : plan, scripts);
+  const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
   const logProgress = createProgressPrinter(print, startedAt);
   let status: number;
   try {
-    const backlog = new Backlog(fleet.plan.layout?.pairs && computePairSignal);
-    const demo = { fleet, backlog, served: new ServedSignal(), logProgress };
+    const demo = { fleet, backlog: new Backlog(fleet.plan.layout.input), served: new ServedSignal(), logProgress };
     if (isFullTour) print('1. An audited round (generated traffic; real processes, encryption and noise)');
     introduce(demo, rows);
     const timings: Timings = {};
@@ -88,17 +84,18 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
 
 function introduce({ fleet: { options, plan }, logProgress }: Demo, rows: readonly RewardObservation[]): void {
   const { routers, minParticipants, input = 'generated traffic' } = options;
+  const { proofs, minimum } = plan.layout.pairs;
   logProgress(
     `${rows.length} observations (${input}) of ${plan.keys.length} model–task pairs across ${routers} ` +
-      `routers; a round needs at least ${minParticipants}${plan.layout?.pairs?.proofs ? ' valid proofs' : ''}`,
+      `routers; a round needs at least ${minParticipants}${proofs ? ' valid proofs' : ''}`,
   );
-  if (plan.layout?.pairs && !plan.layout.pairs.minimum)
+  if (!proofs) logProgress('proofs do not support this suite or this number of pairs, so the routers send none');
+  if (!minimum)
     logProgress('these options allow no minimum of routers per pair, so even the model of one router is decrypted');
-  const { latencyBoundSeconds, costBoundUsdPerToken } = plan.fieldOptions;
   if (plan.rowsPastBounds > 0)
     logProgress(
-      `${plan.rowsPastBounds} rows exceed the declared bounds (${latencyBoundSeconds} s, ` +
-        `${costBoundUsdPerToken} USD per token) and are clipped`,
+      `${plan.rowsPastBounds} rows exceed the declared bounds (${plan.bounds.latency} s, ` +
+        `${plan.bounds.cost} USD per token) and are clipped`,
     );
 }
 

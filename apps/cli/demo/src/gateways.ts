@@ -77,7 +77,7 @@ export async function runGateways(
   const rows = MODELS.flatMap((model) =>
     [...TASKS, 'general'].map((task) => ({ model, task, success: true, latency_s: 1, cost_usd: 0, tokens: 1 })),
   );
-  const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
+  const fleet = new DemoFleet(options, makePlan(rows, options, { largestPair: training.calls }), scripts);
   const provider = await startProvider(createProvider());
   const config = {
     model_list: MODELS.map((model) => deployment(model, provider.url)),

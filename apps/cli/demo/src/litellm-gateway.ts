@@ -3,6 +3,7 @@ import { type RouterNodeClient } from '@secagg/client';
 import { deployment, HOOK_CALLBACK, type Litellm } from '@secagg/sandbox/litellm';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { type Behaviour, type Provider, startProvider } from '@secagg/mock-services/provider';
+import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { DemoFleet } from './demo-fleet';
 import { parseOptions } from './options';
@@ -31,7 +32,7 @@ export class LitellmGateway {
   constructor(scripts: Scripts) {
     const options = parseOptions(FLEET);
     const rows = GATEWAY_MODELS.map((model) => ({ model, task: 'general', success: true, latency_s: 1 }));
-    this.fleet = new DemoFleet(options, makePlan(rows, options), scripts);
+    this.fleet = new DemoFleet(options, makePlan(rows, options, { largestPair: REQUESTS_PER_PAIR.several }), scripts);
   }
 
   async start(): Promise<void> {

@@ -33,7 +33,7 @@ describe('rows', () => {
   });
 
   it('stay in the backlog until exactly one round includes them', () => {
-    const backlog = new Backlog();
+    const backlog = new Backlog('signals');
     const header = { aggregation_round: 1, cluster_hash: 'ab'.repeat(16), timestamp: '2026-01-01T00:00:00Z' };
     backlog.add('router-0', [row(0), row(1)]);
     backlog.add('router-1', [row(2)]);

@@ -1,11 +1,12 @@
 /** Tracks the true values for each round. Only the demo knows them, because it supplies every router's observations. */
-import { type computePairSignal } from '@secagg/fixtures/recommended';
+import { computePairSignal } from '@secagg/fixtures/recommended';
 import {
   type FederatedRewardSignal,
   type RewardObservation,
   signalFromObservations,
   type SignalHeader,
 } from '@secagg/schema';
+import { type SignedLayout } from '@secagg/schema/internal';
 
 /** Assigns row i to router i mod R, and splits each router's rows into consecutive parts, one per round. */
 export function splitRows(
@@ -26,7 +27,8 @@ export function splitRows(
 export class Backlog {
   private readonly waiting = new Map<string, RewardObservation[]>();
 
-  constructor(private readonly computeSignal: typeof computePairSignal = signalFromObservations) {}
+  /** @param input With `requests`, the latency covers only successes. With `signals`, it covers every request. */
+  constructor(private readonly input: SignedLayout['input']) {}
 
   add(router: string, rows: readonly RewardObservation[]): void {
     const own = this.waiting.get(router) ?? [];
@@ -42,7 +44,8 @@ export class Backlog {
   take(participants: readonly string[], header: Omit<SignalHeader, 'participant_count'>): FederatedRewardSignal {
     const taken = participants.flatMap((id) => this.waiting.get(id) ?? []);
     for (const id of participants) this.waiting.delete(id);
-    return this.computeSignal(taken, { ...header, participant_count: participants.length });
+    const computeSignal = this.input === 'requests' ? computePairSignal : signalFromObservations;
+    return computeSignal(taken, { ...header, participant_count: participants.length });
   }
 }
 

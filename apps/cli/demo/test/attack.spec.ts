@@ -46,6 +46,16 @@ describe('with two malicious routers', () => {
   });
 });
 
+it('rejects an input with more pairs than proofs support', async () => {
+  const input = join(directory, 'wide.csv');
+  const rows = Array.from({ length: 513 }, (_, i) => `m${i},general,true,1`);
+  writeFileSync(input, ['model,task,success,latency_s', ...rows].join('\n'));
+  await expect(runDemo('--malicious', '1', '--input', input)).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('--malicious needs proofs, which support up to 512') as string,
+  });
+});
+
 it.each(['--drop=1', '--keep', '--unsafe-no-noise'])('rejects --malicious with %s', async (option) => {
   await expect(runDemo('--malicious', '1', option)).rejects.toMatchObject({
     code: 2,

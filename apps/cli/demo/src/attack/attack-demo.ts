@@ -1,4 +1,5 @@
 /** Runs `--malicious`: the same attack on two fleets with the same traffic, without and with verified inputs. */
+import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
 import { hex, verifyEvidence } from '@secagg/protocol/internal';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
@@ -6,10 +7,10 @@ import { findProblems } from '../compare';
 import { loadRows, startFleet, type ToolContext } from '../demo';
 import { DemoFleet } from '../demo-fleet';
 import { type DemoOptions } from '../options';
-import { makePlan } from '../plan';
+import { type DemoPlan, makePlan } from '../plan';
 import { type Demo, postObservations, runRound, startRound, waitUntilSettled } from '../run-round';
 import { Backlog, ServedSignal, splitRows } from '../truth';
-import { type Attack, spawnMaliciousRouter } from './malicious-router';
+import { type Attack, spawnMaliciousRouter, WITHIN_ALLOWANCE } from './malicious-router';
 import { formatAttack, type AttackOutcome } from './report';
 import { chooseTargets, type Target } from './targets';
 
@@ -26,10 +27,16 @@ interface Scenario extends ToolContext {
 export async function runAttackDemo(options: DemoOptions, context: ToolContext, script: string): Promise<number> {
   const { print } = context;
   const rows = loadRows(options, print);
+  const provenPlan = makePlan(rows, options);
+  if (!provenPlan.layout.pairs.proofs)
+    throw new Error(
+      `--malicious needs proofs, which support up to ${MAX_PROVEN_PAIRS} combinations of a model and a task; ` +
+        'use an input with fewer models or tasks',
+    );
   const targets = chooseTargets(rows);
   const scenario = { ...context, options, rows, targets, script, logProgress: createProgressPrinter(print) };
-  const unprotected = await runAttackedRound(scenario, false);
-  const verified = await runAttackedRound(scenario, true);
+  const unprotected = await runAttackedRound(scenario, makePlan(rows, options, { proofs: false }));
+  const verified = await runAttackedRound(scenario, provenPlan);
   for (const line of ['', ...formatAttack(targets, unprotected, verified)]) print(line);
   writeJson(options.out, { targets, without_proofs: unprotected, with_proofs: verified });
   const problems = [...unprotected.problems, ...verified.problems];
@@ -38,12 +45,14 @@ export async function runAttackDemo(options: DemoOptions, context: ToolContext, 
 }
 
 /** Runs one attacked round in a new fleet. The fleet's directory is retained if anything fails. */
-async function runAttackedRound(scenario: Scenario, verifiedInputs: boolean): Promise<AttackOutcome> {
-  const { options, rows, scripts, logProgress } = scenario;
+async function runAttackedRound(scenario: Scenario, plan: DemoPlan): Promise<AttackOutcome> {
+  const { options, scripts, logProgress } = scenario;
   logProgress(
-    verifiedInputs ? 'fleet 2 of 2: the policy requires proofs' : 'fleet 1 of 2: the policy does not require proofs',
+    plan.layout.pairs.proofs
+      ? 'fleet 2 of 2: the policy requires proofs'
+      : 'fleet 1 of 2: the policy does not require proofs',
   );
-  const fleet = new DemoFleet({ ...options, verifiedInputs }, makePlan(rows, options), scripts);
+  const fleet = new DemoFleet(options, plan, scripts);
   let outcome: AttackOutcome | undefined;
   try {
     outcome = await attackFleet(scenario, fleet);
@@ -56,8 +65,8 @@ async function runAttackedRound(scenario: Scenario, verifiedInputs: boolean): Pr
 }
 
 async function attackFleet({ rows, targets, script, logProgress }: Scenario, fleet: DemoFleet): Promise<AttackOutcome> {
-  const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress };
-  const { attackers, options } = fleet;
+  const { attackers, plan } = fleet;
+  const demo = { fleet, backlog: new Backlog(plan.layout.input), served: new ServedSignal(), logProgress };
   await startFleet(demo, [], {});
   await postObservations(demo, splitRows(rows, fleet.routers, 1)[0], 1);
   await waitUntilSettled(demo);
@@ -72,6 +81,11 @@ async function attackFleet({ rows, targets, script, logProgress }: Scenario, fle
       erasedSuccesses,
       forgery: index % 2 === 0 ? 'invalid-proof' : 'false-share',
     }));
+    if (responses.includes(WITHIN_ALLOWANCE))
+      throw new Error(
+        "this attack is smaller than a router's allowance for noise, so a proof would not stop it; " +
+          'use more rows, a higher --epsilon or fewer malicious routers',
+      );
     responses.forEach((response, i) =>
       logProgress(`${attackers[i]} sent a false vector: ${describeResponse(response)}`),
     );
@@ -84,7 +98,7 @@ async function attackFleet({ rows, targets, script, logProgress }: Scenario, fle
   const included = attackers.filter((id) => participants.includes(id));
   const named = await listNamedRouters(fleet);
   const summary = { signal: result.signal, attackers, included, named };
-  if (!options.verifiedInputs) {
+  if (!plan.layout.pairs.proofs) {
     // The result is expected to differ from the true values.
     const distortions = findProblems(comparison, true);
     return { ...summary, quarantined: [], problems: report.problems.filter((text) => !distortions.includes(text)) };

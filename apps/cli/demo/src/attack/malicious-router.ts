@@ -13,6 +13,8 @@ import { random } from '@secagg/test-support/random';
 
 /** The first argument that makes the demo's script run a malicious router. */
 export const MALICIOUS_ROUTER_COMMAND = 'malicious-router';
+/** A malicious router reports this, and sends nothing, if its false vector could pass as noise. */
+export const WITHIN_ALLOWANCE = 'within_allowance';
 
 export interface Attack {
   readonly coordinatorUrl: string;
@@ -54,6 +56,7 @@ export async function runMaliciousRouter(attack: Attack): Promise<string> {
     if (!open) return 'no_round';
     const round = verifyAnnouncement(view, verifyEpoch(view, open.epoch_certificate, Date.now()), open.announcement);
     const vector = buildFalseVector(round.config.layout, attack.erasedSuccesses);
+    if (attack.forgery && round.proofs()?.acceptsNoise(vector)) return WITHIN_ALLOWANCE;
     const identity = { id: router, secretKey: readFileSync(attack.keyFile) };
     const { bytes } = buildContribution(round, identity, vector, random, Date.now(), attack.forgery);
     await coordinator.contribute(cluster, attack.round, bytes);

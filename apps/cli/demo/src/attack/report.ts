@@ -51,7 +51,7 @@ export function formatAttack(
     '',
     'Both results include differential privacy noise. An audit shows that the sum of the contributions is correct, so',
     'it cannot detect this attack. A proof shows that a contribution is a bounded number of possible requests.',
-    'Proofs do not show that the requests are real: a router can still invent failed requests up to its limit, which',
-    'is enough to control a few model–task pairs. See docs/reference/malicious-routers.md.',
+    'Proofs do not show that the requests are real: a router can still invent failed requests up to the limit of',
+    'each model–task pair. See docs/reference/malicious-routers.md.',
   ];
 }
