@@ -1,5 +1,4 @@
-// Measures the CPU time and size of one contribution, including its noise, encryption and signature. By
-// default, a contribution also has a proof. The option maxRequestsPerRouter selects an older mode without proofs.
+// Measures the CPU time and size of one contribution, including its noise, encryption, proof and signature.
 import assert from 'node:assert/strict';
 import {
   createSecureAggregationKeys,
@@ -8,10 +7,7 @@ import {
 } from '@secagg/protocol';
 
 const ROUTERS = 10;
-const FLEETS = [
-  { label: 'without proofs', options: { unit: 'request', maxRequestsPerRouter: 10_000_000 }, roundCount: 25 },
-  { label: 'with proofs', options: {}, roundCount: 7 },
-];
+const ROUNDS = 7;
 
 function measure(work) {
   const start = process.cpuUsage();
@@ -30,24 +26,24 @@ function runRound(coordinator, nodes, signal) {
   return { router: built.ms, coordinator: collected.ms, bytes };
 }
 
-function measureFleet({ label, options, roundCount }, pairs) {
+function measureFleet(pairs) {
   const catalogue = Array.from({ length: pairs }, (_, i) => `model-${i}:code`);
   const entry = { success_rate: 0.9, avg_latency: 1.5, total_samples: 5000 };
   const reward_signals = Object.fromEntries(catalogue.map((pair) => [pair, entry]));
-  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, ...options });
+  const keys = createSecureAggregationKeys(ROUTERS, { catalogue });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
 
-  const startMs = Date.now() - roundCount * 1000;
-  const rounds = Array.from({ length: roundCount }, (_, i) => {
+  const startMs = Date.now() - ROUNDS * 1000;
+  const rounds = Array.from({ length: ROUNDS }, (_, i) => {
     const [period_start, timestamp] = [i, i + 1].map((second) => new Date(startMs + second * 1000).toISOString());
     return runRound(coordinator, nodes, { reward_signals, period_start, timestamp, request_bounds: { latency_s: 60 } });
   });
   // The median discards the slow first round. The JIT compiler remains active in the other rounds, and its CPU
   // time is included. `npm run bench` measures a warm process.
-  const getMedian = (role) => rounds.toSorted((a, b) => a[role] - b[role])[roundCount >> 1][role].toFixed(2);
+  const getMedian = (role) => rounds.toSorted((a, b) => a[role] - b[role])[ROUNDS >> 1][role].toFixed(2);
   const times = `router ${getMedian('router')} ms, coordinator ${getMedian('coordinator')} ms`;
-  console.log(`${label}, catalogue of ${pairs}: ${times}, ${rounds[0].bytes} bytes`);
+  console.log(`catalogue of ${pairs}: ${times}, ${rounds[0].bytes} bytes`);
 }
 
-for (const fleet of FLEETS) for (const pairs of [1, 84]) measureFleet(fleet, pairs);
+for (const pairs of [1, 84]) measureFleet(pairs);

@@ -11,12 +11,23 @@ const signal = { reward_signals: { 'gpt-4:code': { success_rate: 0.9, avg_latenc
 const save = (): void => undefined;
 
 function createFleet(options: Partial<SecureAggregationOptions> = {}) {
-  const keys = createSecureAggregationKeys(2, { catalogue: ['gpt-4:code'], unit: 'router', ...options });
+  const keys = createSecureAggregationKeys(2, {
+    catalogue: ['gpt-4:code'],
+    committee: { size: 1, threshold: 1 },
+    owners: 'one',
+    minParticipants: 2,
+    ...options,
+  });
   const metrics = createMetrics({ app: 'coordinator', processMetrics: false });
   const nodeMetrics = createMetrics({ app: 'router-node', processMetrics: false });
   const coordinator = new SecureRewardAggregatorCoordinator(keys, { metrics });
   const nodes = keys.routers.map(
-    (router) => new SecureRewardAggregatorNode(router, coordinator, { metrics: nodeMetrics }),
+    (router) =>
+      new SecureRewardAggregatorNode(router, coordinator, {
+        metrics: nodeMetrics,
+        signalMeasures: ['latency'],
+        signalPeriodsDisjoint: true,
+      }),
   );
   return { keys, metrics, nodeMetrics, coordinator, nodes };
 }

@@ -1,7 +1,7 @@
 /** Checks what the classes report after the mistakes of a first program, and that their advice works. */
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import type * as Protocol from '../src';
-import { createOwnersFleet, createSignal, stoppedClock, WITHOUT_PROOFS } from './support/owners-fleet';
+import { createOwnersFleet, createSignal, stoppedClock } from './support/owners-fleet';
 
 const PAIR = 'gpt-4:code';
 const LISTED = createSignal({ [PAIR]: 1000 });
@@ -29,7 +29,7 @@ function start(routers: number, options: Partial<Protocol.SecureAggregationOptio
 }
 
 describe('when a signal has a misspelt pair', () => {
-  it.each([{}, WITHOUT_PROOFS, { unit: 'router' }, { unsafeNoNoise: true }] as const)(
+  it.each([{}, { owners: 'one' }, { unsafeNoNoise: true }] as const)(
     'points both parties to the catalogue with %j',
     (options) => {
       const outcome = start(6, options).aggregate(MISSPELT);
@@ -59,14 +59,6 @@ describe('when a signal has a misspelt pair', () => {
   it('sends the same bytes as a router without requests', () => {
     const encrypt = (signal: typeof LISTED) => start(6, { owners: 'several' }).nodes[0].encryptRewardSignal(signal);
     expect(encrypt(MISSPELT)).toEqual(encrypt(createSignal({})));
-  });
-});
-
-it('warns if the unit router clamps a latency in milliseconds', () => {
-  const reward_signals = { [PAIR]: { success_rate: 0.9, avg_latency: 1500, total_samples: 10 } };
-  start(3, { unit: 'router', unsafeNoNoise: true }).aggregate({ reward_signals });
-  expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining('in seconds'), {
-    code: 'secagg_signal_values_clamped',
   });
 });
 

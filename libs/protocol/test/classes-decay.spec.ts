@@ -8,11 +8,11 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
-import { createOwnersFleet, createSignal, stoppedClock, WITHOUT_PROOFS } from './support/owners-fleet';
+import { createOwnersFleet, createSignal, stoppedClock, TINY_FLEET } from './support/owners-fleet';
 
 const catalogue = ['m:t'];
 const signal = createSignal({ 'm:t': 1000 });
-const RHO = epsilonToRho(1, 1e-6);
+const RHO = epsilonToRho(0.5, 1e-6);
 const DAY_MS = 86_400_000;
 
 let emitWarning: jest.SpyInstance;
@@ -44,45 +44,34 @@ function start(options: object, isSettled = false): () => number {
 }
 
 /** Checks each cost against the rule. `share` is the part of a charge that remains after its correction. */
-function expectDecay(costs: number[], { budget = 10 * RHO, limit = RHO, decay = 0.2, share = 1 } = {}): void {
+function expectDecay(costs: number[], { budget = 10 * RHO, decay = 0.2, share = 1 } = {}): void {
   let remaining = budget;
   for (const cost of costs) {
-    expect(cost / Math.min(limit, decay * remaining)).toBeCloseTo(1, 3);
+    expect(cost / Math.min(RHO, decay * remaining)).toBeCloseTo(1, 3);
     remaining -= share * cost;
   }
 }
 
 const privacy = { rounds: 10, decay: 0.2 };
 
-it.each([WITHOUT_PROOFS, { unit: 'router' }])('charges the lesser of epsilon and the fraction (%j)', (mode) =>
-  expectDecay(Array.from({ length: 30 }, start({ ...mode, privacy, minParticipants: 3 }))),
-);
+it('charges the lesser of epsilon and the fraction', () => expectDecay(Array.from({ length: 15 }, start({ privacy }))));
 
 describe('when a round has more routers than its minimum', () => {
   it('spends the corrections that the nodes have received', () =>
-    expectDecay(Array.from({ length: 20 }, start({ ...WITHOUT_PROOFS, privacy }, true)), { share: 1 / 2 }));
+    expectDecay(Array.from({ length: 12 }, start({ privacy, minParticipants: 2 }, true)), { share: 1 / 2 }));
 
   it('does not spend corrections that the nodes lack', () =>
-    expectDecay(Array.from({ length: 20 }, start({ ...WITHOUT_PROOFS, privacy }))));
+    expectDecay(Array.from({ length: 12 }, start({ privacy, minParticipants: 2 }))));
 });
 
-it('never refills a budget in an older mode', () => {
-  let nowMs = stoppedClock();
-  const run = start({ ...WITHOUT_PROOFS, privacy, minParticipants: 3, clock: () => nowMs }, true);
-  expectDecay(Array.from({ length: 9 }, () => ((nowMs += 35 * DAY_MS), run())));
+it.each([{}, { owners: 'one' }])('reports an exhausted budget if the noise outgrows a round (%j)', (options) => {
+  const run = start({ ...options, privacy: { rounds: 1, decay: 0.9 } });
+  run();
+  expect(() => Array.from({ length: 20 }, run)).toThrow(expect.objectContaining({ code: 'budget_exhausted' }));
 });
-
-it.each([WITHOUT_PROOFS, { unit: 'router' }, { owners: 'one' }])(
-  'reports an exhausted budget if the noise outgrows a round (%j)',
-  (options) => {
-    const run = start({ ...options, privacy: { rounds: 1, decay: 0.9 } });
-    run();
-    expect(() => Array.from({ length: 20 }, run)).toThrow(expect.objectContaining({ code: 'budget_exhausted' }));
-  },
-);
 
 it("continues to decay after the coordinator's restarts", async () => {
-  const keys = createSecureAggregationKeys(1, { catalogue, ...WITHOUT_PROOFS, privacy: { rounds: 2, decay: 0.4 } });
+  const keys = createSecureAggregationKeys(1, { catalogue, ...TINY_FLEET, privacy: { rounds: 2, decay: 0.4 } });
   let saved = JSON.stringify(keys.coordinator);
   const costs: number[] = [];
   for (let round = 0; round < 3; round++) {
@@ -95,10 +84,9 @@ it("continues to decay after the coordinator's restarts", async () => {
     costs.push(readRho((await running).published));
   }
   expectDecay(costs, { budget: 2 * RHO, decay: 0.4 });
-  expect(JSON.parse(saved)).toMatchObject({ version: 4 });
 });
 
-describe('with owners', () => {
+describe('with six routers', () => {
   it('decays within the window, and recovers after it', async () => {
     let nowMs = stoppedClock();
     const { runRound } = createOwnersFleet('direct', {
@@ -108,9 +96,8 @@ describe('with owners', () => {
     });
     const run = async () => readRho((await runRound(() => signal)).outcome.published);
     const costs = [await run(), await run(), await run()];
-    const limit = epsilonToRho(0.5, 1e-6);
     // Two routers are assumed to collude, so a round is charged for the noise of three, and has the noise of four.
-    expectDecay(costs, { budget: 2 * limit, limit, decay: 0.4, share: 3 / 4 });
+    expectDecay(costs, { budget: 2 * RHO, decay: 0.4, share: 3 / 4 });
     nowMs += 32 * DAY_MS;
     expect(await run()).toBe(costs[0]);
   });

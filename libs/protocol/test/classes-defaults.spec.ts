@@ -54,7 +54,7 @@ it.each<Partial<SecureAggregationOptions>>([
   { privacy: { epsilon: 1, rounds: 100 } },
   { unsafeNoNoise: true },
   { latencyBoundSeconds: 10 },
-  { unit: undefined, fields: undefined, maxRequestsPerRouter: undefined },
+  { unit: undefined },
 ])('retains proofs, quotas and the minimum per pair with %j', (options) =>
   expect(start(6, options).policy.layout?.pairs).toMatchObject({
     proofs: expect.anything(),
@@ -63,15 +63,11 @@ it.each<Partial<SecureAggregationOptions>>([
   }),
 );
 
-it.each<[Partial<SecureAggregationOptions>, string]>([
-  [{ unit: 'router' }, 'router'],
-  [{ maxRequestsPerRouter: 1000 }, 'router'],
-  [{ fields: { weights: { quality: 2 } } }, 'router'],
-  [{ unit: 'request', fields: { cost: false } }, 'request'],
-])('selects an older mode with %j', (options, unit) => {
-  const { layout, privacy_units: units } = start(6, options).policy;
-  expect([layout, units]).toEqual([undefined, [unit]]);
-});
+it.each([
+  [{ unit: 'router' }, /unit.*removed.*previousKeys/],
+  [{ maxRequestsPerRouter: 1000 }, /maxRequestsPerRouter.*removed.*owners/],
+  [{ unit: 'request', fields: { cost: false } }, /fields.*removed.*measures/],
+])('names the replacement of %j', (options, message) => expect(() => start(6, options as object)).toThrow(message));
 
 it('names the option that allows a fleet of two routers', () => {
   expect(() => start(2)).toThrow('committee: { size: 1, threshold: 1 }');

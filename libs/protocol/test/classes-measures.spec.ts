@@ -58,15 +58,12 @@ describe('the option measures', () => {
     });
   });
 
-  it.each([
-    { measures: [] },
-    { measures: ['latency'] },
-    { measures: ['success', 'speed'] },
-    { measures: 'success' },
-    { measures: ['success'], unit: 'router' },
-  ])('rejects %j', (options) => {
-    expect(() => createSecureAggregationKeys(3, { catalogue, ...(options as object) })).toThrow(
-      expect.objectContaining({ code: 'invalid', details: { path: expect.stringMatching(/^measures/) } }),
-    );
-  });
+  it.each([{ measures: [] }, { measures: ['latency'] }, { measures: ['success', 'speed'] }, { measures: 'success' }])(
+    'rejects %j',
+    (options) => {
+      expect(() => createSecureAggregationKeys(3, { catalogue, ...(options as object) })).toThrow(
+        expect.objectContaining({ code: 'invalid', details: { path: expect.stringMatching(/^measures/) } }),
+      );
+    },
+  );
 });

@@ -101,7 +101,6 @@ describe('the set-up', () => {
     [6, { owners: 'one' }, undefined],
     [6, { owners: 'one', minRoutersPerPair: 3 }, 3],
     [6, { ...noisy, minRoutersPerPair: 1 }, undefined],
-    [6, { unit: 'router', minRoutersPerPair: 1 }, undefined],
     [3, { minParticipants: 2 }, 2],
     [3, { minParticipants: 2, minRoutersPerPair: 2 }, 2],
     [3, { minParticipants: 2, minRoutersPerPair: 3 }, 3],

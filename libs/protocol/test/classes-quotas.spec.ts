@@ -6,6 +6,7 @@ import {
   type SecureAggregationOptions,
   SecureRewardAggregatorCoordinator,
 } from '../src';
+import { requireSignedPairs } from '../src/local/party-keys';
 import { encodeLocalSignal } from '../src/local/signal-encoding';
 
 const listPairs = (count: number): string[] => Array.from({ length: count }, (_, i) => `m${i}:general`);
@@ -13,24 +14,20 @@ const createKeys = (options: Partial<SecureAggregationOptions>) =>
   createSecureAggregationKeys(6, { catalogue: listPairs(1), ...options });
 
 it.each([
-  [{ owners: 'several' }, 12_500, 6],
-  [{ owners: 'several', catalogue: listPairs(512) }, 2500, 6],
-  [{ owners: 'several', quotas: false }, undefined, 3],
-  [{ owners: 'one', quotas: false }, undefined, 3],
-  [{ owners: 'one', catalogue: listPairs(12) }, 100_000, 6],
-  [{ owners: 'one', catalogue: listPairs(13) }, 98_461, 6],
-  [{ owners: 'one', catalogue: listPairs(512) }, 2500, 6],
-] as const)('signs and stores the quota that the options select (%#)', (options, quota, version) => {
+  [{ owners: 'several' }, 12_500],
+  [{ owners: 'several', catalogue: listPairs(512) }, 2500],
+  [{ owners: 'several', quotas: false }, undefined],
+  [{ owners: 'one', quotas: false }, undefined],
+  [{ owners: 'one', catalogue: listPairs(12) }, 100_000],
+  [{ owners: 'one', catalogue: listPairs(13) }, 98_461],
+  [{ owners: 'one', catalogue: listPairs(512) }, 2500],
+] as const)('signs and stores the quota that the options select (%#)', (options, quota) => {
   const stored = JSON.stringify(createKeys(options).routers[0]);
-  expect(JSON.parse(stored)).toMatchObject({ version });
   expect(parseRouterKeys(stored).party.state.view.policy.clusters[0].layout?.pairs?.quota).toBe(quota);
 });
 
-it.each([
-  [{ quotas: true, unit: 'router' }, 'quotas conflicts with this value of unit'],
-  [{ owners: 'several', quotas: 'off' as never }, 'quotas must be true or false'],
-] as const)('rejects quotas that the keys cannot have (%#)', (options, message) => {
-  expect(() => createKeys(options)).toThrow(message);
+it('rejects quotas that are not a boolean', () => {
+  expect(() => createKeys({ quotas: 'off' as never })).toThrow('quotas must be true or false');
 });
 
 it.each([
@@ -44,7 +41,9 @@ it.each([
 describe('when a router of one owner is at its limit', () => {
   /** Returns how far one more request moves the vector, relative to the sensitivity for which the round adds noise. */
   function measureEffect(options: Partial<SecureAggregationOptions>): number {
-    const coordinator = new SecureRewardAggregatorCoordinator(createKeys({ owners: 'one', ...options }));
+    const keys = createKeys({ owners: 'one', ...options });
+    const layout = requireSignedPairs(keys.coordinator);
+    const coordinator = new SecureRewardAggregatorCoordinator(keys);
     const config = roundConfigMessage.decode(openRoundMessage.decode(coordinator.openRound()).announcement.body);
     const limit = config.layout.max_requests_per_pair as number;
     // The further request has the opposite extreme of every value.
@@ -62,7 +61,7 @@ describe('when a router of one owner is at its limit', () => {
           'm0:general': { ...means, total_samples: count, quality_samples: count, cost_samples: count },
         },
       };
-      return encodeLocalSignal(signal as never, {}, config, undefined).vector;
+      return encodeLocalSignal(signal as never, {}, config, { layout }).vector;
     });
     return Math.hypot(...before.map((value, i) => value - after[i])) / config.privacy.clip_norm;
   }

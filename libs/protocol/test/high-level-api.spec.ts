@@ -1,14 +1,11 @@
-/** Tests the high-level API with the unit `router`: a basic round, and the inputs that it rejects. */
-import { createClusterHash, type FederatedRewardSignal, SecaggError, transcriptMessage } from '@secagg/schema';
-import { unsafeSeededRandom } from '@secagg/test-support/random';
+/** Tests the high-level API: a basic round, and the inputs that it rejects. */
+import { createClusterHash, type RequestSignal, SecaggError } from '@secagg/schema';
 import {
-  auditTranscript,
   createSecureAggregationKeys,
   type SecureAggregationOptions,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
-import { publishedResult } from '../src/internal';
 
 const cluster_hash = createClusterHash('eu-west', 'a salt of the cluster');
 const clock = () => Date.UTC(2026, 0, 1);
@@ -16,16 +13,18 @@ const options: SecureAggregationOptions = {
   catalogue: ['gpt-4:chat', 'gpt-4:code'],
   clusterHash: cluster_hash,
   clock,
-  unit: 'router',
+  owners: 'one',
+  minParticipants: 2,
   unsafeNoNoise: true,
 };
-const signal = (success_rate: number, total_samples: number): FederatedRewardSignal => ({
+const signal = (success_rate: number, total_samples: number): RequestSignal => ({
   schema_version: 1,
   aggregation_round: 1,
   cluster_hash,
   participant_count: 1,
   timestamp: '2026-01-01T00:00:00Z',
-  reward_signals: { 'gpt-4:chat': { success_rate, avg_latency: 1.5, total_samples, quality_score: 0.5 } },
+  reward_signals: { 'gpt-4:chat': { success_rate, avg_latency: 1.5, total_samples } },
+  request_bounds: { latency_s: 60 },
 });
 const start = (n: number, changes: Partial<SecureAggregationOptions> = {}) => {
   const keys = createSecureAggregationKeys(n, { ...options, ...changes });
@@ -94,6 +93,7 @@ it('aborts a round with too few contributions and continues with the next', () =
     published: expect.any(Uint8Array),
   });
   if (aborted.published) expect(nodes[0].receiveResult(aborted.published)).toBeUndefined();
+  nodes[1].receiveResult(aborted.published ?? '');
   expect(coordinator.performSecureAggregation({ minParticipants: 1 })).toEqual({ signal: null, reason: 'no_round' });
 
   const again = nodes.map((node) => node.encryptRewardSignal(signal(0.9, 10)));
@@ -137,19 +137,19 @@ it('reports the code of the check that failed', () => {
 });
 
 it('explains an empty signal when the noise exceeds the counts', () => {
-  const { coordinator, nodes } = start(6, { unsafeNoNoise: false });
-  for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal(0.9, 100)));
+  const { coordinator, nodes } = start(6, { unsafeNoNoise: false, minParticipants: 3, privacy: { epsilon: 0.05 } });
+  for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal(0.9, 10)));
   const result = coordinator.performSecureAggregation({ minParticipants: 6 });
   expect(result).toMatchObject({
     reason: 'all_withheld',
-    message: expect.stringMatching(/noise \(about \d\d,\d{3} per count\)/),
+    message: expect.stringMatching(/noise \(about \d{3} per count\)/),
   });
   expect(result.signal?.reward_signals).toEqual({});
 });
 
 it('uses the system clock by default to timestamp the result', () => {
   const fromMs = Date.now();
-  const { coordinator, nodes } = start(2, { clock: undefined });
+  const { coordinator, nodes } = start(3, { clock: undefined });
   for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal(0.9, 10)));
   const { signal: result } = coordinator.performSecureAggregation({ minParticipants: 2 });
   const atMs = Date.parse(result?.timestamp ?? '');
@@ -158,7 +158,7 @@ it('uses the system clock by default to timestamp the result', () => {
 });
 
 it('reports pairs missing from the catalogue only to the router', () => {
-  const { nodes } = start(1);
+  const { nodes } = start(3);
   nodes[0].encryptRewardSignal({
     ...signal(0.9, 10),
     reward_signals: {
@@ -170,23 +170,30 @@ it('reports pairs missing from the catalogue only to the router', () => {
 });
 
 it('adds noise by default and stops when the budget is spent', () => {
-  const { coordinator, nodes } = start(2, {
+  const { coordinator, nodes } = start(3, {
     unsafeNoNoise: false,
+    minParticipants: 3,
     privacy: { epsilon: 8, rounds: 2 },
-    maxRequestsPerRouter: 20,
   });
-  for (let round = 0; round < 2; round++) {
-    for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal(0.9, 10)));
+  const at = (round: number) => new Date(clock() - (4 - round) * 1000).toISOString();
+  const create = (round: number) => ({
+    ...signal(0.9, 10),
+    aggregation_round: round,
+    period_start: at(round - 1),
+    timestamp: at(round),
+  });
+  for (let round = 1; round <= 2; round++) {
+    for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(create(round)));
     const result = coordinator.performSecureAggregation({ minParticipants: 2 });
     if (!result.signal) throw new Error(result.reason);
-    expect(result.privacy).toMatchObject({ unit: 'router', delta: 1e-6 });
+    expect(result.privacy).toMatchObject({ unit: 'request', delta: expect.closeTo(1e-6, 10) });
     expect(result.privacy.epsilon).toBeLessThanOrEqual(8);
     expect(result.privacy.epsilon).toBeGreaterThan(7.9);
     expect(result.signal.privacy_budget_used).toBe(result.privacy.epsilon);
-    expect(result.signal.noise_scale).toBeGreaterThan(1);
+    expect(result.signal.noise_scale).toBeGreaterThan(0.5);
     for (const node of nodes) node.receiveResult(result.published);
   }
-  expect(codeOf(() => nodes[0].encryptRewardSignal(signal(0.9, 10)))).toBe('budget_exhausted');
+  expect(codeOf(() => nodes[0].encryptRewardSignal(create(3)))).toBe('budget_exhausted');
 });
 
 it.each([
@@ -196,46 +203,4 @@ it.each([
   ['a committee larger than the fleet', 2, { committee: { size: 4, threshold: 2 } }],
 ])('rejects a fleet with %s', (_name, n, changes) => {
   expect(codeOf(() => createSecureAggregationKeys(n, { ...options, ...changes }))).toMatch(/^(invalid|policy)$/);
-});
-
-describe('when a latency is about as large as its noise', () => {
-  const ROUTERS = 12;
-  function aggregate(fields: SecureAggregationOptions['fields']) {
-    const privacy = { epsilon: 40 };
-    const random = unsafeSeededRandom('noisy latency');
-    const { keys, coordinator, nodes } = start(ROUTERS, {
-      unsafeNoNoise: false,
-      minParticipants: ROUTERS,
-      privacy,
-      fields,
-      random,
-    });
-    for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal(0.9, 1000)));
-    const result = coordinator.performSecureAggregation({ minParticipants: ROUTERS });
-    if (!result.signal) throw new Error(result.reason);
-    return { keys, nodes, result };
-  }
-  const { keys, nodes, result } = aggregate({});
-
-  it('withholds the pair from the plain signal', () => {
-    expect(result.signal.reward_signals).toEqual({});
-    expect(result.withheld).toContainEqual({ key: 'gpt-4:chat', reason: 'noise' });
-    expect(nodes[0].receiveResult(result.published)?.signal).toEqual(result.signal);
-  });
-
-  it('returns the estimates with their standard errors', () => {
-    expect(result.noisy?.['gpt-4:chat'].standard_errors.avg_latency).toBeGreaterThan(1);
-    expect(result.noisy?.['gpt-4:chat'].unclamped.success_rate).toBeCloseTo(0.9, 1);
-  });
-
-  it('leaves the audited result unchanged', () => {
-    const audited = auditTranscript(keys.fleet.authority.publicKey, transcriptMessage.decode(result.published));
-    expect(audited.kind === 'opened' && publishedResult(audited).signal.reward_signals).toHaveProperty('gpt-4:chat');
-  });
-
-  it('publishes the pair with the lower latency bound that it recommends', () => {
-    expect(result.message).toContain('fields.latencyBoundSeconds');
-    const entry = aggregate({ latencyBoundSeconds: 4 }).result.signal.reward_signals['gpt-4:chat'];
-    expect(Math.abs(entry.avg_latency - 1.5)).toBeLessThan(0.4);
-  });
 });

@@ -40,13 +40,11 @@ describe('the option clusterHash', () => {
       hash,
     ]);
     expect(keys.fleet.cluster).toMatch(/^[0-9a-f]{64}$/);
-    for (const party of [keys.coordinator, keys.routers[0]]) expect(JSON.parse(JSON.stringify(party)).version).toBe(5);
   });
 
   it('remains the name in messages if it is hexadecimal', () => {
     const keys = createKeys({ clusterHash: 'ab'.repeat(8), quotas: false });
     expect(keys.fleet.cluster).toBe('ab'.repeat(8));
-    expect(JSON.parse(JSON.stringify(keys.coordinator)).version).toBeLessThan(5);
   });
 
   it('makes a node reject the signal of another cluster', () => {

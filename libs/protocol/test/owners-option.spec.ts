@@ -158,10 +158,6 @@ describe('the budget', () => {
   });
 });
 
-it('stores keys in a version that earlier releases reject', () => {
-  expect(JSON.parse(JSON.stringify(createFleet(3).keys.routers[0]))).toMatchObject({ version: 6 });
-});
-
 const diagonal = Array.from({ length: 23 }, (_, i) => `model-${i}:task-${i}`);
 it.each<[string, number, object]>([
   ['owners', 6, { owners: 'many' }],
@@ -169,8 +165,6 @@ it.each<[string, number, object]>([
   ['unit', 6, { unit: 'requests' }],
   ['owners', 6, { owners: null }],
   ['fields', 6, { owners: 'several', fields: { cost: false } }],
-  ['fields', 6, { unit: 'request', fields: { latencyBoundSeconds: 10 } }],
-  ['fields', 6, { fields: { cost: true } }],
   ['maxRequestsPerRouter', 6, { owners: 'one', maxRequestsPerRouter: 10 }],
   ['n', 2, {}],
   ['n', 6, { committee: { size: 7, threshold: 3 } }],
@@ -180,7 +174,6 @@ it.each<[string, number, object]>([
   ['minRoutersPerPair', 6, { minRoutersPerPair: NaN }],
   ['minRoutersPerPair', 6, { minRoutersPerPair: 7 }],
   ['minRoutersPerPair', 6, { minRoutersPerPair: 3, privacy: { epsilon: 0.02 } }],
-  ['minRoutersPerPair', 6, { minRoutersPerPair: 3, unit: 'router' }],
   ['privacy.epsilon', 6, { privacy: { epsilon: 9 } }],
   ['privacy.rounds', 6, { privacy: { rounds: 0 } }],
   ['epsilon', 6, { epsilon: 0.1 }],
@@ -202,10 +195,4 @@ it.each<[string, number, object]>([
   ['catalogue', 6, { catalogue: diagonal }],
 ])('rejects an invalid %s at set-up (case %#)', (path, routers, options) => {
   expect(() => createFleet(routers, options)).toThrow(expect.objectContaining({ code: 'invalid', details: { path } }));
-});
-
-it('rejects a bound that an older mode would ignore', () => {
-  expect(() => createFleet(6, { costBoundUsdPerToken: 1e-5, unit: 'router' })).toThrow(
-    'set fields.costBoundUsdPerToken',
-  );
 });

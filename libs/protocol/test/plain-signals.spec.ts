@@ -2,12 +2,12 @@
 import { parseSignal, SignalAccumulator } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import type * as Protocol from '../src';
-import { WITHOUT_PROOFS, withSave } from './support/owners-fleet';
+import { withSave } from './support/owners-fleet';
 
 const PAIR = 'gpt-4:code';
 const ALL = ['latency', 'quality', 'cost'];
 const VALUES = { success_rate: 0.8, avg_latency: 8, quality_score: 0.7, cost_efficiency: 3e-5, total_samples: 2500 };
-const EXACT = { ...WITHOUT_PROOFS, unsafeNoNoise: true };
+const EXACT = { unsafeNoNoise: true };
 
 let protocol: typeof Protocol;
 let emitWarning: jest.SpyInstance;
@@ -21,10 +21,10 @@ afterEach(() => emitWarning.mockRestore());
 const listWarnings = (): string[] => emitWarning.mock.calls.map(([message]) => message);
 const plain = (values = {}) => ({ reward_signals: { [PAIR]: Object.freeze({ ...VALUES, ...values }) } });
 
-function runRound(options: object, declarations: object, signal: object = plain(), plan = {}) {
+function runRound(options: object, declarations: object, signal: object = plain()) {
   const random = unsafeSeededRandom('plain signals');
   const keys = protocol.createSecureAggregationKeys(6, { catalogue: [PAIR], random, ...options });
-  const coordinator = new protocol.SecureRewardAggregatorCoordinator({ ...keys, plan: { ...keys.plan, ...plan } });
+  const coordinator = new protocol.SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => {
     const restored = protocol.parseRouterKeys(JSON.stringify(router), { random });
     return new protocol.SecureRewardAggregatorNode(restored, withSave(coordinator), declarations);
@@ -47,7 +47,7 @@ describe('with signalMeasures', () => {
     expect([listWarnings(), node.signalReport?.warnings.map(({ detail }) => detail)]).toEqual([warnings, warnings]);
   });
 
-  it.each([{}, WITHOUT_PROOFS])('publishes all four values with %j', (options) => {
+  it.each([{}, { owners: 'one' }])('publishes all four values with %j', (options) => {
     const { entry } = runRound(options, { signalMeasures: ALL });
     for (const name of ['success_rate', 'avg_latency', 'quality_score', 'cost_efficiency'] as const)
       expect(Number(entry[name]) / VALUES[name]).toBeCloseTo(1, 1);
@@ -60,22 +60,10 @@ describe('with signalMeasures', () => {
     expect(entry.avg_latency / 150).toBeCloseTo(1, 1);
   });
 
-  it.each([10, 600])('never adopts an announced bound of %i s', (latencyBoundSeconds) => {
-    const options = { ...EXACT, fields: { latencyBoundSeconds } };
-    const { node } = runRound(options, { signalMeasures: ALL }, plain({ avg_latency: 100 }));
-    expect(node.signalReport?.warnings.map(({ code }) => code)).toContain('signal_bound_exceeded');
-    expect(node.withheldFields.map(({ field }) => field)).toEqual(latencyBoundSeconds < 60 ? ['avg_latency'] : []);
-  });
-
-  it("explains a declared bound above the fleet's", () => {
-    runRound({ ...EXACT, fields: { latencyBoundSeconds: 10 } }, { signalMeasures: ALL });
-    expect(listWarnings()).toEqual([expect.stringContaining('request_bounds.latency_s of at most 10')]);
-  });
-
   it("gives a signal's own declarations precedence", () => {
-    const signal = { ...plain(), request_bounds: { latency_s: 10 } };
-    const { entry } = runRound({ ...EXACT, fields: { latencyBoundSeconds: 10 } }, { signalMeasures: ALL }, signal);
-    expect(entry.avg_latency).toBeCloseTo(8);
+    const signal = { ...plain({ avg_latency: 15 }), request_bounds: { latency_s: 10 } };
+    const { entry } = runRound({ ...EXACT, latencyBoundSeconds: 20 }, { signalMeasures: ALL }, signal);
+    expect(entry.avg_latency).toBeCloseTo(10);
   });
 
   it('clamps a mean above its bound, and warns once', () => {
@@ -105,16 +93,6 @@ describe('without signalMeasures', () => {
     ]);
   });
 
-  it('does not warn with the unit router', () => {
-    runRound({ unit: 'router', unsafeNoNoise: true }, {});
-    expect(listWarnings()).toEqual([]);
-  });
-
-  it('warns that rounded signals supply no latency', () => {
-    runRound(EXACT, { signalRateDecimals: 3 });
-    expect(listWarnings()).toEqual([expect.stringMatching(/avg_latency.*not sent.*unrounded values/)]);
-  });
-
   it('still rejects a signal that contradicts its own bound', () =>
     expect(() => runRound(EXACT, {}, { ...plain(), request_bounds: { latency_s: 5 } })).toThrow('exceeds'));
 
@@ -123,22 +101,21 @@ describe('without signalMeasures', () => {
     accumulator.add({ model: 'gpt-4', task: 'code', success: true, latency_s: 3, quality: 0.5 });
     const clusterHash = 'ab'.repeat(32);
     const signal = parseSignal({ ...accumulator.take(), cluster_hash: clusterHash });
-    const { entry } = runRound({ ...EXACT, clusterHash }, {}, signal);
+    const { entry } = runRound({ ...EXACT, owners: 'one', clusterHash }, {}, signal);
     expect(entry).toMatchObject({ avg_latency: expect.closeTo(3), quality_score: expect.closeTo(0.5) });
     expect(listWarnings()).toEqual([]);
   });
 });
 
-describe.each(['request', 'router'])('when a coordinator announces other pairs with the unit %s', (unit) => {
-  const signal = { reward_signals: { [PAIR]: VALUES, 'private:code': VALUES, 'zero:code': VALUES } };
-  const options = { unit, unsafeNoNoise: true, catalogue: [PAIR, 'zero:code'], maxRequestsPerRouter: 10_000 };
-  const run = () => runRound(options, { signalMeasures: ALL }, signal, { keys: [PAIR, 'private:code'] });
+describe('when a round has a pair that the catalogue lacks', () => {
+  const signal = { reward_signals: { [PAIR]: VALUES, 'gpt-4:chat': VALUES, 'private:code': VALUES } };
+  const run = () => runRound({ ...EXACT, catalogue: [PAIR, 'other:chat'] }, { signalMeasures: ALL }, signal);
 
-  it('sends nothing for a pair outside the catalogue', () => expect(Object.keys(run().entries)).toEqual([PAIR]));
+  it('publishes only the listed pair', () => expect(Object.keys(run().entries)).toEqual([PAIR]));
 
   it('reports the pairs that the catalogue or the round lacks', () => {
     const { node } = run();
-    expect(node.missingKeys).toEqual(['private:code', 'zero:code']);
+    expect(node.missingKeys).toEqual(['gpt-4:chat', 'private:code']);
     expect(node.signalReport).toMatchObject({ requests: 7500, counted: 2500 });
   });
 });

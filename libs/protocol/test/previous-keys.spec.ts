@@ -51,7 +51,6 @@ const getSpent = ({ party }: RouterKeys, atMs = nowMs): number =>
 describe.each([
   ['random cluster hashes', {}],
   ['a fixed cluster hash', { clusterHash: 'ab'.repeat(32) }],
-  ['the unit router', { unit: 'router' }],
   ['one owner', { owners: 'one', clusterHash: 'ab'.repeat(32) }],
 ])('with %s', (_, options) => {
   it('shares one budget across two rotations', () => {
@@ -86,10 +85,11 @@ it('returns each cost on the same day as the old keys', () => {
 });
 
 it('inherits from keys that have expired', () => {
-  const old = start({ unit: 'router' });
+  const old = start();
+  nowMs += 360 * DAY_MS;
   old.run();
-  nowMs += 800 * DAY_MS;
-  expect(start({ unit: 'router' }, old.routers).exhaust()).toBe(3);
+  nowMs += 10 * DAY_MS;
+  expect(start({}, old.routers).exhaust()).toBe(3);
 });
 
 describe('when a node receives the same keys again', () => {
@@ -206,15 +206,12 @@ describe.each(['participate', 'serveCommittee'] as const)('%s', (method) => {
   });
 });
 
-it.each([
-  ['another privacy unit', { unit: 'router' }, 'expected the privacy unit router, got request'],
-  ['a decay', { privacy: { decay: 0.1 } }, 'create the new keys without privacy.decay'],
-])('rejects new keys with %s, and leaves them unchanged', (_, options, message) => {
+it('rejects new keys with a decay, and leaves them unchanged', () => {
   const old = start();
   old.run();
-  const { routers, createNode } = start(options);
+  const { routers, createNode } = start({ privacy: { decay: 0.1 } });
   const keys = restore(routers[0]);
-  expect(() => createNode(keys, old.routers[0])).toThrow(message);
+  expect(() => createNode(keys, old.routers[0])).toThrow('create the new keys without privacy.decay');
   expect(JSON.stringify(keys)).toBe(JSON.stringify(routers[0]));
 });
 

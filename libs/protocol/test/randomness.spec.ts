@@ -1,5 +1,6 @@
 /** Checks that the roles and the in-process classes draw their keys, seeds and noise from the platform's generator. */
 import { createClusterHash, type RandomBytes } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { findRandomSource, RANDOM_LENGTHS, withSeededPlatform } from '@secagg/test-support/platform-random';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
@@ -77,7 +78,7 @@ it.each([
   expect(openSums()).not.toEqual(openSums());
 });
 
-describe.each([{}, { unit: 'router' } as const])('with the options %j', (options) => {
+describe.each([{}, { owners: 'one' } as const])('with the options %j', (options) => {
   /** Returns the keys and a contribution, which together depend on every random byte. */
   function contribute(isRestored: boolean, source: { random?: RandomBytes } = {}): string {
     const keys = createSecureAggregationKeys(4, {
@@ -110,7 +111,9 @@ describe.each([{}, { unit: 'router' } as const])('with the options %j', (options
 
 it("rounds scaled signals with the platform's generator", async () => {
   const { config } = new MinimumRound();
-  const encode = () => encodeLocalSignal(signal, {}, config, undefined).vector;
+  const encode = () =>
+    encodeLocalSignal(signal, {}, config, { layout: createSignedLayout({ input: 'signals', measures: ['success'] }) })
+      .vector;
   expect(await findRandomSource(() => Array.from({ length: 50 }, encode))).toBe('platform');
 });
 

@@ -1,4 +1,4 @@
-/** Tests the high-level API with the privacy unit `request`, without proofs. */
+/** Tests the high-level API with summaries, accumulators and their declarations. */
 import { SignalAccumulator } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
@@ -9,7 +9,7 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
-import { WITHOUT_PROOFS, withSave } from './support/owners-fleet';
+import { withSave } from './support/owners-fleet';
 
 const KEY = 'gpt-4:code';
 let nowMs = Date.UTC(2026, 0, 1);
@@ -17,7 +17,7 @@ const clock = () => nowMs;
 
 function start(routers: number, options: Partial<SecureAggregationOptions> = {}, declarations = {}) {
   const random = unsafeSeededRandom('request signals');
-  const keys = createSecureAggregationKeys(routers, { catalogue: [KEY], ...WITHOUT_PROOFS, clock, random, ...options });
+  const keys = createSecureAggregationKeys(routers, { catalogue: [KEY], owners: 'one', clock, random, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator, declarations));
   const run = (signal: Parameters<SecureRewardAggregatorNode['encryptRewardSignal']>[0], contributors = routers) => {
@@ -27,8 +27,9 @@ function start(routers: number, options: Partial<SecureAggregationOptions> = {},
   return { keys, coordinator, nodes, run };
 }
 
-const readWithoutLatency = (outcome: AggregationOutcome) =>
-  outcome.signal ? outcome.without_latency?.[KEY] : undefined;
+const COUNTS_ONLY = { measures: ['success'] } as const;
+
+const readEntry = (outcome: AggregationOutcome) => outcome.signal?.reward_signals[KEY];
 
 const summary = (total_samples: number) => ({
   reward_signals: { [KEY]: { success_rate: 0.9, avg_latency: 1.5, total_samples, quality_score: 0.5 } },
@@ -37,24 +38,21 @@ const summary = (total_samples: number) => ({
 describe('when signals have no declarations', () => {
   it.each([
     [3, 2, 5000],
-    [6, 6, 1_000_000],
+    [6, 6, 100_000],
   ])('publishes the success rate of %i routers, %i with %i requests', (routers, contributors, requests) => {
-    const entry = readWithoutLatency(start(routers).run(summary(requests), contributors));
+    const entry = readEntry(
+      start(routers, { ...COUNTS_ONLY, minParticipants: contributors }).run(summary(requests), contributors),
+    );
     expect(Math.abs(Number(entry?.success_rate) - 0.9)).toBeLessThan(0.02);
     expect(Number(entry?.total_samples) / (contributors * requests)).toBeCloseTo(1, 1);
   });
 
-  it('withholds latency and quality, and reports that on both sides', () => {
+  it('withholds a quality, and reports that on both sides', () => {
     const { nodes, run } = start(3);
-    expect(run(summary(5000))).toMatchObject({
-      reason: 'all_withheld',
-      message: expect.stringContaining('`without_latency` has their other values'),
-      details: { [KEY]: { latency_withheld: true } },
-      withheld: expect.arrayContaining(
-        ['avg_latency', 'quality_score'].map((measure) => expect.objectContaining({ measure })),
-      ),
+    expect(run({ ...summary(5000), request_bounds: { latency_s: 60 } })).toMatchObject({
+      withheld: expect.arrayContaining([expect.objectContaining({ measure: 'quality_score' })]),
     });
-    expect(nodes[0].withheldFields.map(({ field }) => field)).toEqual(['avg_latency', 'quality_score']);
+    expect(nodes[0].withheldFields.map(({ field }) => field)).toEqual(['quality_score']);
   });
 });
 
@@ -65,35 +63,17 @@ it('withholds a declared latency that is mostly noise', () => {
   });
 });
 
-describe('when only one of two routers declares a latency bound', () => {
-  function runMixed(options = {}) {
-    const { coordinator, nodes } = start(3, options);
-    for (const [i, declared] of [{ request_bounds: { latency_s: 60 } }, {}].entries())
-      coordinator.collectContribution(nodes[i].encryptRewardSignal({ ...summary(200_000), ...declared }));
-    return { nodes, ...coordinator.performSecureAggregation({ minParticipants: 2 }) };
-  }
-
-  it('publishes the mean of the declared latencies', () => {
-    expect(runMixed().signal?.reward_signals[KEY].avg_latency).toBeCloseTo(1.5, 1);
-  });
-
-  it('warns the other router if the fleet does not count latencies', () => {
-    const { nodes } = runMixed({ fields: { latencySamples: false } });
-    expect(nodes[1].signalReport?.warnings.map(({ code }) => code)).toContain('signal_lowers_latency');
-  });
-});
-
-it.each(['request', 'router'] as const)('reports a scaled signal with the unit %s', (unit) => {
-  const { nodes, run } = start(3, { unit, maxRequestsPerRouter: 1000 });
+it('reports a scaled signal', () => {
+  const { nodes, run } = start(3, { ...COUNTS_ONLY, owners: 'several' });
   run(summary(5000));
-  expect(nodes[0].signalReport).toMatchObject({ requests: 5000, counted: 1000 });
-  expect(nodes[0].signalReport?.warnings[0].code).toBe('signal_scaled_down');
+  expect(nodes[0].signalReport).toMatchObject({ requests: 5000, counted: 2500 });
+  expect(nodes[0].signalReport?.notes[0].code).toBe('signal_scaled_down');
 });
 
 it('publishes scaled signals in a round without noise', () => {
-  const catalogue = Array.from({ length: 30 }, (_, i) => `m:${i}`);
-  const entries = catalogue.map((key, i) => [key, { success_rate: 1, avg_latency: 1, total_samples: 1000 + i }]);
-  const { run } = start(6, { catalogue, unsafeNoNoise: true, maxRequestsPerRouter: 1000 });
+  const catalogue = Array.from({ length: 5 }, (_, i) => `m:${i}`);
+  const entries = catalogue.map((key, i) => [key, { success_rate: 1, avg_latency: 1, total_samples: 3000 + i }]);
+  const { run } = start(6, { catalogue, unsafeNoNoise: true, owners: 'several' });
   const { signal } = run({ reward_signals: Object.fromEntries(entries), request_bounds: { latency_s: 60 } });
   expect(signal?.reward_signals['m:0'].success_rate).toBe(1);
 });
@@ -101,11 +81,11 @@ it('publishes scaled signals in a round without noise', () => {
 it('publishes the rounded rates of declared GAP-371 routers in consecutive rounds', () => {
   const cluster_hash = 'cluster_for_tests_01';
   const declarations = { signalClusterHash: cluster_hash, signalPeriodsDisjoint: true, signalRateDecimals: 2 };
-  const { run } = start(6, { minParticipants: 6 }, declarations);
+  const { run } = start(6, { ...COUNTS_ONLY, minParticipants: 6 }, declarations);
   const entry = { success_rate: 0.95, avg_latency: 1, total_samples: 150, region: 'eu' };
   for (const aggregation_round of [1, 2, 3]) {
     const outcome = run({ aggregation_round, cluster_hash, reward_signals: { [KEY]: entry } });
-    expect(readWithoutLatency(outcome)?.success_rate).toBeCloseTo(0.95, 1);
+    expect(readEntry(outcome)?.success_rate).toBeCloseTo(0.95, 1);
   }
 });
 
@@ -163,16 +143,8 @@ describe('when everything is withheld', () => {
     Number(pattern.exec((outcome as { message: string }).message)?.[1].replaceAll(',', ''));
 
   it('names a number of requests that is enough', () => {
-    const needed = readNumber(start(3).run(summary(10)), /report at least ([\d,]+) requests/);
-    expect(readWithoutLatency(start(3).run(summary(10 * Math.ceil(needed / 30))))).toBeDefined();
-  });
-
-  it('advises the unit request instead of more requests', () => {
-    const outcome = start(6, { unit: 'router', maxRequestsPerRouter: undefined }).run(summary(1_000_000));
-    expect(outcome).not.toMatchObject({ message: expect.stringMatching(/more requests|report at least/) });
-    expect(outcome).toMatchObject({ message: expect.stringContaining('omit unit, fields and maxRequestsPerRouter') });
-    const advised = start(6, { unit: undefined, maxRequestsPerRouter: undefined }, { signalMeasures: ['latency'] });
-    expect(advised.run(summary(1_000_000)).signal?.reward_signals).toHaveProperty([KEY]);
+    const needed = readNumber(start(3, COUNTS_ONLY).run(summary(10)), /report at least ([\d,]+) requests/);
+    expect(readEntry(start(3, COUNTS_ONLY).run(summary(10 * Math.ceil(needed / 30))))).toBeDefined();
   });
 });
 

@@ -183,18 +183,18 @@ it('lets a node with an asynchronous connection receive a result', () => {
   expect(getSpent(keys)).toBe(0);
 });
 
-/** Release 0.18.0 saved these fleets of two routers without `owners`, after the first of two affordable rounds. */
+/** Release 0.18.0 saved these fleets, of which only `owners` has signed pairs, after the first of two affordable rounds. */
 describe('keys that 0.18.0 saved', () => {
   const saved: Record<string, { coordinator: object; routers: object[] }> = JSON.parse(
     readFileSync(join(__dirname, 'fixtures/keys-0.18.0.json'), 'utf8'),
   );
 
-  it.each(['router', 'request'])('retain their terms and their budget with the unit %s', async (unit) => {
+  it('retain their terms and their budget if they sign pairs', async () => {
     const save = (): void => undefined;
-    const keys = parseCoordinatorKeys(saved[unit].coordinator, { clock });
+    const keys = parseCoordinatorKeys(saved['owners'].coordinator, { clock });
     const coordinator = new SecureRewardAggregatorCoordinator(keys, { save });
     const connection = { send: (message: string) => coordinator.handle(message), save };
-    const routers = saved[unit].routers.map(parse);
+    const routers = saved['owners'].routers.map(parse);
     const nodes = routers.map(
       (router) => new SecureRewardAggregatorNode(router, connection, { signalPeriodsDisjoint: true }),
     );
@@ -203,8 +203,8 @@ describe('keys that 0.18.0 saved', () => {
       ...nodes.map((node) => node.participate(signal)),
     ]);
     expect(outcome).toMatchObject({
-      signal: { aggregation_round: 2, participant_count: 2 },
-      privacy: { unit, epsilon: expect.closeTo(1) },
+      signal: { aggregation_round: 2, participant_count: 3 },
+      privacy: { unit: 'request', epsilon: expect.closeTo(0.5) },
     });
     expect(getSpent(routers[0]) / routers[0].party.limits.budget.units).toBeCloseTo(1);
   });
@@ -218,8 +218,23 @@ describe('keys that 0.18.0 saved', () => {
     expect(() => node.encryptRewardSignal(signal)).toThrow(expect.objectContaining({ code: 'budget_exhausted' }));
   });
 
-  it('name the option that continues a budget of the unit router', () => {
-    const { router, coordinator } = start();
-    expect(() => createNode(router, coordinator, parse(saved['router'].routers[0]))).toThrow("unit: 'router'");
+  it.each(['router', 'request'])('start no round without signed pairs (unit %s)', (unit) => {
+    const rejection = expect.objectContaining({ code: 'policy', message: expect.stringContaining('previousKeys') });
+    const keys = parseCoordinatorKeys(saved[unit].coordinator, { clock });
+    expect(() => new SecureRewardAggregatorCoordinator(keys, { save: () => undefined })).toThrow(rejection);
+    expect(() => createNode(parse(saved[unit].routers[0]), withSave(start().coordinator))).toThrow(rejection);
+  });
+
+  it('pass on the round number of the unit router, and report that its costs are omitted', () => {
+    const emitWarning = jest.spyOn(process, 'emitWarning').mockImplementation();
+    const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], clock });
+    const previousKeys = parseCoordinatorKeys(saved['router'].coordinator, { clock });
+    const coordinator = new SecureRewardAggregatorCoordinator(keys, { previousKeys });
+    const previous = parse(saved['router'].routers[0]);
+    const node = createNode(keys.routers[0], withSave(coordinator), previous);
+    expect([getSpent(previous) > 0, getSpent(keys.routers[0])]).toEqual([true, 0]);
+    expect(node.encryptRewardSignal(signal).aggregation_round).toBe(2);
+    expect(emitWarning).toHaveBeenCalledWith(expect.any(String), { code: 'secagg_costs_not_inherited' });
+    emitWarning.mockRestore();
   });
 });

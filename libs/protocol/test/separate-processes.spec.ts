@@ -91,7 +91,12 @@ beforeAll(async () => {
     tsconfig: join(workspace, 'tsconfig.base.json'),
   });
   symlinkSync(join(workspace, 'node_modules'), join(directory, 'node_modules'));
-  const fleet = createSecureAggregationKeys(RATES.length, { catalogue: ['m:t'], unit: 'router', unsafeNoNoise: true });
+  const fleet = createSecureAggregationKeys(RATES.length, {
+    catalogue: ['m:t'],
+    owners: 'one',
+    minParticipants: 3,
+    unsafeNoNoise: true,
+  });
   savedCoordinator = JSON.stringify(fleet.coordinator);
   fleet.routers.forEach((router, i) => writeFileSync(getKeyFile(i), JSON.stringify(router)));
   restartCoordinator();

@@ -9,16 +9,18 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
+import { TINY_FLEET } from './support/owners-fleet';
 
 const reward_signals = { 'm:t': { success_rate: 0.5, avg_latency: 1, total_samples: 900 } };
 const viaJson = (value: unknown) => JSON.parse(JSON.stringify(value));
+const DECLARED = { signalMeasures: ['latency'], signalPeriodsDisjoint: true } as const;
 const PATIENT = { collectMs: 200_000, committeeMs: 200_000 };
 
 it('passes keys, rounds, contributions, receipts and results through JSON', () => {
-  const keys = createSecureAggregationKeys(1, { catalogue: ['m:t'], unit: 'router', unsafeNoNoise: true });
+  const keys = createSecureAggregationKeys(1, { catalogue: ['m:t'], ...TINY_FLEET, unsafeNoNoise: true });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const rounds = { openRound: () => viaJson(coordinator.openRound()), save: () => undefined };
-  const node = new SecureRewardAggregatorNode(parseRouterKeys(viaJson(keys.routers[0])), rounds);
+  const node = new SecureRewardAggregatorNode(parseRouterKeys(viaJson(keys.routers[0])), rounds, DECLARED);
   const signal: FederatedRewardSignal = {
     schema_version: 1,
     aggregation_round: 1,
@@ -59,18 +61,22 @@ describe('stored keys', () => {
 
 describe('a node with a connection', () => {
   function createFleet(routers = 1) {
-    const keys = createSecureAggregationKeys(routers, { catalogue: ['m:t'], unit: 'router', minParticipants: 1 });
+    const keys = createSecureAggregationKeys(routers, { catalogue: ['m:t'], ...TINY_FLEET });
     const saved = keys.routers.map((router) => JSON.stringify(router));
     const coordinator = new SecureRewardAggregatorCoordinator(parseCoordinatorKeys(viaJson(keys.coordinator)), {
       save: () => undefined,
     });
     const send = (message: string) => coordinator.handle(message);
     const restart = (connection: Partial<CoordinatorConnection> = {}, i = 0) =>
-      new SecureRewardAggregatorNode(parseRouterKeys(saved[i]), {
-        send,
-        save: (json) => (saved[i] = json),
-        ...connection,
-      });
+      new SecureRewardAggregatorNode(
+        parseRouterKeys(saved[i]),
+        {
+          send,
+          save: (json) => (saved[i] = json),
+          ...connection,
+        },
+        DECLARED,
+      );
     return { coordinator, send, restart, readState: () => parseRouterKeys(saved[0]).party.state };
   }
 

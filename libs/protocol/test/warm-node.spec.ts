@@ -2,6 +2,7 @@
 import { type Bytes, type OpenRound } from '@secagg/schema';
 import { openRoundMessage } from '@secagg/schema/internal';
 import { createSecureAggregationKeys, SecureRewardAggregatorCoordinator, SecureRewardAggregatorNode } from '../src';
+import { TINY_FLEET } from './support/owners-fleet';
 
 const DAY_MS = 86_400_000;
 /** One signal with this many pairs causes its schema to be compiled. */
@@ -25,9 +26,15 @@ describe('when a node has already contributed', () => {
   beforeEach(() => {
     nowMs = Date.UTC(2026, 0, 1);
     entry.success_rate = 1;
-    const keys = createSecureAggregationKeys(1, { catalogue, unit: 'router', unsafeNoNoise: true, clock: () => nowMs });
+    const keys = createSecureAggregationKeys(1, {
+      catalogue,
+      ...TINY_FLEET,
+      measures: ['success'],
+      unsafeNoNoise: true,
+      clock: () => nowMs,
+    });
     coordinator = new SecureRewardAggregatorCoordinator(keys);
-    node = new SecureRewardAggregatorNode(keys.routers[0], { openRound: () => open });
+    node = new SecureRewardAggregatorNode(keys.routers[0], { openRound: () => open }, { signalPeriodsDisjoint: true });
     runRound();
   });
 

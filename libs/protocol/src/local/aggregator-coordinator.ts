@@ -22,7 +22,7 @@ import { runCommittee } from './local-member';
 import { type AggregationMetrics, checkMetrics, getAbortCode, getErrorCode } from './metrics';
 import { explainMissedMinimum, isBelowMinimum, type Participation } from './minimum-advice';
 import { type AggregationOutcome, type CollectOutcome } from './outcomes';
-import { checkExpiry, type CoordinatorKeys } from './party-keys';
+import { checkExpiry, type CoordinatorKeys, requireSignedPairs } from './party-keys';
 import { inheritRoundNumber } from './previous-keys';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
@@ -126,6 +126,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     } else {
       this.keys = keys;
     }
+    requireSignedPairs(this.keys);
     checkOptions<NonNullable<typeof options>>('SecureRewardAggregatorCoordinator', options ?? {}, {
       save: 'sensitive',
       metrics: 'plain',

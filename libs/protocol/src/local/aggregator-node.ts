@@ -24,6 +24,7 @@ import {
   receiptMessage,
   roundConfigMessage,
   type SignalReport,
+  type SignedLayout,
   signedMessage,
   unlessRefused,
   voteBodyMessage,
@@ -38,7 +39,7 @@ import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link'
 import { readBytes, type SaveKeys, toBase64 } from './json';
 import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
 import { type AggregatorNodeOptions, checkNodeOptions } from './node-options';
-import { checkExpiry, type RouterKeys } from './party-keys';
+import { checkExpiry, requireSignedPairs, type RouterKeys } from './party-keys';
 import { inheritFromKeys } from './previous-keys';
 import { type Declarations, encodeLocalSignal, resolveDeclarations, warnAboutPairs } from './signal-encoding';
 import { emitWarningOnce, sleep } from './system';
@@ -90,6 +91,7 @@ export class SecureRewardAggregatorNode {
   private readonly coordinator: RoundSource | CoordinatorLink;
   private missing: readonly string[] = [];
   private report: SignalReport | undefined;
+  private readonly layout: SignedLayout;
   private readonly declared: Declarations;
   private readonly metrics: NodeMetrics | undefined;
   private epochBody: Bytes | undefined;
@@ -97,7 +99,7 @@ export class SecureRewardAggregatorNode {
   /** Set until the keys have been saved with what they inherited from `previousKeys`. */
   private isUnsaved = false;
 
-  /** @throws SecaggError `invalid` if the keys or the options are invalid */
+  /** @throws SecaggError `invalid` if the keys or the options are invalid, or `policy` if the keys sign no pairs */
   constructor(
     private readonly keys: RouterKeys,
     coordinator: RoundSource | CoordinatorConnection,
@@ -114,7 +116,8 @@ export class SecureRewardAggregatorNode {
       throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ send, save }`');
     checkNodeOptions(options, 'openRound' in coordinator ? undefined : coordinator);
     if (coordinator.save !== undefined) checkFunction('save', coordinator.save);
-    this.declared = resolveDeclarations(declarations, keys.party.state.view.policy.clusters[0]);
+    this.layout = requireSignedPairs(keys);
+    this.declared = resolveDeclarations(declarations, this.layout);
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
     if (previousKeys !== undefined) inheritFromKeys(keys, previousKeys);
@@ -131,7 +134,7 @@ export class SecureRewardAggregatorNode {
   }
 
   /**
-   * The values of the last signal that were not sent, because the privacy unit `request` needs a declaration for them.
+   * The values of the last signal that were not sent, because they lack a declaration.
    */
   get withheldFields(): readonly WithheldField[] {
     return this.report?.withheld ?? [];
@@ -147,7 +150,7 @@ export class SecureRewardAggregatorNode {
    * router's privacy budget. The signal must belong to the round's cluster. Check `signalReport` afterwards.
    * @throws SecaggError `invalid` if the signal is invalid or belongs to another cluster, or if the keys were restored and
    * the node has no synchronous `save` function. Throws `stale_round` if this router has already contributed to the round,
-   * `duplicate` if the unit is `request` and the signal may overlap the previous one, `policy` if the keys measure latency
+   * `duplicate` if the signal may overlap the previous one, `policy` if the keys measure latency
    * and the signal does not declare it, or `policy` or `budget_exhausted` if the router must not take part.
    */
   encryptRewardSignal(signal: LocalSignal): EncryptedRewardContribution {
@@ -341,10 +344,9 @@ export class SecureRewardAggregatorNode {
     checkCluster(signal, this.declared, party.clusterHash ?? config.cluster, 'invalid');
     const nowMs = clock();
     const round = checkRound(party.state, party, open, nowMs);
-    const isPerRequest = config.privacy.unit === 'request';
     const previous = party.findPreviousSignal();
-    if (isPerRequest) checkPeriod(signal, this.declared, previous, nowMs);
-    const terms = { catalogue: party.catalogue, layout: party.state.view.policy.clusters[0].layout };
+    checkPeriod(signal, this.declared, previous, nowMs);
+    const terms = { catalogue: party.catalogue, layout: this.layout };
     const { vector, report, missing } = encodeLocalSignal(signal, this.declared, config, terms);
     const bytes = party.build(round, vector, nowMs);
     this.missing = missing;
@@ -355,14 +357,13 @@ export class SecureRewardAggregatorNode {
       notes: [...report.notes, ...notes],
     };
     warnAboutPairs(this.report);
-    if (isPerRequest)
-      party.lastSignal = {
-        roundKey: roundKey(config.cluster, config.round),
-        endMs: Date.parse(signal.timestamp),
-        sequence: signal.aggregation_round,
-        previousEndMs: previous?.endMs,
-        previousSequence: previous?.sequence,
-      };
+    party.lastSignal = {
+      roundKey: roundKey(config.cluster, config.round),
+      endMs: Date.parse(signal.timestamp),
+      sequence: signal.aggregation_round,
+      previousEndMs: previous?.endMs,
+      previousSequence: previous?.sequence,
+    };
     this.updateBudgetMetrics();
     return bytes;
   }

@@ -31,7 +31,7 @@ import {
 } from '../core/router/settle';
 import { type LocalCoordinator } from './local-coordinator';
 
-/** The latest signal that a router contributed with the privacy unit `request`. */
+/** The latest signal that a router contributed. */
 export interface LastSignal {
   readonly roundKey: string;
   readonly endMs: number;

@@ -6,9 +6,14 @@ import { sameBytes } from '../core/wire/documents';
 import { getClusterName } from './cluster-name';
 import { type LocalRouter } from './local-router';
 import { type CoordinatorKeys, type RouterKeys } from './party-keys';
+import { emitWarningOnce } from './system';
 
 /** Matches no round. The old key could match an unrelated round, because new keys can count from 1 in the same cluster. */
 const NO_ROUND = '';
+
+const OTHER_UNIT =
+  'previousKeys have the privacy unit router, whose costs cannot be added to those of requests, so the new keys ' +
+  'start with a full budget';
 
 const invalid = (problem: string): SecaggError =>
   new SecaggError('invalid', `invalid previousKeys: ${problem}`, { path: 'previousKeys' });
@@ -25,8 +30,9 @@ export function inheritFromKeys({ party: router }: RouterKeys, previous: RouterK
   const earlier = previous?.party;
   if (!earlier?.state?.ledger || !earlier.limits)
     throw invalid("expected one of the old keys.routers, or the result of parseRouterKeys for the old keys' JSON");
-  checkCompatible(router, earlier);
-  inheritLedger(router, earlier);
+  checkDistinct(router, earlier);
+  if (earlier.limits.privacyUnit === 'request') inheritLedger(router, earlier);
+  else emitWarningOnce(OTHER_UNIT, 'secagg_costs_not_inherited');
   router.isRestored ||= earlier.isRestored;
   const { exact } = earlier.state;
   if (exact && exact.atMs > (router.state.exact?.atMs ?? 0)) router.state.exact = exact;
@@ -49,6 +55,7 @@ export function inheritRoundNumber({ party }: CoordinatorKeys, previous: Coordin
 
 /** Adds only the costs that the ledger lacks, because the earlier keys may be the same as before, or a later version. */
 function inheritLedger(router: LocalRouter, earlier: LocalRouter): void {
+  checkDecay(router);
   const { inheritances = [], state } = router;
   const sequence = [...(earlier.inheritances ?? []).flatMap(({ publicKeys }) => publicKeys), getPublicKey(earlier)];
   const known = inheritances.find(({ publicKeys }) => sequence.some((key) => includesKey(publicKeys, key)));
@@ -63,16 +70,13 @@ function inheritLedger(router: LocalRouter, earlier: LocalRouter): void {
   ];
 }
 
-function checkCompatible(router: LocalRouter, earlier: LocalRouter): void {
+function checkDistinct(router: LocalRouter, earlier: LocalRouter): void {
   if (sameBytes(getPublicKey(router), getPublicKey(earlier)))
     throw invalid("they are the node's own keys; pass the keys from before the rotation, or omit the option");
-  const [unit, earlierUnit] = [router, earlier].map(({ limits }) => limits.privacyUnit);
-  if (unit !== earlierUnit)
-    throw invalid(
-      `expected the privacy unit ${unit}, got ${earlierUnit}; the costs of different units cannot be added, so ` +
-        `create the new keys with unit: '${earlierUnit}', or omit previousKeys to start a new budget`,
-    );
-  if (router.hasDecay)
+}
+
+function checkDecay({ hasDecay }: LocalRouter): void {
+  if (hasDecay)
     throw invalid(
       'the new keys have privacy.decay, but their coordinator does not know the earlier costs, and would announce ' +
         'rounds that this router cannot pay for; create the new keys without privacy.decay',

@@ -6,15 +6,14 @@ import { toClusterName } from './cluster-name';
 import { checkDecay } from './decay';
 import { LocalFleet } from './local-fleet';
 import { checkMinimumOption } from './minimum-setup';
-import { createOlderSetup } from './older-setup';
 import { type CoordinatorKeys, createCoordinatorKeys, createRouterKeys, type RouterKeys } from './party-keys';
 import { createRecommendedSetup } from './recommended-setup';
-import { checkKeyOptions, getOwners, type SecureAggregationOptions } from './secure-aggregation-options';
+import { checkKeyOptions, type SecureAggregationOptions } from './secure-aggregation-options';
 import { systemClock, systemRandom } from './system';
 
 /** The keys of every party in a fleet. */
 export interface SecureAggregationKeys {
-  /** The option `clusterHash`, unchanged. If that is not hexadecimal, `fleet.cluster` has the name in messages. */
+  /** The option `clusterHash`, unchanged. */
   readonly clusterHash: ClusterHash;
   readonly routers: readonly RouterKeys[];
   /** The coordinator alone, for a fleet in which the nodes run the committee. */
@@ -64,9 +63,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   if (typeof quotas !== 'boolean')
     throw invalid('quotas', `quotas must be true or false, got ${typeof quotas} ${String(quotas)}`);
   checkDecay(options);
-  const owners = getOwners(options);
-  const { catalogue, ...setup } =
-    owners === undefined ? createOlderSetup(n, options) : createRecommendedSetup(n, owners, options);
+  const { catalogue, ...setup } = createRecommendedSetup(n, options);
   const clusterHash = (options.clusterHash ??
     createClusterHash('local', Buffer.from(random(16)).toString('hex'))) as ClusterHash;
   const fleet = new LocalFleet({

@@ -1,6 +1,6 @@
 /** The options of `createSecureAggregationKeys`, and the terms of the fleet that follow from them. */
-import { type FieldName, type FieldOptions, type RandomBytes } from '@secagg/schema';
-import { checkOptions, LAYOUT_FIELD_NAMES, type OptionList } from '@secagg/schema/internal';
+import { type RandomBytes, SecaggError } from '@secagg/schema';
+import { checkOptions, type OptionList } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { type LocalFleetOptions } from './local-fleet';
 
@@ -13,24 +13,19 @@ export interface SecureAggregationOptions {
    * the unit `request`, a limit per router and pair, proofs that every contribution is valid, quotas, a minimum of three
    * quarters of the routers, and a budget over a sliding window of 30 days. The limit is 2,500 requests with `several`,
    * and up to 100,000 with `one`. `several` also selects `minRoutersPerPair`.
-   *
-   * `unit: 'router'`, `maxRequestsPerRouter` and `fields` conflict with this option. They select an older mode, which has
-   * none of these protections.
    */
   readonly owners?: 'one' | 'several';
   /**
-   * What the noise hides. `request`, the default, hides any one request, and gives useful results with a few routers, but relies on
-   * the declarations in each signal. It does not cover requests that the router routes by its own results, so omit them,
-   * as `SignalAccumulator` from `@secagg/schema` does.
-   *
-   * `router` selects an older mode without proofs. It hides a router's whole signal, and needs about a thousand routers.
+   * What the noise hides, which is always any one request. That relies on the declarations in each signal. It does not
+   * cover requests that the router routes by its own results, so omit them, as `SignalAccumulator` from
+   * `@secagg/schema` does.
    */
-  readonly unit?: 'router' | 'request';
+  readonly unit?: 'request';
   /** Returns the current time in Unix milliseconds. Defaults to `Date.now`. */
   readonly clock?: () => number;
   /**
    * The minimum number of contributions needed to open a round. It is part of the announcement, so a later call cannot
-   * lower it. Defaults to at least three quarters of the routers, such as 5 of 6, or to 2 in an older mode.
+   * lower it. Defaults to at least three quarters of the routers, such as 5 of 6.
    *
    * With a lower minimum, each router adds more noise, so epsilon still holds. However, a sum of few routers reveals more
    * about each of them, and with 2, either router can read the other's totals. The value also limits the default of
@@ -73,28 +68,13 @@ export interface SecureAggregationOptions {
   readonly clusterHash?: string;
   /**
    * A t-of-m committee formed from the first m routers. Defaults to 2-of-4, or 2-of-3 with three routers, or 3-of-7 from
-   * 20 routers. In an older mode, it is at most 2-of-4, and 1-of-1 with fewer than three routers.
+   * 20 routers.
    */
   readonly committee?: { readonly size: number; readonly threshold: number };
-  /**
-   * The fields to send for each model–task pair in an older mode. Omitting or weighting a field selects such a mode,
-   * whose unit defaults to `router`.
-   */
-  readonly fields?: Omit<FieldOptions, 'unitsPerRequest'>;
-  /**
-   * The maximum number of requests that one router's signal may represent in a round. A larger signal is scaled down to
-   * this count, preserving its means. With the unit `router`, the noise grows with this limit, which defaults to 1000.
-   * With the unit `request`, it does not affect the noise, and defaults to 10 million.
-   *
-   * This option selects an older mode without proofs, whose unit defaults to `router`.
-   */
-  readonly maxRequestsPerRouter?: number;
   /**
    * The worst-case privacy cost of a round for each privacy unit, and the number of such rounds that its budget covers.
    * Defaults to epsilon 0.5 at delta 1e-6. The budget applies to any 30 days. It is epsilon 8 unless you set `rounds`,
    * which is enough for a round every six hours.
-   *
-   * An older mode defaults to epsilon 1 for 100 rounds, and its budget never refills.
    */
   readonly privacy?: {
     readonly epsilon?: number;
@@ -116,16 +96,6 @@ export interface SecureAggregationOptions {
   readonly random?: RandomBytes;
 }
 
-const FIELD_OPTIONS: OptionList<FieldOptions> = {
-  unitsPerRequest: 'plain',
-  latencyBoundSeconds: 'sensitive',
-  costBoundUsdPerToken: 'sensitive',
-  weights: Object.fromEntries(LAYOUT_FIELD_NAMES.map((name) => [name, 'plain'])) as Record<FieldName, 'plain'>,
-  quality: 'sensitive',
-  cost: 'sensitive',
-  latencySamples: 'plain',
-};
-
 const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
   catalogue: 'sensitive',
   owners: 'sensitive',
@@ -137,8 +107,6 @@ const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
   latencyBoundSeconds: 'sensitive',
   costBoundUsdPerToken: 'sensitive',
   committee: { size: 'sensitive', threshold: 'sensitive' },
-  fields: FIELD_OPTIONS,
-  maxRequestsPerRouter: 'sensitive',
   privacy: { epsilon: 'sensitive', deltaInverse: 'sensitive', rounds: 'sensitive', decay: 'sensitive' },
   unsafeNoNoise: 'sensitive',
   clusterHash: 'plain',
@@ -146,35 +114,35 @@ const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
   random: 'plain',
 };
 
-/** Returns the first option that signed pairs cannot express. The bounds in `fields` have equivalents, so they do not count. */
-export function findOlderOption({ unit, maxRequestsPerRouter, fields }: SecureAggregationOptions): string | undefined {
-  if (unit === 'router') return 'unit';
-  if (maxRequestsPerRouter !== undefined) return 'maxRequestsPerRouter';
-  return fields?.weights || Object.values(fields ?? {}).includes(false) ? 'fields' : undefined;
-}
+/** The options that selected a mode without signed pairs, and what to do instead. */
+const REMOVED_OPTIONS: readonly { readonly name: string; readonly value?: string; readonly advice: string }[] = [
+  {
+    name: 'unit',
+    value: 'router',
+    advice: 'omit it, so that the noise hides any one request, and pass any earlier keys as previousKeys',
+  },
+  { name: 'maxRequestsPerRouter', advice: "omit it, and pass owners: 'one' if you need a higher limit per pair" },
+  { name: 'fields', advice: 'use measures, latencyBoundSeconds and costBoundUsdPerToken' },
+];
 
-/** Returns the owners whose recommended terms apply, or undefined if the options select an older mode. */
-export function getOwners(options: SecureAggregationOptions): SecureAggregationOptions['owners'] {
-  if (options.owners !== undefined) return options.owners;
-  return findOlderOption(options) ? undefined : 'several';
-}
-
-/** @throws SecaggError `invalid` for any unknown key, or only for a misspelt option in an older mode. */
+/** @throws SecaggError `invalid` for an unknown or a removed option. */
 export function checkKeyOptions(options: SecureAggregationOptions): void {
-  const hasOwners = getOwners(options) !== undefined;
-  const bounds = hasOwners ? '' : 'fields.';
+  for (const { name, value, advice } of REMOVED_OPTIONS) {
+    const given: unknown = Reflect.get(options, name);
+    if (given === undefined || given !== (value ?? given)) continue;
+    const option = value === undefined ? name : `${name}: '${value}'`;
+    throw new SecaggError('invalid', `the option ${option} has been removed; ${advice}`, { path: name });
+  }
   checkOptions('createSecureAggregationKeys', options, KEY_OPTIONS, {
-    isStrict: hasOwners,
+    isStrict: true,
     aliases: {
       delta: 'privacy.deltaInverse',
       privacyUnit: 'unit',
-      latencyBound: `${bounds}latencyBoundSeconds`,
-      costBound: `${bounds}costBoundUsdPerToken`,
+      latencyBound: 'latencyBoundSeconds',
+      costBound: 'costBoundUsdPerToken',
     },
   });
 }
-
-export const BOUND_OPTIONS = ['latencyBoundSeconds', 'costBoundUsdPerToken'] as const;
 
 /** The parts of a fleet's policy, its routers' limits and its round plan that depend on the options. */
 export interface FleetSetup extends Pick<LocalFleetOptions, 'committee' | 'cluster' | 'policy' | 'limits'> {

@@ -33,31 +33,11 @@ function describeDiagnosis(diagnosis: Diagnosis): string {
       `${format(diagnosis.requestsPerRouter)}; lengthen the period, list fewer tasks, or send rounded rates with more ` +
       'decimal places'
     );
-  const cause =
-    diagnosis.cause === 'noisy_latencies'
-      ? 'every latency is mostly noise (`noisy` has the estimates and their standard errors)'
-      : `no model-task pair has enough requests relative to the noise (about ${format(diagnosis.noise)} per count)`;
-  return `${cause}; ${diagnosis.remedies.map(describeRemedy).join('; or ')}`;
+  const cause = `no model-task pair has enough requests relative to the noise (about ${format(diagnosis.noise)} per count)`;
+  return `${cause}; ${describeRemedy(diagnosis.remedy)}`;
 }
 
-function describeRemedy(remedy: Remedy): string {
-  switch (remedy.kind) {
-    case 'raise_epsilon':
-      return `raise privacy.epsilon, because a router counts at most ${format(remedy.pairLimit)} requests per pair`;
-    case 'more_requests': {
-      const { requests, requestsPerRouter } = remedy;
-      const limit =
-        requestsPerRouter === undefined ? '' : `, and raise maxRequestsPerRouter to ${format(requestsPerRouter)}`;
-      return `report at least ${format(requests)} requests for one pair across all routers${limit}`;
-    }
-    case 'unit_request':
-      return 'omit unit, fields and maxRequestsPerRouter, because the default unit request needs only a few routers';
-    case 'lower_latency_bound':
-      return `set fields.latencyBoundSeconds to at most ${Math.floor(remedy.boundRatio)} times your mean latency`;
-    case 'more_routers':
-      return (
-        `use ${format(remedy.routers)} routers, all required by minParticipants and each with ` +
-        `${format(remedy.requestsPerRouter)} requests for one pair, to measure a latency of 1 s`
-      );
-  }
-}
+const describeRemedy = (remedy: Remedy): string =>
+  remedy.kind === 'raise_epsilon'
+    ? `raise privacy.epsilon, because a router counts at most ${format(remedy.pairLimit)} requests per pair`
+    : `report at least ${format(remedy.requests)} requests for one pair across all routers`;

@@ -16,8 +16,8 @@ export const TRANSPORTS = ['direct', 'messages'] as const;
 /** With this clock, no protocol timeout can expire on a slow machine. */
 export const stoppedClock = (): number => Date.UTC(2026, 0, 1);
 
-/** Selects the older mode with the unit `request`, which has no proofs, by stating its default limit. */
-export const WITHOUT_PROOFS = { unit: 'request', maxRequestsPerRouter: 10_000_000 } as const;
+/** Allows a fleet of one or two routers, in which one router forms the committee and every pair is decrypted. */
+export const TINY_FLEET = { owners: 'one', committee: { size: 1, threshold: 1 }, minParticipants: 1 } as const;
 
 /** Lets a node with restored keys call a coordinator in the same process. */
 export const withSave = (coordinator: RoundSource, save: (json: string) => void = () => undefined): RoundSource => ({

@@ -3,13 +3,17 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { parseRouterKeys, SecureRewardAggregatorNode } from '../../src';
 
 const [file, url] = process.argv.slice(2);
-const node = new SecureRewardAggregatorNode(parseRouterKeys(readFileSync(file)), {
-  send: async (body) => (await fetch(url, { method: 'POST', body })).text(),
-  save: (json) => {
-    writeFileSync(`${file}.new`, json);
-    renameSync(`${file}.new`, file);
+const node = new SecureRewardAggregatorNode(
+  parseRouterKeys(readFileSync(file)),
+  {
+    send: async (body) => (await fetch(url, { method: 'POST', body })).text(),
+    save: (json) => {
+      writeFileSync(`${file}.new`, json);
+      renameSync(`${file}.new`, file);
+    },
   },
-});
+  { signalMeasures: ['latency'], signalPeriodsDisjoint: true },
+);
 
 process.on('message', (success_rate: number) => {
   node.participate({ reward_signals: { 'm:t': { success_rate, avg_latency: 1, total_samples: 100 } } }).then(

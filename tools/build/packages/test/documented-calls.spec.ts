@@ -45,7 +45,7 @@ const ARGUMENTS: Record<string, unknown[]> = {
   createMetrics: [{ app: 'coordinator', registry: undefined }],
   createSecureAggregationKeys: [
     3,
-    { catalogue, privacy: {}, fields: {}, committee: undefined, clock: Date.now, random: randomBytes },
+    { catalogue, privacy: {}, committee: undefined, clock: Date.now, random: randomBytes },
   ],
   parseCoordinatorKeys: [JSON.stringify(keys.coordinator), { clock: Date.now }],
   parseRouterKeys: [JSON.stringify(keys.routers[0]), { clock: Date.now, random: randomBytes }],
@@ -174,9 +174,7 @@ describe('with an unknown option', () => {
     ['unit', createKeys, { privacy: { unit: 'request' } }],
     ['minParticipants', createKeys, { min_participants: 3 }],
     ['committee.threshold', createKeys, { committee: { size: 3, treshold: 2 } }],
-    ['fields.quality', createKeys, { fields: { Quality: false } }],
     ['latencyBoundSeconds', createKeys, { latencyBound: 5 }],
-    ['fields.latencyBoundSeconds', createKeys, { unit: 'router', latencyBound: 5 }],
     ['save', (options) => new protocol.SecureRewardAggregatorCoordinator(keys, options), { safe: link.save }],
     [
       'minParticipants',
@@ -215,13 +213,8 @@ describe('with an unknown option', () => {
   });
 
   it.each(['host', 'site', 'delay'])('the harmless key %s causes only a warning', (key) => {
-    createKeys({ unit: 'router', [key]: 'value' });
+    new schema.SignalAccumulator({ [key]: 'value' });
     expect(warn.mock.calls).toEqual([[expect.stringContaining(key), { code: 'secagg_unknown_option' }]]);
-  });
-
-  it('a misspelt weight causes a warning that names the weight', () => {
-    createKeys({ fields: { weights: { qualty: 2 } } });
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('use fields.weights.quality'), expect.anything()]]);
   });
 
   it('a parser still works as the callback of map', () => {

@@ -1,4 +1,4 @@
-/** Measures `encryptRewardSignal` without proofs, but with noise, the default committee and every measure. */
+/** Measures `encryptRewardSignal` with its proof, noise, the default committee and every measure. */
 import {
   createSecureAggregationKeys,
   SecureRewardAggregatorCoordinator,
@@ -51,7 +51,7 @@ function checkSum(catalogue: readonly string[], sum: FederatedRewardSignal | nul
 /** Run this in a fresh process. Every call receives a new signal, and a round that its node has not seen. */
 export function measureEncryption(pairs: number): EncryptionTimes {
   const catalogue = Array.from({ length: pairs }, (_, i) => `model-${i}:code`);
-  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, unit: 'request', maxRequestsPerRouter: 10_000_000 });
+  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, owners: 'one' });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
   const startMs = Date.now();
