@@ -42,7 +42,6 @@ tests:
           series: 'secure_agg_rounds_put_off{job="secagg-coordinator", cluster="a", reason="low_traffic"}',
           values: '1x2880',
         }
-      - { series: 'federation_routers_suspected{job="secagg-coordinator", cluster="a"}', values: '0x2880' }
       - {
           series: 'secure_agg_expires_in_seconds{job="secagg-coordinator", instance="c", document="policy"}',
           values: '8000000-60x2880',
@@ -163,7 +162,6 @@ tests:
     interval: 1m
     input_series:
       - { series: 'secure_agg_rounds_put_off{cluster="x", reason="all_withheld"}', values: '1x1600' }
-      - { series: 'federation_routers_suspected{cluster="x"}', values: '2x1600' }
       - { series: 'federation_routers_invalid_input{instance="a", cluster="x"}', values: '0x100 2x99 0x1400' }
       - { series: 'federation_routers_invalid_input{instance="b", cluster="x"}', values: '0x100 2x99 0x1400' }
       - { series: 'secure_agg_misbehaviour_proven_total{instance="a", kind="invalid-input"}', values: '0x100 2x1500' }
@@ -197,11 +195,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, cluster: x, reason: all_withheld }
             exp_annotations: { summary: 'Rounds in cluster x have produced no result for a day: all_withheld.' }
-      - alertname: SecaggRoutersSuspected
-        eval_time: 1h
-        exp_alerts:
-          - exp_labels: { severity: ticket, cluster: x }
-            exp_annotations: { summary: 2 routers in cluster x are suspected of corrupting group sums. }
       # Two replicas raise one alert, which ends when the routers are revoked.
       - { alertname: SecaggInvalidInputs, eval_time: 1h, exp_alerts: [] }
       - alertname: SecaggInvalidInputs

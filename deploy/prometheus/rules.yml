@@ -111,12 +111,6 @@ groups:
         annotations:
           summary: 'Rounds in cluster {{ $labels.cluster }} have produced no result for a day: {{ $labels.reason }}.'
 
-      - alert: SecaggRoutersSuspected
-        expr: max by (cluster) (federation_routers_suspected) > 0
-        labels: { severity: ticket }
-        annotations:
-          summary: '{{ $value }} routers in cluster {{ $labels.cluster }} are suspected of corrupting group sums.'
-
       - alert: SecaggInvalidInputs
         expr: max by (cluster) (federation_routers_invalid_input) > 0
         labels: { severity: ticket }

@@ -1,26 +1,11 @@
 /** The coordinator's advice that applies only to fleets without `--owners`. */
 import { rmSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
-import Database from 'libsql';
 import { Fleet } from '../support/fleet';
 import { listDue, type Scenario } from './advice-case';
 import { changePlan, SHORT_POLLS } from './coordinator-scenarios';
 
 const TWO_NODES = '--cluster eu --min-participants 2 --candidates a --committee 1 --threshold 1 --assumed-colluders 0';
-
-/** Stores the score that a router has after many rounds in outlying groups, which take too long to run here. */
-async function storeSuspect(fleet: Fleet): Promise<void> {
-  await fleet.coordinator?.stop();
-  const database = new Database(fleet.directory.at('parties', 'coordinator', 'data', 'coordinator.db'));
-  database.prepare('insert or replace into suspicion_clusters values (?, 20, 20)').run(fleet.cluster);
-  database
-    .prepare(
-      'insert or replace into suspicion (cluster, router, rounds, flagged, expected, named_in_round) values (?, ?, 20, 20, 4, 18)',
-    )
-    .run(fleet.cluster, 'b');
-  database.close();
-  await fleet.startCoordinator();
-}
 
 /** Lets a round wait for the report of a member that has lost its seat's secrets. */
 async function loseSeat(fleet: Fleet): Promise<void> {
@@ -80,7 +65,6 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
         },
         isFix: false,
       },
-      { reason: 'suspects', commands: ['suspicion'], cause: storeSuspect, isFix: false },
       {
         reason: 'not_planned',
         commands: ['cluster apply'],

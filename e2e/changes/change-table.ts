@@ -99,9 +99,9 @@ export const SERIES = {
         warns: /does not allow rounds without noise; change the plan/,
         finish: applyPlan({ privacy: { epsilon: 0.5 } }),
       },
-      { command: `${POLICY} --max-groups 2 --unit both` },
+      { command: `${POLICY} --unit both` },
       { command: 'cluster add-quality' },
-      { command: `${POLICY} --unit request --max-groups 1 --verified-inputs 1000,100` },
+      { command: `${POLICY} --unit request --verified-inputs 1000,100` },
       { command: `${POLICY} --verified-inputs off --input signals --max-latency-s 30 --max-usd-per-million-tokens 50` },
       {
         command:
@@ -123,7 +123,6 @@ export const SERIES = {
       { command: `${POLICY} --budget-days 0` },
       { command: `${POLICY} --unsafe-no-noise`, warns: /rounds without noise are allowed/, epsilon: 0.15 },
       { command: `${POLICY} --unit router`, rejects: /unit/ },
-      { command: `${POLICY} --max-groups 2`, rejects: /group/ },
     ],
   },
 

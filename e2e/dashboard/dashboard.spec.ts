@@ -184,7 +184,6 @@ withBrowser('the dashboard', () => {
       await page.getByLabel('Cluster').selectOption('north');
       await expectText(
         page,
-        'Suspect',
         'Sent an invalid input',
         'Excluded until it has a new key',
         'Waiting for approval',

@@ -13,7 +13,7 @@ const FLEETS = {
     '--unit request --assumed-colluders 1 --budget-epsilon 0.3 --budget-protects event --verified-inputs 10000,1000 ' +
     '--max-per-organisation 1 --freshness-hours 12 --freshness-grace-hours 1 --misbehaviour exclude',
   exact:
-    '--unit both --assumed-colluders 0 --unsafe-no-noise --max-groups 3 --quarantine-rounds 5 --suites rlwe-2048 ' +
+    '--unit both --assumed-colluders 0 --unsafe-no-noise --quarantine-rounds 5 --suites rlwe-2048 ' +
     '--clock-tolerance-s 120 --tasks chat,search',
 };
 

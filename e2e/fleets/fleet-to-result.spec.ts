@@ -95,15 +95,8 @@ it('goes from an empty directory to a verified result', async () => {
     await secagg('decision', 'decision.cbor', '--authority', 'fleet/authority.pub', '--send', nodes[2], '--json'),
   ).toMatchObject({ decision: 'ready', outcome: 'included' });
 
-  expect(await secagg('suspicion', url, '--cluster', cluster, '--json')).toMatchObject({
-    latest_round: 1,
-    suspects: [],
-    quarantine_rounds: 0,
-  });
-
   await secagg('fleet', 'policy', '--cluster', 'eu', '--min-participants', '3', '--quarantine-rounds', '20');
   expect(await secagg('fleet', 'publish', url)).toMatchObject({ policy: 2, roster: 1 });
-  expect(await secagg('suspicion', url, '--cluster', cluster, '--json')).toMatchObject({ quarantine_rounds: 20 });
   expect(await secagg('budget', 'show', nodes[0])).toMatchObject({
     id: 'router-0',
     protects: 'window',

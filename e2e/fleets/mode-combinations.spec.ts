@@ -30,7 +30,6 @@ it('retains the combinations of fleet init', async () => {
     periods: '--periods',
     sampled: '--sampled',
     verified: '--verified-inputs 1000,100',
-    groups: '--max-groups 3',
     vectors: '--vector-length 8 --l2-bound 1',
     router: '--unit router',
     both: '--unit both',
@@ -69,11 +68,11 @@ function announce(first: RoundMode, second: RoundMode): void {
     committee: { size: 4, threshold: 2 },
     random: unsafeSeededRandom('modes'),
     nowMs: NOW,
-    cluster: { privacy_units: ['request'], max_groups: 3, ...first.policy, ...second.policy },
+    cluster: { privacy_units: ['request'], ...first.policy, ...second.policy },
     policy: { protocol_versions: [1, 2, 3, 4], suites: ['pad', 'rlwe-4096'] },
   });
   fleet.startEpoch(NOW);
-  const limits = { maxRequestsPerRouter: 100, minParticipantsPerGroup: 4, maxParticipants: 12, groups: 1 };
+  const limits = { maxRequestsPerRouter: 100, minParticipantsPerGroup: 4, maxParticipants: 12 };
   const privacy = { unit: 'request', rho: 0.005, deltaInverse: 1e6, ...first.privacy, ...second.privacy } as const;
   const terms = { keys: ['m:general'], fields: defaultFields(), sendDelayMs: 0, durationMs: 1000 };
   fleet.announce({ ...terms, ...limits, privacy, ...first.plan, ...second.plan }, NOW);
@@ -88,8 +87,6 @@ it('retains the combinations of a policy and its announcements', async () => {
     proofs: { policy: { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 100 } }) } },
     sampled: { privacy: { samplingPpm: 25_000 } },
     verified: { policy: { verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 } } },
-    groups: { plan: { groups: 3 } },
-    robust: { plan: { groups: 3, combination: 'median' } },
     vectors: {
       policy: { privacy_units: ['router'] },
       plan: { keys: [], fields: [], vector: { length: 8, l2Bound: 1 } },

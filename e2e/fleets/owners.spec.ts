@@ -103,7 +103,6 @@ describe('fleet init --owners', () => {
 
   it.each([
     ['sampled rounds', '--owners one --sampled'],
-    ['--max-groups 1', '--owners one --dev --max-groups 3'],
     ['with vectors', '--owners one --vector-length 4 --l2-bound 1'],
     ['--unit request', '--owners one --unit router'],
     ['on or off', '--owners one --verified-inputs 100,10'],
@@ -140,7 +139,7 @@ describe('fleet init --owners', () => {
 
 describe('fleet init', () => {
   it('recommends owners in an older mode, where --epsilon is a limit', async () => {
-    const { recommendation, warnings } = await initFleet(fleet, `${NODES} --max-groups 2 --epsilon 2`);
+    const { recommendation, warnings } = await initFleet(fleet, `${NODES} --unit both --epsilon 2`);
     expect(recommendation).toContain('--owners');
     expect(String(warnings)).toContain('planned at epsilon 0.5');
     expect(fleet.directory.record()).not.toHaveProperty('owners');

@@ -44,19 +44,17 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   let later: { router: HttpRouter; bytes: Bytes };
 
   beforeAll(async () => {
-    // With 20 routers in two groups, only 1 round in 524,288 has an empty group and therefore cannot be scored.
     fleet = new CoordinatorFleet({
       preset: 'unsigned-layout',
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
       minParticipants: 1,
-      policy: { max_groups: 2 },
     });
     await query((server as TestPostgres).createDatabase(), 'CREATE ROLE backed_up LOGIN; CREATE ROLE restored LOGIN');
     source = await createOwnedDatabase('backed_up');
     target = await createOwnedDatabase('restored');
     // A setup that timed out would be replaced, and its deleted entries would leave gaps in the journal.
-    config = fleet.config({ databaseUrl: source, epochSetupTimeoutMs: 600_000 }, { groups: 2 });
+    config = fleet.config({ databaseUrl: source, epochSetupTimeoutMs: 600_000 });
     replicas = [await TestCoordinator.spawn(fleet, config), await TestCoordinator.spawn(fleet, config)];
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     serving = members.map((member) => member.serve(() => replicas[0].origin));
@@ -106,7 +104,6 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     transcript: await client.transcript(fleet.cluster, 1),
     signal: await client.signal(fleet.cluster),
     evidence: await client.evidenceList(),
-    scores: await client.suspicion(fleet.cluster),
   });
   const getRoundNumber = ({ announcement }: OpenRound): number => roundConfigMessage.decode(announcement.body).round;
 
@@ -117,7 +114,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
       phase: 'published',
       contributions: ROUTERS,
     });
-    await until(async () => (await replicas[0].client.suspicion(fleet.cluster)).rounds === 1);
+    await replicas[0].client.transcript(fleet.cluster, 1);
 
     open = await startRound(replicas[1]);
     for (let index = 0; index < BEFORE; index++) {
@@ -207,8 +204,6 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
       'SELECT * FROM finished_rounds',
       'SELECT round_key, md5(body) AS body FROM transcripts',
       'SELECT round_key, start, md5(framing) AS framing, md5(ciphertext) FROM transcript_parts ORDER BY 1, 2',
-      'SELECT * FROM suspicion_clusters',
-      'SELECT * FROM suspicion ORDER BY router',
       'SELECT operator, md5(nonce) AS nonce FROM operator_nonces ORDER BY 2',
       'SELECT * FROM schema_migrations ORDER BY 1',
       'SELECT * FROM home',
@@ -265,7 +260,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     expect((await client.signal(fleet.cluster))?.signal).toMatchObject({
       reward_signals: { 'm1:t1': { total_samples: (ROUTERS * (ROUTERS + 1)) / 2 } },
     });
-    await until(async () => (await client.suspicion(fleet.cluster)).rounds === 2);
+    await client.transcript(fleet.cluster, getRoundNumber(third));
     const ids = (await query<{ id: number }>(target, 'SELECT id::int FROM journal ORDER BY id')).map(({ id }) => id);
     expect(ids).toEqual(ids.map((_, i) => i + ids[0]));
     // After another restart, the database no longer counts as restored.

@@ -46,7 +46,6 @@ describe('fleet init', () => {
     ['--measures latency', 'expected success'],
     ['--max-latency-s 30', '--input signals'],
     ['--input requests --verified-inputs 100,10', '--verified-inputs'],
-    ['--periods --max-groups 3', '--max-groups 1'],
     ['--dev --min-participants all', '--periods'],
     ['--every-s 604800', 'a week of data'],
   ])('rejects %s', async (options, text) => {

@@ -75,91 +75,6 @@ describe('privacy', () => {
   });
 });
 
-describe('suspicion', () => {
-  const cluster = 'ab'.repeat(32);
-  const entry = {
-    rounds: 30,
-    flagged_rounds: 10,
-    flagged_share: 1 / 3,
-    base_rate: 0.38,
-    p_value: 1,
-    named_in_round: null,
-    quarantined_until_round: null,
-  };
-  const report = {
-    cluster,
-    rounds: 30,
-    latest_round: 31,
-    error_probability: 0.01,
-    min_rounds: 10,
-    quarantine_rounds: 20,
-    suspects: ['router-18', 'router-7'],
-    routers: [
-      {
-        ...entry,
-        router: 'router-18',
-        flagged_rounds: 30,
-        flagged_share: 1,
-        p_value: 2.5e-13,
-        named_in_round: 14,
-        quarantined_until_round: 34,
-      },
-      { ...entry, router: 'router-7', flagged_rounds: 25, flagged_share: 25 / 30, p_value: 3e-6, named_in_round: 29 },
-      { ...entry, router: 'router-1' },
-    ],
-  };
-
-  async function answered(body: object, ...options: string[]) {
-    const asked: (string | undefined)[] = [];
-    const server = createServer((request, response) => {
-      asked.push(request.url);
-      response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body));
-    });
-    await listen(server);
-    try {
-      const result = await secagg('suspicion', `http://127.0.0.1:${getPort(server)}`, '--cluster', cluster, ...options);
-      expect(asked).toEqual([`/v1/clusters/${cluster}/suspicion`]);
-      return result;
-    } finally {
-      await new Promise((closed) => server.close(closed));
-    }
-  }
-
-  it('lists suspected routers, and the full report with --json', async () => {
-    const { status, out } = await answered(report);
-    expect(status).toBe(0);
-    expect(out.split('\n')).toEqual([
-      `cluster ${cluster}: 30 rounds counted, latest 31; 2 of 3 routers named as suspects`,
-      '  routers are scored after 10 rounds; the probability of ever suspecting an honest router is at ' + 'most 0.01',
-      '  quarantine: 20 rounds',
-      '  router     rounds  flagged  base rate  p-value  named in  excluded until',
-      '  router-18  30      100%     38%        2.5e-13  round 14  round 34',
-      '  router-7   30      83%      38%        3.0e-6   round 29  -',
-    ]);
-    expect(JSON.parse((await answered(report, '--json')).out)).toEqual(report);
-  });
-
-  it('reports that no router is suspected', async () => {
-    const { out } = await answered({
-      ...report,
-      rounds: 0,
-      latest_round: 0,
-      quarantine_rounds: 0,
-      suspects: [],
-      routers: [],
-    });
-    expect(out).toContain('0 rounds counted; 0 of 0 routers named as suspects');
-    expect(out).toContain('quarantine: none in the policy');
-    expect(out.split('\n')).toHaveLength(3);
-  });
-
-  it('rejects a malformed response', async () =>
-    expect(await answered({ ...report, suspects: 'nobody' })).toMatchObject({
-      status: 1,
-      err: expect.stringContaining('malformed') as string,
-    }));
-});
-
 describe('command line', () => {
   it.each([
     [['audit', '/nowhere/at/all'], 66],
@@ -185,7 +100,6 @@ describe('command line', () => {
     ['epoch', 'show'],
     ['round', 'status', '--cluster', 'ab'.repeat(16)],
     ['round', 'result', '--cluster', 'ab'.repeat(16), '--authority', 'x'],
-    ['suspicion', '--cluster', 'ab'.repeat(16)],
     ['budget', 'show'],
     ['evidence', 'list', '--authority', 'x'],
     ['audit', '--cluster', 'ab'.repeat(16), '--authority', 'x'],
@@ -202,7 +116,6 @@ describe('command line', () => {
   it.each([
     [['epoch', 'show'], '/gw/secagg/v1/epochs/current'],
     [['budget', 'show'], '/gw/secagg/v1/status'],
-    [['suspicion', '--cluster', 'ab'.repeat(16)], `/gw/secagg/v1/clusters/${'ab'.repeat(16)}/suspicion`],
   ])("uses the URL's path prefix and credentials for %p", async (command, path) => {
     const asked: string[] = [];
     const server = createServer((request, response) => {

@@ -25,7 +25,6 @@ import { routersCommand } from './commands/routers';
 import { serviceCommand } from './commands/service';
 import { settingsCommand } from './commands/settings';
 import { statusCommand } from './commands/status';
-import { suspicionCommand } from './commands/suspicion';
 import { totalCommand } from './commands/total';
 import { describeFailure, USAGE } from './base/failure';
 import { parseCluster, withClusterNames } from './fleet-directory/fleet-lookup';
@@ -72,7 +71,6 @@ export function createProgram(output: Output): Command {
     litellmCommand,
     checkSourceCommand,
     namesCommand,
-    suspicionCommand,
     backupCommand,
     restoreCommand,
     settingsCommand,

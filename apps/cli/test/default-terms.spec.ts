@@ -84,7 +84,6 @@ describe('a new fleet of reward signals', () => {
 it.each([
   '--vector-length 4 --l2-bound 1',
   '--models m --sampled',
-  '--models m --max-groups 7',
   '--models m --verified-inputs 1000,100',
   '--models m --unit router',
 ])('gives a fleet with %s no pairs, and private results', async (options) => {

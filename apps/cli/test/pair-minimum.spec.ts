@@ -107,7 +107,6 @@ describe('a default fleet of several owners', () => {
 });
 
 it.each([
-  ['--max-groups 2 --min-routers-per-pair 3', 'requires --owners'],
   ['--owners several --min-routers-per-pair 7', 'the cluster has only 6 routers'],
   ['--owners several --min-routers-per-pair 3 --requests-per-pair 100', 'the limit per pair is 100'],
   ['--owners several --min-routers-per-pair 3 --verified-inputs off', 'requires proofs'],

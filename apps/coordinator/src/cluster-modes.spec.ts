@@ -11,8 +11,6 @@ const BASE = {
 };
 const MODES = Object.entries<object>({
   sampled: { sampled: true },
-  groups: { groups: 3 },
-  robust: { groups: 3, combination: 'median' },
   vectors: { models: undefined, vector: { length: 8, l2Bound: 1 } },
   router: { privacy: { epsilon: 1, unit: 'router', routerClipNorm: 1000 } },
   watch: { watch: { models: ['m', 'n'] } },
@@ -25,11 +23,5 @@ it('rejects only the combinations that earlier releases reject', () => {
       return error ? `${name} + ${otherName}: ${error.issues[0].path.join('.')}` : [];
     }),
   );
-  expect(rejected).toEqual([
-    'sampled + watch: watch',
-    'groups + vectors: groups',
-    'robust + vectors: groups',
-    'vectors + watch: watch',
-    'router + watch: watch',
-  ]);
+  expect(rejected).toEqual(['sampled + watch: watch', 'vectors + watch: watch', 'router + watch: watch']);
 });

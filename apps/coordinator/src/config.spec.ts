@@ -51,7 +51,7 @@ describe('configuration', () => {
   });
 
   it('treats null as an absent field at any depth', () => {
-    const nulls = { ...cluster, groups: null, fields: { quality: null }, privacy: { epsilon: 1, rho: null } };
+    const nulls = { ...cluster, durationMs: null, fields: { quality: null }, privacy: { epsilon: 1, rho: null } };
     const { clusters, port } = readConfig({ SECAGG_CONFIG: file({ ...needed, port: null, clusters: [nulls] }) });
     expect(port).toBe(8400);
     expect(clusters).toEqual(readConfig({ SECAGG_CONFIG: file({ ...needed, clusters: [cluster] }) }).clusters);
@@ -174,18 +174,13 @@ describe('configuration', () => {
     ['a key without a colon', { ...needed, clusters: [{ ...cluster, keys: ['a:t', 'gpt'] }] }, /clusters.0.keys.1: /],
     [
       'a minimum above the maximum',
-      { ...needed, clusters: [{ ...cluster, groups: 4 }] },
-      /clusters.0.maxParticipants: must be at least 12 for 4 groups of 3/,
+      { ...needed, clusters: [{ ...cluster, maxParticipants: 2 }] },
+      /clusters.0.maxParticipants: must be at least minParticipantsPerGroup \(3\), got 2/,
     ],
     [
-      'groups without an honest router',
+      'a round without an honest router',
       { ...needed, clusters: [{ ...cluster, privacy: { epsilon: 1, assumedColluders: 3 } }] },
       /clusters.0.privacy.assumedColluders: must be less than minParticipantsPerGroup/,
-    ],
-    [
-      'a median of two groups',
-      { ...needed, clusters: [{ ...cluster, groups: 2, combination: 'median' }] },
-      /clusters.0.groups: a median needs at least 3/,
     ],
     [
       'sending after the deadline',

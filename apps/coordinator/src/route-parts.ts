@@ -10,7 +10,6 @@ import { type EvidenceRecorder } from './rounds/misbehaviour';
 import { type Readiness } from './monitoring/readiness';
 import { type RouterActivity } from './fleet/router-activity';
 import { type WaitingRouters } from './fleet/waiting-routers';
-import { type Scores } from './fleet/scores';
 import { type PairHistories } from './results/history';
 import { type RegressionReports } from './results/regression-reports';
 import { type SiteCertificate } from './monitoring/site-certificate';
@@ -36,14 +35,11 @@ export interface RouteParts {
   readonly histories: PairHistories;
   readonly served: ServedSignals;
   readonly routerActivity: RouterActivity;
-  readonly scores: Scores;
   /** The configuration at startup. Use `clusters` for the current clusters. */
   readonly config: Omit<Config, 'clusters'>;
   readonly views: ViewSource;
   readonly finisher: RoundFinisher;
   readonly unstored: UnstoredRounds;
-  /** Reloads a cluster's scores from the store, which other replicas also update. */
-  readonly refreshScores: (cluster: string) => Promise<void>;
   readonly proofs: ProofSource;
   /** Reloads the clusters from the configuration. Throws ConfigError. */
   readonly reload: () => Promise<void>;

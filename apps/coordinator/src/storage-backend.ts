@@ -65,7 +65,7 @@ export interface StorageOptions {
 
 interface ReplicaOptions extends Pick<
   RouteParts,
-  'clusters' | 'finisher' | 'memberLiveness' | 'refreshScores' | 'routerActivity' | 'unstored' | 'waiting'
+  'clusters' | 'finisher' | 'memberLiveness' | 'routerActivity' | 'unstored' | 'waiting'
 > {
   readonly runtime: RuntimeState;
   /** Applies cluster plans that another replica loaded. Throws if the fleet policy rejects a plan. */

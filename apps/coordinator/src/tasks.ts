@@ -13,7 +13,6 @@ export const TASKS = {
   retention: { name: 'retention', impact: 'expired rounds are not deleted' },
   regressionReport: { name: 'regression_report', impact: 'regressions are not detected' },
   evidence: { name: 'evidence', impact: 'evidence of misbehaviour is not stored' },
-  scores: { name: 'suspicion_scores', impact: 'a quarantined router may still contribute' },
   contacts: { name: 'contacts', impact: 'a restart forgets when each node was last seen' },
   readiness: { name: 'readiness', impact: 'changes of readiness are not logged', remedy: 'read the error in the log' },
   siteCertificate: { name: 'site_certificate', impact: 'the expiry of the TLS certificate is not reported' },

@@ -5,7 +5,6 @@ import { SecaggError } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { JoiningPeriod } from '../src/fleet/joining';
-import { Scores } from '../src/fleet/scores';
 import { SiteCertificate } from '../src/monitoring/site-certificate';
 import { CoordinatorJournal } from '../src/journal/journal';
 import { kyselyOn, openPool } from '../src/replicas/connect';
@@ -122,7 +121,6 @@ const ON_SQLITE: Record<string, Case> = {
   ...ON_BOTH,
   retention: { fault: breakMethod(RoundStore.prototype, 'pruneRecords') },
   round_record: { fault: breakMethod(RoundStore.prototype, 'finishRound'), act: fillRound },
-  suspicion_scores: { fault: breakMethod(Scores.prototype, 'refresh'), act: fillRound },
 };
 const ON_POSTGRES: Record<string, Case> = {
   ...ON_BOTH,
@@ -140,7 +138,6 @@ const ON_POSTGRES: Record<string, Case> = {
   session_check: { fault: breakMethod(SessionCheck.prototype, 'run') },
   shared_polls: { fault: rejectStatement('INSERT ON waiting_routers', 'length(NEW.cluster) > 10'), plan: scheduled },
   shared_activity: { fault: rejectStatement('INSERT ON waiting_routers', "NEW.cluster = 'members'") },
-  suspicion_scores: { fault: breakMethod(Scores.prototype, 'refresh') },
   shared_clusters: {
     fault: async () => {
       const spy = jest.spyOn(ReplicaStore.prototype, 'sharedClusters').mockRejectedValue(new Error('planted fault'));

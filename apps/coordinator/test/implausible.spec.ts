@@ -2,7 +2,7 @@
  * Tests rounds whose sums honest routers could not have produced. They must finish and be reported as implausible. The
  * fleets have no proofs, which would exclude the contributions that cause such sums.
  */
-import { groupOf, type VerifiedRound } from '@secagg/protocol/internal';
+import { type VerifiedRound } from '@secagg/protocol/internal';
 import { roundConfigMessage } from '@secagg/schema/internal';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
@@ -65,29 +65,4 @@ it('keeps serving the last usable result, with a notice', async () => {
   expect(signal?.signal).toMatchObject({ aggregation_round: 1, reward_signals: { 'm1:t1': { total_samples: 500 } } });
   expect(signal).not.toHaveProperty('implausible');
   expect(signal?.newer_implausible).toMatchObject({ round: 2, groups: [{ group: 0, reason: 'out_of_range' }] });
-});
-
-it('finishes a round in which every group has the maximum sum', async () => {
-  const groups = 100;
-  const fleet = new CoordinatorFleet({
-    preset: 'unsigned-layout',
-    routers: 200,
-    committee: { size: 1, threshold: 1 },
-    minParticipants: 1,
-    policy: { max_groups: groups },
-  });
-  const liars = new Set<number>();
-  const plan = { groups, minParticipantsPerGroup: 1, maxRequestsPerRouter: 2 ** 22 };
-  const lie: Vectors = (router, { config, dimension }) => {
-    // Only one router per group sends the maximum, because two would overflow.
-    const group = groupOf(config, router.identity.id);
-    const isFirst = !liars.has(group);
-    liars.add(group);
-    return new Float64Array(dimension).fill(isFirst ? 2 ** (config.layout.word_bits - 1) - 1 : 0);
-  };
-  const { phases, signal, metrics } = await runRounds(fleet, plan, [lie]);
-  expect(liars.size).toBeGreaterThan(65);
-  expect(phases).toEqual(['published']);
-  expect(signal?.implausible).toHaveLength(liars.size);
-  expect(metrics).toMatch(/^secure_agg_rounds_implausible_total\{cluster="[0-9a-f]+"\} 1$/m);
 });

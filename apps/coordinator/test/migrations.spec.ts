@@ -313,6 +313,5 @@ it('adds the score tables without changing existing rounds', async () => {
     contributions: 2,
     finishedAtMs: 3,
   });
-  expect(await store.clusterRecords()).toEqual(new Map());
   await close();
 });

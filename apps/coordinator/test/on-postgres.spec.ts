@@ -9,7 +9,6 @@ import { testProofs } from './suites/proofs';
 import { testRegressions } from './suites/regressions';
 import { testRejections } from './suites/rejections';
 import { testRetention } from './suites/retention';
-import { testScoresCrash } from './suites/scores-crash';
 import { onPostgres } from './support/on-postgres';
 
 onPostgres([
@@ -23,5 +22,4 @@ onPostgres([
   testRegressions,
   testMisbehaviour,
   testProofs,
-  testScoresCrash,
 ]);

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { type ClusterRecord } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { freePort } from '@secagg/test-support/ports';
@@ -11,7 +10,6 @@ import { ReplicaStore, type Task } from '../src/replicas/replica-store';
 import { queueSums, queueTask, removeTasks } from '../src/replicas/tasks';
 import { type JournalEntry, type TaskChange } from '../src/store/journal-log';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
-import { type CountRound } from '../src/store/round-store';
 import { type Tables } from '../src/store/tables';
 
 const server = TestPostgres.start();
@@ -144,56 +142,12 @@ const LEASE_MS = 60_000;
     expect((await log.newer(0)).entries.map(({ id }) => id)).toEqual([1]);
   });
 
-  it('scores each published round once, even if replicas finish it concurrently', async () => {
-    const record = {
-      key: 'a/1',
-      cluster: 'a',
-      round: 1,
-      contributions: 3,
-      finishedAtMs: 1,
-      phase: 'published',
-    } as const;
-    const router = { rounds: 1, flagged: 1, expected: 1 / 3 };
-    const counted =
-      (name: string): CountRound =>
-      ({ rounds, latestRound, routers }) => ({
-        rounds: rounds + 1,
-        latestRound: latestRound + 1,
-        routers: { ...routers, [name]: { ...router, rounds: rounds + 1 } },
-      });
-    const finish = (store: ReplicaStore, round: number, count: CountRound) =>
-      store.finishRound({ ...record, key: `a/${round}`, round }, { transcript: bytes(10) }, count);
-    expect(await stores[0].clusterRecords()).toEqual(new Map());
-    // The round is undecided at first, and is not scored until late votes decide it.
+  it('stores one record if both replicas finish a round concurrently', async () => {
+    const record = { key: 'a/1', cluster: 'a', round: 1, contributions: 3, finishedAtMs: 1 };
     await stores[0].finishRound({ ...record, phase: 'undecided' });
-    await Promise.all(
-      [1, 2, 3, 4].flatMap((round) => stores.map((store) => finish(store, round, counted(`r${round}`)))),
-    );
-    await finish(stores[1], 2, counted('again'));
-    const { rounds, latestRound, routers } = (await stores[1].clusterRecords('a')).get('a') as ClusterRecord;
-    expect([rounds, latestRound]).toEqual([4, 4]);
-    expect(Object.keys(routers).sort()).toEqual(['r1', 'r2', 'r3', 'r4']);
-    expect(
-      Object.values(routers)
-        .map((entry) => entry.rounds)
-        .sort(),
-    ).toEqual([1, 2, 3, 4]);
-    expect(Object.values(routers).every(({ expected }) => expected === 1 / 3)).toBe(true);
-
-    // Removed routers lose their rows, unchanged rows remain, and a router becomes a suspect and is cleared again.
-    await finish(stores[0], 5, (before) => ({
-      rounds: 5,
-      latestRound: 5,
-      routers: { r1: before.routers.r1, r2: { ...router, namedInRound: 5, quarantinedAfter: 5 } },
-    }));
-    expect((await stores[0].clusterRecords()).get('a')).toEqual({
-      rounds: 5,
-      latestRound: 5,
-      routers: { r1: routers.r1, r2: { ...router, namedInRound: 5, quarantinedAfter: 5 } },
-    });
-    await finish(stores[1], 6, ({ routers: { r1 } }) => ({ rounds: 6, latestRound: 6, routers: { r1, r2: router } }));
-    expect((await stores[0].clusterRecords('a')).get('a')?.routers).toEqual({ r1: routers.r1, r2: router });
-    expect(await stores[0].clusterRecords('b')).toEqual(new Map());
+    const published = { ...record, phase: 'published' } as const;
+    await Promise.all(stores.map((store) => store.finishRound(published, { transcript: bytes(10) })));
+    for (const store of stores) expect(await store.finishedRound('a/1')).toEqual(published);
   });
 
   it('assigns each part of a closed round to exactly one replica', async () => {

@@ -64,7 +64,6 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
         maxRequestsPerRouter: 10,
         minParticipantsPerGroup: 2,
         maxParticipants,
-        groups: 1,
         privacy: { unit: 'request', rho: 0.1, deltaInverse: 1_000_000 },
         sendDelayMs: 0,
         durationMs: 1000,

@@ -1,5 +1,4 @@
 /** Tests the round store and the journal on both databases. See postgres-store.spec.ts for the replica features. */
-import { type ClusterRecord } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';
@@ -101,83 +100,12 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     expect(await opened.store.pruneRecords(2)).toBe(2 * PRUNE_RECORDS);
   });
 
-  describe('suspicion scores', () => {
-    const record = { key: 'a/1', cluster: 'a', round: 1, contributions: 2, finishedAtMs: 1 };
-    const output = { transcript: bytes(1) };
-    const expected = 0.1 + 0.2;
-    const first: ClusterRecord = {
-      rounds: 1,
-      latestRound: 1,
-      routers: { r1: { rounds: 1, flagged: 1, expected }, r2: { rounds: 1, flagged: 0, expected } },
-    };
-
-    it("stores scores durably with the round's record", async () => {
-      const seen: ClusterRecord[] = [];
-      await opened.store.finishRound({ ...record, phase: 'published' }, output, (before) => {
-        seen.push(before);
-        return first;
-      });
-      const second: ClusterRecord = {
-        rounds: 2,
-        latestRound: 7,
-        routers: {
-          r1: { rounds: 2, flagged: 2, expected: 0.5, namedInRound: 7, quarantinedAfter: 7 },
-          constructor: { rounds: 1, flagged: 0, expected: 0 },
-        },
-      };
-      await opened.store.finishRound({ ...record, key: 'a/7', round: 7, phase: 'published' }, output, (before) => {
-        seen.push(before);
-        return second;
-      });
-      await opened.store.finishRound({ ...record, key: 'b/1', cluster: 'b', phase: 'published' }, output, () => first);
-      expect(seen).toEqual([{ rounds: 0, latestRound: 0, routers: {} }, first]);
-      await opened.reopen();
-      expect(await opened.store.clusterRecords()).toEqual(
-        new Map([
-          ['a', second],
-          ['b', first],
-        ]),
-      );
-      expect(await opened.store.clusterRecords('a')).toEqual(new Map([['a', second]]));
-      expect(await opened.store.clusterRecords('c')).toEqual(new Map());
-      const unmarked: ClusterRecord = { ...second, routers: { r1: { rounds: 3, flagged: 2, expected: 0.75 } } };
-      await opened.store.finishRound({ ...record, key: 'a/8', round: 8, phase: 'published' }, output, () => unmarked);
-      expect(await opened.store.clusterRecords('a')).toEqual(new Map([['a', unmarked]]));
-    });
-
-    it('scores a round once, however often it is written', async () => {
-      const once = (before: ClusterRecord): ClusterRecord => ({ ...before, rounds: before.rounds + 1 });
-      const rounds = async () => (await opened.store.clusterRecords('a')).get('a')?.rounds;
-      await opened.store.finishRound({ ...record, phase: 'undecided' });
-      expect(await rounds()).toBeUndefined();
-      await opened.store.finishRound({ ...record, phase: 'published' }, output, once);
-      await opened.store.finishRound({ ...record, phase: 'published' }, output, once);
-      expect(await rounds()).toBe(1);
-      await opened.reopen();
-      await opened.store.finishRound({ ...record, phase: 'published' }, output, once);
-      expect(await rounds()).toBe(1);
-    });
-
-    it('serialises concurrent score updates', async () => {
-      const finish = (round: number) =>
-        opened.store.finishRound({ ...record, key: `a/${round}`, round, phase: 'published' }, output, (before) => ({
-          ...before,
-          rounds: before.rounds + 1,
-        }));
-      await Promise.all([1, 2, 3, 4].map(finish));
-      expect((await opened.store.clusterRecords('a')).get('a')?.rounds).toBe(4);
-    });
-
-    it('leaves scores unchanged if the record write fails', async () => {
-      const lacking = { ...record, key: 'a/2', contributions: null as unknown as number, phase: 'published' as const };
-      await opened.store.finishRound({ ...record, phase: 'published' }, output, () => first);
-      await expect(opened.store.finishRound(lacking, output, () => ({ ...first, rounds: 2 }))).rejects.toThrow(
-        name === 'PostgreSQL' ? 'the database is unavailable' : /NOT NULL/,
-      );
-      await opened.reopen();
-      expect(await opened.store.clusterRecords('a')).toEqual(new Map([['a', first]]));
-      expect(await opened.store.finishedRound('a/2')).toBeUndefined();
-    });
+  it('stores no record if its write fails', async () => {
+    const record = { key: 'a/2', cluster: 'a', round: 2, phase: 'published', finishedAtMs: 1 } as const;
+    const writing = opened.store.finishRound({ ...record, contributions: null as never }, { transcript: bytes(1) });
+    await expect(writing).rejects.toThrow(name === 'PostgreSQL' ? 'the database is unavailable' : /NOT NULL/);
+    await opened.reopen();
+    expect(await opened.store.finishedRound('a/2')).toBeUndefined();
   });
 
   it('replays the journal in order after reopening', async () => {

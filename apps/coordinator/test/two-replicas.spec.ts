@@ -81,8 +81,6 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
       expect((await client.transcript(fleet.cluster, 1)).contributions).toHaveLength(4);
       await until(async () => (await gauge(client, 'secure_agg_participants')) === '4');
       expect(await gauge(client, 'federation_participation_rate')).toBe('1');
-      // The round is recorded, although a single group cannot be scored.
-      expect(await client.suspicion(fleet.cluster)).toMatchObject({ rounds: 0, latest_round: 1, suspects: [] });
       const proof = decisionProofMessage.encode(await client.decision(fleet.cluster, 1));
       expect(verifyDecisionProof(fleet.authority.publicKey, proof).decision.body).toMatchObject({
         kind: 'ready',

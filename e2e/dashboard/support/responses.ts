@@ -6,7 +6,7 @@ import { type BrowserContext } from 'playwright-core';
 import { type ClusterBudget, type Overview, type PublishedSignal, type WaitingEnrolments } from '@secagg/client';
 import { type ClusterRouters, type ListedRound, type RoundList, type Trends } from '@secagg/coordinator-api';
 import { type Session } from '@secagg/http';
-import { type ClusterHash, type PartyId, type SuspicionReport } from '@secagg/schema';
+import { type ClusterHash } from '@secagg/schema';
 import { simulateSparseFleet } from './reports';
 
 const HOUR_MS = 3_600_000;
@@ -38,7 +38,7 @@ const aborted: ListedRound = {
   ...published,
   round: 11,
   phase: 'aborted',
-  advice: { reason: 'insufficient_participants', detail: 'too few routers took part in most groups', action: '' },
+  advice: { reason: 'insufficient_participants', detail: 'too few routers took part', action: '' },
   result: null,
 };
 const makeCluster = (cluster: string, name: string, next: string | null): Overview['clusters'][number] => ({
@@ -57,16 +57,15 @@ const makeDueItem = (cluster: string, reason: string, detail: string): Overview[
   cluster,
   reason,
   detail,
-  action: 'see what it sends',
+  action: 'check the budget',
   severity: 'due',
-  command: `secagg suspicion --cluster ${cluster}`,
+  command: `secagg budget show --cluster ${cluster}`,
 });
 const overview: Overview = {
   id: 'coordinator',
   fleet: 'two-seas',
   now: at(0),
   due: [
-    makeDueItem(north, 'suspects', '1 router was flagged in too many rounds: oslo-2'),
     {
       ...makeDueItem(
         north,
@@ -122,26 +121,6 @@ const makeBudget = (cluster: ClusterHash): ClusterBudget => ({
   outlook: null,
   warnings: [],
 });
-const maliciousRouter = {
-  router: 'oslo-2' as PartyId,
-  rounds: 12,
-  flagged_rounds: 12,
-  flagged_share: 1,
-  base_rate: 0.17,
-  p_value: 1e-9,
-  named_in_round: 10,
-  quarantined_until_round: null,
-};
-const suspicion: SuspicionReport = {
-  cluster: north,
-  rounds: 12,
-  latest_round: 12,
-  error_probability: 0.001,
-  min_rounds: 10,
-  quarantine_rounds: 0,
-  suspects: [maliciousRouter.router],
-  routers: [maliciousRouter],
-};
 const enrolments: WaitingEnrolments = [
   {
     id: 'rome-4',
@@ -213,8 +192,6 @@ export const troubledCoordinator = {
   '/trends?measure=success_rate': trends,
   [`/v1/clusters/${north}/routers`]: makeRouters(north, 'oslo', 12),
   [`/v1/clusters/${south}/routers`]: makeRouters(south, 'rome', 3),
-  [`/v1/clusters/${north}/suspicion`]: suspicion,
-  [`/v1/clusters/${south}/suspicion`]: { ...suspicion, cluster: south, suspects: [], routers: [] },
   '/budget': makeBudget(south),
 };
 

@@ -115,7 +115,6 @@ const COORDINATOR_ONLY = {
   federation_certificates_due: 'gauge',
   federation_backup_problem: 'gauge',
   federation_backup_age_seconds: 'gauge',
-  federation_routers_suspected: 'gauge',
   federation_routers_quarantined: 'gauge',
   federation_routers_invalid_input: 'gauge',
   federation_results_blocked: 'gauge',
@@ -248,16 +247,16 @@ describe('events', () => {
     metrics.roundCompleted('ab', 12, 5, 5 / 7);
     metrics.roundImplausible('ab');
     metrics.roundsWaitFor('ab', new Set(['budget']));
-    metrics.routersSuspected(
+    metrics.routersQuarantined(
       new Map([
-        ['ab', { suspected: 3, quarantined: 2 }],
-        ['ef', { suspected: 1, quarantined: 0 }],
+        ['ab', 2],
+        ['ef', 0],
       ]),
     );
-    metrics.routersSuspected(
+    metrics.routersQuarantined(
       new Map([
-        ['ab', { suspected: 2, quarantined: 1 }],
-        ['cd', { suspected: 0, quarantined: 0 }],
+        ['ab', 1],
+        ['cd', 0],
       ]),
     );
     const text = await metrics.exposition();
@@ -266,10 +265,9 @@ describe('events', () => {
     expect(sample(text, 'secure_agg_contribution_validation_seconds_count')).toBe(3);
     expect(sample(text, 'secure_agg_contribution_validation_seconds_bucket{le="0.0004"}')).toBe(2);
     expect(sample(text, 'federation_nodes_active')).toBe(7);
-    expect(sample(text, 'federation_routers_suspected{cluster="ab"}')).toBe(2);
     expect(sample(text, 'federation_routers_quarantined{cluster="ab"}')).toBe(1);
-    expect(sample(text, 'federation_routers_suspected{cluster="cd"}')).toBe(0);
-    expect(sample(text, 'federation_routers_suspected{cluster="ef"}')).toBeUndefined();
+    expect(sample(text, 'federation_routers_quarantined{cluster="cd"}')).toBe(0);
+    expect(sample(text, 'federation_routers_quarantined{cluster="ef"}')).toBeUndefined();
     expect(sample(text, 'federated_rounds_completed_total{cluster="ab"}')).toBe(1);
     expect(sample(text, 'federated_rounds_completed_total{cluster="cd"}')).toBe(0);
     expect(sample(text, 'secure_agg_participants{cluster="ab"}')).toBe(5);

@@ -8,8 +8,6 @@ export interface CommitteeFigures {
   readonly quorum: number;
 }
 
-export type SuspicionCounts = ReadonlyMap<string, { readonly suspected: number; readonly quarantined: number }>;
-
 /** Creates the coordinator's fleet metrics. They report only counts of routers, because there may be thousands. */
 export function fleetMetrics(instruments: Instruments) {
   const active = instruments.gauge('federation_nodes_active', 'Routers seen by any replica in the last two minutes');
@@ -30,14 +28,9 @@ export function fleetMetrics(instruments: Instruments) {
     'federation_certificates_due',
     'Unrevoked certificates on the roster that have expired, or are in the last quarter of their lifetime and its last 14 days',
   );
-  const suspected = instruments.gauge(
-    'federation_routers_suspected',
-    'Routers whose suspicion scores indicate that they corrupt their groups',
-    ['cluster'],
-  );
   const quarantined = instruments.gauge(
     'federation_routers_quarantined',
-    'Quarantined routers, whose contributions are rejected',
+    'Routers whose contributions are rejected, because they sent an invalid input and the policy has a quarantine',
     ['cluster'],
   );
   const invalidSenders = instruments.gauge(
@@ -75,13 +68,9 @@ export function fleetMetrics(instruments: Instruments) {
     certificatesDue: (count: number) => due.set(count),
     enrolmentsWaiting: (count: number) => waiting.set(count),
     /** Sets the counts for the clusters of the policy, and removes all other clusters. */
-    routersSuspected: (counts: SuspicionCounts) => {
-      suspected.reset();
+    routersQuarantined: (counts: ReadonlyMap<string, number>) => {
       quarantined.reset();
-      for (const [cluster, count] of counts) {
-        suspected.set({ cluster }, count.suspected);
-        quarantined.set({ cluster }, count.quarantined);
-      }
+      for (const [cluster, count] of counts) quarantined.set({ cluster }, count);
     },
     /** Sets the number of routers with invalid inputs for the clusters of the policy, and removes all other clusters. */
     invalidSenders: (counts: ReadonlyMap<string, number>) => {

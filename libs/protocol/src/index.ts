@@ -26,8 +26,9 @@ export { auditTranscript } from './auditor/audit-round';
 export { decodeAuthorityKey } from './auditor/transcript-files';
 
 // Types that documented signatures use.
-export type { GroupScore } from './accountability/robust/examine';
-export type { Implausibility, ImplausibleGroup } from './accountability/robust/plausibility';
+export type { GroupScore } from './stored-rounds/groups/examine';
+export type { Implausibility, ImplausibleGroup } from './accountability/plausibility';
 export type { AuditedRound } from './core/result/audited-round';
-export type { OpenedResult, RobustReport } from './core/result/published-result';
+export type { OpenedResult } from './core/result/published-result';
+export type { RobustReport } from './stored-rounds/groups/robust-result';
 export type { VectorSummary } from './core/result/vector-result';

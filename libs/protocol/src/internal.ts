@@ -27,19 +27,6 @@ export {
 } from './accountability/proofs/inclusion-proof';
 export { observeAttested } from './accountability/proofs/observed-outcome';
 
-export {
-  chanceOf,
-  type ClusterRecord,
-  ERROR_PROBABILITY,
-  type KeptRecord,
-  MIN_ROUNDS,
-  noRounds,
-  quarantineEnd,
-  recordOf,
-  recordRound,
-  type SuspicionEvent,
-} from './accountability/robust/cluster-record';
-
 export { auditAfterPresence, auditInSteps, auditPresence } from './auditor/audit-round';
 export { auditFiles, splitTranscript, type TranscriptFiles } from './auditor/transcript-files';
 
@@ -249,7 +236,7 @@ export { emptyMember, type EpochSecrets, type MemberEvent, type MemberState } fr
 export { askedToAbort, decidedSet, report, voteAbort, voteReady } from './core/member/vote';
 
 export { type OpenedRound, type OpenedSums } from './core/result/audited-round';
-export { publishedResult, roundEvidence, suspicionEvent } from './core/result/published-result';
+export { publishedResult, roundEvidence } from './core/result/published-result';
 export { decodeVectorSum } from './core/result/vector-result';
 
 export {
@@ -313,12 +300,12 @@ export {
 } from './core/round/sampling';
 export { findScheduleProblem, scheduleAdvice } from './core/round/schedule-advice';
 export { applySignedLayout } from './core/round/signed-layout';
+export { checkSingleSum } from './core/round/single-sum';
 export {
   type AnnouncedRound,
   configHash,
   deriveRound,
   groupOf,
-  MIN_ROBUST_GROUPS,
   ofRoundKey,
   openAnnouncement,
   readAnnouncement,

@@ -14,7 +14,6 @@ const plan = {
   maxRequestsPerRouter: 5,
   minParticipantsPerGroup: 2,
   maxParticipants: 2,
-  groups: 1,
   privacy: { unit: 'request' as const, rho: 0.01, deltaInverse: 100_000 },
   sendDelayMs: 0,
   durationMs: 1000,

@@ -81,7 +81,13 @@ describe('a plain sum', () => {
 
 /** Builds an audited round in which every group's sums have the largest value that a 48-bit word can hold. */
 function allLie(combination: RoundConfig['combination'], groups: number): Extract<AuditedRound, { kind: 'opened' }> {
-  const fleet = new LocalFleet({ routers: 1, committee: { size: 1, threshold: 1 }, random, nowMs: now });
+  const fleet = new LocalFleet({
+    routers: 1,
+    committee: { size: 1, threshold: 1 },
+    cluster: { max_groups: 1024 },
+    random,
+    nowMs: now,
+  });
   fleet.startEpoch(now);
   const scenario = new Scenario(fleet, {
     groups: 3,

@@ -3,6 +3,7 @@ import { type RandomBytes, type RoundConfig, type SecaggError, transcriptMessage
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { auditTranscript } from '../src';
 import { publishedResult, buildContribution, LocalFleet, runCommittee } from '../src/internal';
+import { announceGroups } from './stored-rounds/announce-groups';
 
 const random: RandomBytes = unsafeSeededRandom('lattice suites');
 const now = Date.UTC(2026, 0, 5);
@@ -27,12 +28,13 @@ function fleetAndRound({ suite, groups = 1, combination = 'sum', routers = 8, al
     committee: { size: 4, threshold: 2 },
     random,
     nowMs: now,
-    cluster: { unsafe_no_noise: true },
+    cluster: { unsafe_no_noise: true, max_groups: 1024 },
     policy: { suites: allowed ?? ['pad', suite] },
     limits: { unsafeNoNoise: true },
   });
   fleet.startEpoch(now);
-  const { key, config } = fleet.announce(
+  const { key, config } = announceGroups(
+    fleet,
     {
       keys,
       fields: [...fields],

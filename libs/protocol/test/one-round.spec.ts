@@ -11,7 +11,6 @@ const plan = {
   maxRequestsPerRouter: 1000,
   minParticipantsPerGroup: 3,
   maxParticipants: 16,
-  groups: 1,
   privacy: { unit: 'request' as const, rho: 'unsafe-none' as const, assumedColluders: 0, deltaInverse: 1_000_000 },
   sendDelayMs: 0,
   durationMs: 1000,

@@ -76,7 +76,15 @@ function mockWatched(path: string): Record<string, unknown> {
 }
 
 it('never mutates state in a coordinator, member or router handler', () => {
-  runFullHistory(new LocalFleet({ routers: 5, committee: { size: 4, threshold: 2 }, random, nowMs: now }));
+  runFullHistory(
+    new LocalFleet({
+      routers: 5,
+      committee: { size: 4, threshold: 2 },
+      cluster: { max_groups: 1024 },
+      random,
+      nowMs: now,
+    }),
+  );
   expect(Object.keys(calls)).toEqual(
     expect.arrayContaining([
       'startEpoch',

@@ -6,6 +6,7 @@ import { ledgerBalance } from '@secagg/dp-noise/internal';
 import { SecaggError, type Signed } from '@secagg/schema';
 import { quarantineMessage, signedMessage } from '@secagg/schema/internal';
 import { LocalFleet, type LocalRouter, quarantinedUntil, receiveQuarantine, signDocument } from '../src/internal';
+import { convict } from './support/conviction';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, random, Scenario } from './support/scenario';
 
@@ -22,11 +23,7 @@ function start(quarantine_rounds?: number) {
     nowMs: now,
     ...(quarantine_rounds === undefined ? {} : { cluster: { quarantine_rounds } }),
   });
-  const until = new Map<string, number>();
-  Object.assign(fleet.coordinator.context, {
-    quarantinedUntil: (_cluster: string, router: string) => until.get(router),
-  });
-  return { fleet, until, liar: fleet.routers[0] };
+  return { fleet, liar: fleet.routers[0] };
 }
 
 const spent = ({ state, limits }: LocalRouter): number => ledgerBalance(state.ledger, limits.budget, now).spentUnits;
@@ -69,9 +66,9 @@ const includedIn = (scenario: Scenario): string[] =>
 const joins = (router: LocalRouter, scenario: Scenario): string | undefined =>
   catchCode(() => router.check(scenario.fleet.coordinator.open(scenario.key), now));
 
-it('rejects the router until the stated round and continues without it', () => {
-  const { fleet, until, liar } = start(2);
-  until.set(liar.identity.id, 2);
+it('rejects a convicted router while its key is current, and continues without it', () => {
+  const { fleet, liar } = start(2);
+  const acquit = convict(fleet.coordinator.state, liar.identity.id);
   const scenario = new Scenario(fleet, noise);
   const { code, details } = catchRejection(scenario, liar);
   expect({ code, details }).toEqual({
@@ -87,18 +84,19 @@ it('rejects the router until the stated round and continues without it', () => {
   const { round } = scenario.contribute(fleet.routers.slice(1)).finish();
   expect(round.phase).toBe('published');
   expect([...round.accepted.keys()]).toEqual(fleet.routers.slice(1).map(({ identity }) => identity.id));
-  new Scenario(fleet, noise);
+  expect(catchRejection(new Scenario(fleet, noise), liar).details.untilRound).toBe(3);
+  acquit();
   const after = new Scenario(fleet, noise);
   expect(after.config.round).toBe(3);
   expect(after.contribute().finish().round.accepted.size).toBe(4);
 });
 
 it('honours a contribution accepted before the quarantine began', () => {
-  const { fleet, until, liar } = start(2);
+  const { fleet, liar } = start(2);
   const scenario = new Scenario(fleet, noise);
   const bytes = scenario.build(liar);
   const receipt = fleet.coordinator.contribute(scenario.key, bytes);
-  until.set(liar.identity.id, 5);
+  convict(fleet.coordinator.state, liar.identity.id);
   expect(fleet.coordinator.contribute(scenario.key, bytes)).toEqual(receipt);
   expect(includedIn(scenario.contribute(fleet.routers.slice(1)).finish())).toEqual(
     fleet.routers.map(({ identity }) => identity.id),
@@ -106,8 +104,8 @@ it('honours a contribution accepted before the quarantine began', () => {
 });
 
 it('charges the rejected round until its outcome, and no skipped round', () => {
-  const { fleet, until, liar } = start(3);
-  until.set(liar.identity.id, 3);
+  const { fleet, liar } = start(3);
+  const acquit = convict(fleet.coordinator.state, liar.identity.id);
   const rejected = new Scenario(fleet, noise);
   deliverNotice(liar, rejected, catchRejection(rejected, liar).details.notice);
   // A malicious coordinator may have retained the contribution, so the rejection alone refunds nothing.
@@ -124,6 +122,7 @@ it('charges the rejected round until its outcome, and no skipped round', () => {
     expect(spent(liar)).toBe(0);
     scenario.contribute(fleet.routers.slice(1)).finish();
   }
+  acquit();
   const back = new Scenario(fleet, noise).contribute().finish();
   expect(includedIn(back)).toContain(liar.identity.id);
   expect(liar.settle(fleet.coordinator, back.key, now)?.outcome).toBe('included');

@@ -22,7 +22,13 @@ import { runFullHistory } from './support/full-history';
 import { now, random } from './support/scenario';
 import { fingerprint } from './support/fingerprint';
 
-const fleet = new LocalFleet({ routers: 5, committee: { size: 4, threshold: 2 }, random, nowMs: now });
+const fleet = new LocalFleet({
+  routers: 5,
+  committee: { size: 4, threshold: 2 },
+  cluster: { max_groups: 1024 },
+  random,
+  nowMs: now,
+});
 const { view, coordinator, members, routers } = fleet;
 
 /** Records every event, and a fingerprint of the state before every `every`-th event. */

@@ -67,7 +67,6 @@ it('runs from epoch setup to settlement, message by message', () => {
       maxRequestsPerRouter: 1000,
       minParticipantsPerGroup: 3,
       maxParticipants: 16,
-      groups: 1,
       privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 },
       sendDelayMs: 0,
       durationMs: 1000,

@@ -10,7 +10,7 @@ import {
   verifyAnnouncement,
   verifyEvidence,
 } from '../src/internal';
-import { implausibility } from '../src/accountability/robust/plausibility';
+import { implausibility } from '../src/accountability/plausibility';
 import { getPeriodMinimum } from '../src/core/round/periods';
 import { estimateProvenBytes, fitParticipants } from '../src/core/verified-inputs/capacity';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';

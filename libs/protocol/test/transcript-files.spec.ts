@@ -24,7 +24,6 @@ function finishedRound(contributions: number): { key: Uint8Array; files: Map<str
       maxRequestsPerRouter: 10,
       minParticipantsPerGroup: 2,
       maxParticipants: 8,
-      groups: 1,
       privacy: { unit: 'request', rho: 1, deltaInverse: 1_000_000 },
       sendDelayMs: 0,
       durationMs: 1000,

@@ -28,7 +28,7 @@ import {
   verifyAnnouncement,
   verifyEvidence,
 } from '../src/internal';
-import { implausibility } from '../src/accountability/robust/plausibility';
+import { implausibility } from '../src/accountability/plausibility';
 import { disputedRouters } from '../src/core/coordinator/disputes';
 import { computeProvenDeviation } from '../src/core/verified-inputs/terms';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';

@@ -8,6 +8,7 @@ import {
   SecureRewardAggregatorNode,
 } from '../src';
 import { LocalFleet, type OpenedRound, publishedResult, runCommittee } from '../src/internal';
+import { announceGroups } from './stored-rounds/announce-groups';
 
 const NOW = Date.UTC(2026, 0, 1);
 const random = unsafeSeededRandom('withheld latency');
@@ -17,12 +18,18 @@ function announce(options: object, plan: object) {
   const fleet = new LocalFleet({ routers: 4, committee: { size: 1, threshold: 1 }, random, nowMs: NOW, ...options });
   fleet.startEpoch(NOW);
   const layout = { keys: ['m:t'], fields: defaultFields({ latencySamples: true }), maxRequestsPerRouter: 10_000 };
-  const sizes = { minParticipantsPerGroup: 3, maxParticipants: 30, groups: 1 };
-  return { fleet, ...fleet.announce({ ...layout, ...sizes, privacy, sendDelayMs: 0, durationMs: 1000, ...plan }, NOW) };
+  const sizes = { minParticipantsPerGroup: 3, maxParticipants: 30 };
+  return {
+    fleet,
+    ...announceGroups(fleet, { ...layout, ...sizes, privacy, sendDelayMs: 0, durationMs: 1000, ...plan }, NOW),
+  };
 }
 
 it('publishes a robust success rate without a latency', () => {
-  const { fleet, key, config } = announce({ routers: 24 }, { groups: 3, combination: 'median' });
+  const { fleet, key, config } = announce(
+    { routers: 24, cluster: { max_groups: 1024 } },
+    { groups: 3, combination: 'median' },
+  );
   const totals = sumRequestSignal({
     reward_signals: { 'm:t': { success_rate: 0.9, avg_latency: 4, total_samples: 9000 } },
   });

@@ -61,4 +61,3 @@ export type { CohortRound } from './messages/total';
 export type { AttestedOutcome, DecisionProof, InclusionProof, Transcript } from './messages/transcript';
 export type { OpenRound, RoundPhase, RoundStatus, Work } from './messages/work';
 export type { ClusterCatalogue } from './cluster-catalogue';
-export type { SuspicionReport } from './suspicion-report';

@@ -8,12 +8,8 @@ export const MODE_NAMES = {
   signals: 'precomputed signals',
   pairs: 'signed pairs',
   proofs: 'proofs for signed pairs',
-  minimum: 'a minimum of routers per pair',
-  periods: 'periods',
   sampled: 'sampled rounds',
   verified: 'verified inputs with limits per router',
-  groups: 'several groups',
-  robust: 'a robust combination',
   vectors: 'vectors',
   otherUnit: 'the privacy unit router or example',
   watch: 'watched models',
@@ -43,19 +39,15 @@ const REJECTED: Reasons = {
     vectors: NO_REQUESTS,
     otherUnit: 'its fields are scaled for one request',
     verified: 'these proofs cover only the fields of an unsigned layout',
-    robust: 'it requires the combination sum',
   },
   pairs: { sampled: 'the analysis of sampling does not cover a limit per pair' },
   proofs: { lattice: NEEDS_PAD },
-  minimum: { groups: 'the minimum applies to one sum' },
-  periods: { groups: 'groups open smaller sums' },
   sampled: {
     vectors: NO_REQUESTS,
     otherUnit: 'they require the privacy unit request',
     verified: 'the analysis of sampling covers neither truncated noise nor a limit on scores',
   },
   verified: { vectors: NO_REQUESTS, otherUnit: CLIPPED, lattice: NEEDS_PAD },
-  vectors: { groups: 'a vector round must have exactly one group' },
   watch: { sampled: 'comparisons are not sampled', vectors: NO_REQUESTS, otherUnit: CLIPPED },
 };
 
@@ -83,20 +75,14 @@ export const MODE_CONFLICTS: readonly ModeConflict[] = [...listRows(REJECTED, fa
 interface ModeTerms {
   readonly layout?: {
     readonly input?: string;
-    readonly pairs?: { readonly proofs: boolean; readonly minimum?: object };
+    readonly pairs?: { readonly proofs: boolean };
     readonly max_requests_per_pair?: number;
-    readonly pair_minimum?: object;
     readonly vector?: object;
   };
-  readonly periods?: object;
-  readonly start_ms?: number;
   readonly verified_inputs?: object;
   readonly privacy_units?: readonly string[];
   readonly privacy?: { readonly unit?: string; readonly sampling_ppm?: number };
   readonly sampled?: boolean;
-  readonly max_groups?: number;
-  readonly groups?: number;
-  readonly combination?: string;
   readonly vector?: object;
   readonly watch?: object;
   readonly suite?: string;
@@ -104,9 +90,9 @@ interface ModeTerms {
   readonly sealing_suites?: readonly string[];
 }
 
-/** Returns the modes of a policy, plan or announcement. A round's unit, groups and suite override a policy's. */
+/** Returns the modes of a policy, plan or announcement. A round's unit and suite override a policy's. */
 export function getModes(terms: ModeTerms): Modes {
-  const { layout, privacy, combination = 'sum' } = terms;
+  const { layout, privacy } = terms;
   const announcesPairs = layout?.max_requests_per_pair !== undefined;
   const verifiesInputs = terms.verified_inputs !== undefined;
   const units = privacy?.unit === undefined ? terms.privacy_units : [privacy.unit];
@@ -116,12 +102,8 @@ export function getModes(terms: ModeTerms): Modes {
     signals: layout?.input === 'signals',
     pairs: announcesPairs || layout?.pairs !== undefined,
     proofs: announcesPairs ? verifiesInputs : layout?.pairs?.proofs,
-    minimum: (layout?.pair_minimum ?? layout?.pairs?.minimum) !== undefined,
-    periods: (terms.periods ?? terms.start_ms) !== undefined,
     sampled: terms.sampled === true || privacy?.sampling_ppm !== undefined,
     verified: verifiesInputs && !announcesPairs,
-    groups: (terms.groups ?? terms.max_groups ?? 1) > 1,
-    robust: combination !== 'sum',
     vectors: (terms.vector ?? layout?.vector) !== undefined,
     otherUnit: units?.some((unit) => unit !== 'request'),
     watch: terms.watch !== undefined,

@@ -73,7 +73,7 @@ export const problems = {
   budget_exhausted: { status: 403, title: 'The remaining privacy budget is insufficient', metric: 'budget_exhausted' },
   quarantined: {
     status: 403,
-    title: 'The router is quarantined because of its suspicion scores',
+    title: 'The router is quarantined because it sent an invalid input',
     metric: 'quarantined',
   },
   slot_missed: { status: 409, title: 'The contribution was not ready in time', metric: 'slot_missed' },

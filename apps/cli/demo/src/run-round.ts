@@ -249,7 +249,7 @@ function auditPublished(authorityKey: Uint8Array, transcript: Transcript) {
     const files = splitTranscript(authorityKey, transcript, result);
     auditFiles(files, authorityKey);
     const problems = (result?.implausible ?? []).map(
-      ({ group, reason }) => `honest routers cannot have produced the sum of group ${group}: ${reason}`,
+      ({ reason }) => `honest routers cannot have produced the sum: ${reason}`,
     );
     return { files, result, screened: audited.kind === 'opened' ? screenResult(audited) : undefined, problems };
   } catch (error) {

@@ -118,7 +118,7 @@ describe('tasks', () => {
   });
 
   it('retains the tasks of fleet init when the catalogue changes', async () => {
-    await init('custom', '--max-groups 2 --models a --tasks chat,code,chat');
+    await init('custom', '--unit both --models a --tasks chat,code,chat');
     for (const line of ['add-model b', 'add-task search', 'remove-task code']) await run('custom', `cluster ${line}`);
     expect(read('custom')).toMatchObject({ clusters: [{ models: ['a', 'b'], tasks: ['chat', 'search'] }] });
   });

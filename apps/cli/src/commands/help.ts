@@ -31,7 +31,6 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     decision: "verify a committee's decision on a round",
     total: 'verify the totals of several fleets',
     evidence: 'verify evidence that a party violated the protocol',
-    suspicion: 'list routers that are suspected of corrupting sums',
   },
   'Maintain:': {
     backup: 'back up a coordinator or a node',

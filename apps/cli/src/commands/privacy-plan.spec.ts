@@ -209,7 +209,7 @@ describe('privacy plan', () => {
       expect(errors[name]).toBeCloseTo(details['m:t'].standard_errors[name] as number, 6);
   });
 
-  it('counts corrupt committee members in the quorum and minimum group size', async () => {
+  it('counts corrupt committee members in the quorum and minimum of routers', async () => {
     const quorum = (...args: string[]) => json('privacy', 'plan', '--epsilon', '1', ...args);
     expect(await quorum()).toMatchObject({ min_participants: 5, assumed_colluders: 2, honest_quorum: 3 });
     expect(await quorum('--threshold', '4')).toMatchObject({
@@ -227,7 +227,6 @@ describe('privacy plan', () => {
     ['both --rounds and --rounds-per-day', ['--epsilon', '1', '--rounds', '9', '--rounds-per-day', '1']],
     ['a missing cost', []],
     ['a budget without a number of rounds', ['--budget-epsilon', '8']],
-    ['a group without honest routers', ['--epsilon', '1', '--groups', '7', '--min-participants', '2']],
     ['more scores than requests', ['--epsilon', '1', '--requests', '10', '--scores', '11']],
     ['too few routers', ['--epsilon', '1', '--routers', '2']],
   ])('rejects %s', async (_name, args) => expect((await secagg('privacy', 'plan', ...args)).status).toBe(2));

@@ -96,20 +96,19 @@ const planOptions = () =>
       'how many organisations own the routers, which selects the terms of `fleet init` (default: several)',
       oneOf('one', 'several'),
     )
-    .option('--routers <n>', 'expected number of contributions per group (default: 6)', positiveCount)
+    .option('--routers <n>', 'expected number of contributions per round (default: 6)', positiveCount)
     .option(
       '--min-participants <n>',
-      'minimum number of routers in a group (default: three quarters of the routers, and 5 of 6)',
+      'minimum number of routers in a round (default: three quarters of the routers, and 5 of 6)',
       positiveCount,
     )
     .option(
       '--assumed-colluders <n>',
-      'routers per group assumed to collude or to add no noise, in addition to up to t-1 committee members (default: 1, or 0 with at most four routers)',
+      'routers assumed to collude or to add no noise, in addition to up to t-1 committee members (default: 1, or 0 with at most four routers)',
       count,
     )
     .option('--threshold <t>', 'committee threshold (default: 2, or 3 with at least 20 routers)', positiveCount)
     .option('--separate-committee', 'assume that no committee candidate is a router in the cluster')
-    .option('--groups <n>', 'number of groups whose sums are added in a round', positiveCount, 1)
     .option('--keys <n>', 'number of model–task pairs in the catalogue', positiveCount, 100)
     .option(
       '--requests <n>',

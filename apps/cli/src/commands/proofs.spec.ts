@@ -50,7 +50,6 @@ const plan = {
   maxRequestsPerRouter: 10,
   minParticipantsPerGroup: 2,
   maxParticipants: 8,
-  groups: 1,
   privacy: { unit: 'request' as const, rho: 'unsafe-none' as const, assumedColluders: 0, deltaInverse: 1_000_000 },
   sendDelayMs: 0,
   durationMs: 1000,
@@ -158,7 +157,7 @@ describe('secagg decision', () => {
     expect(ready).toMatchObject({ status: 0, err: '' });
     expect(ready.out).toMatch(
       new RegExp(
-        `^VERIFIED round 1 of cluster ${cluster} \\(fleet local\\): to be opened, 3 contributions in 1 group\n  decided by  router-.*, of 4 members$`,
+        `^VERIFIED round 1 of cluster ${cluster} \\(fleet local\\): to be opened, 3 contributions\n  decided by  router-.*, of 4 members$`,
       ),
     );
     const abort = await decision(at('abort.cbor'), '--json', '--round', '2');

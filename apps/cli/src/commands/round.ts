@@ -40,8 +40,7 @@ export const roundCommand = () =>
       .option(...operatorOption)
       .option('--duration-ms <n>', 'time from the announcement until the round closes', positiveCount)
       .option('--send-delay-ms <n>', 'time from the announcement until routers send their contributions', positiveCount)
-      .option('--groups <n>', 'number of groups whose sums are decrypted separately', positiveCount)
-      .option('--min-participants <n>', 'minimum number of routers in a group', positiveCount)
+      .option('--min-participants <n>', 'minimum number of routers in the round', positiveCount)
       .option('--max-participants <n>', 'close the round once it has this many contributions', positiveCount)
       .option('--epsilon <e>', 'target privacy cost of the round', positive)
       .option('--delta <d>', 'delta for --epsilon', delta, DEFAULT_DELTA)
@@ -58,7 +57,6 @@ export const roundCommand = () =>
         const overrides = {
           duration_ms: options.durationMs,
           send_delay_ms: options.sendDelayMs,
-          groups: options.groups,
           min_participants_per_group: options.minParticipants,
           max_participants: options.maxParticipants,
           rho_units: epsilon === undefined ? undefined : rhoToBudgetUnits(epsilonToRho(epsilon, options.delta)),

@@ -48,7 +48,6 @@ beforeAll(async () => {
       maxRequestsPerRouter: 10,
       minParticipantsPerGroup: 2,
       maxParticipants: 2,
-      groups: 1,
       privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 },
       sendDelayMs: 0,
       durationMs: 1000,

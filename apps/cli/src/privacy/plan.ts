@@ -53,7 +53,6 @@ interface PlanOptions {
   readonly assumedColluders?: number;
   readonly threshold?: number;
   readonly separateCommittee?: boolean;
-  readonly groups: number;
   readonly keys: number;
   readonly requests: number;
   readonly requestsPerRequester: number;
@@ -70,10 +69,10 @@ interface PlanOptions {
   readonly maxScores?: number | undefined;
 }
 
-/** Fills in the omitted options as `fleet init` does, unless an option selects fields or groups that it excludes. */
+/** Fills in the omitted options as `fleet init` does, unless an option selects fields that it excludes. */
 function applyOwners(options: PlanOptions): PlanOptions {
-  const { input = 'requests', threshold, minParticipants, fleetFields, cost, quality, groups } = options;
-  const excludesPairs = fleetFields || !cost || quality || groups > 1;
+  const { input = 'requests', threshold, minParticipants, fleetFields, cost, quality } = options;
+  const excludesPairs = fleetFields || !cost || quality;
   const { owners = excludesPairs ? undefined : DEFAULT_OWNERS } = options;
   if (!owners) return options;
   const { size: seats } = recommendCommittee({ nodes: Infinity, threshold });
@@ -169,18 +168,18 @@ function chooseFields(options: PlanOptions): ReturnType<typeof defaultFields> {
 
 export function planPrivacy(given: PlanOptions) {
   const options = applyOwners(given);
-  const { keys, requests, groups, delta: atDelta, requestsPerRequester, threshold = 2 } = options;
+  const { keys, requests, delta: atDelta, requestsPerRequester, threshold = 2 } = options;
   const assumedColluders = (options.assumedColluders ?? 1) + (options.separateCommittee ? 0 : threshold - 1);
   const minParticipants = options.minParticipants ?? assumedColluders + HONEST_BY_DEFAULT;
   const routers = options.routers ?? minParticipants;
   if (assumedColluders >= minParticipants)
     throw new UsageError(
-      `a group of ${minParticipants} with ${pluralise(assumedColluders, 'assumed colluder')} has no honest router; ` +
+      `a round of ${minParticipants} with ${pluralise(assumedColluders, 'assumed colluder')} has no honest router; ` +
         'adjust --min-participants, --assumed-colluders, --threshold or --separate-committee',
     );
   if (routers < minParticipants)
     throw new UsageError(
-      `--routers (${routers}) is below the minimum group size (${minParticipants}), so every round would abort`,
+      `--routers (${routers}) is below --min-participants (${minParticipants}), so every round would abort`,
     );
   const { scores = requests } = options;
   if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
@@ -241,7 +240,7 @@ export function planPrivacy(given: PlanOptions) {
     ...(options.input === 'requests' && {
       histograms: 'the errors of latency and cost depend on their distribution, so each result states them',
     }),
-    ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests, countedScores),
+    ...errorsPerKey(fields, Math.sqrt(routers * variance), requests, countedScores),
     ...(countedScores < scores && { counted_scores_per_key: countedScores }),
     ...planTraffic(options, units, { routers, participants: minParticipants, colluders: assumedColluders }),
   };

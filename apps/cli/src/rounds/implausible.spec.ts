@@ -28,7 +28,6 @@ beforeAll(() => {
       maxRequestsPerRouter: 10,
       minParticipantsPerGroup: 2,
       maxParticipants: 2,
-      groups: 1,
       privacy: { unit: 'request', rho: 'unsafe-none', deltaInverse: 1_000_000 },
       sendDelayMs: 0,
       durationMs: 1000,
@@ -55,8 +54,7 @@ it('verifies the round but flags it as implausible, naming the routers', async (
   const { status, out } = await secagg('audit', folder);
   expect(status).toBe(0);
   expect(out).toContain(
-    'IMPLAUSIBLE honest routers cannot have produced the sum of group 0 (router-0, router-1): ' +
-      'out_of_range, samples of m:a',
+    'IMPLAUSIBLE honest routers cannot have produced the sum of router-0, router-1: ' + 'out_of_range, samples of m:a',
   );
   expect(await json('audit', folder, '--json')).toMatchObject({
     verified: true,

@@ -50,7 +50,7 @@ export function listResultNotes(served: PublishedSignal, layout: Layout, table: 
     ...describeWithheldPairs(withheld),
     ...(closed ? [closed] : []),
     ...(skipped.length > 0
-      ? [`Rounds not pooled because of other settings or robust groups: ${skipped.join(', ')}.`]
+      ? [`Rounds not pooled because of other settings or missing sums: ${skipped.join(', ')}.`]
       : []),
     ...(table.cells.length > 0 ? explainCells(served, layout, table) : []),
   ];

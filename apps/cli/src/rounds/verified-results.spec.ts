@@ -20,7 +20,6 @@ const rounds = [4, 0, 4].map((participants, i) => {
       maxRequestsPerRouter: 10_000,
       minParticipantsPerGroup: 3,
       maxParticipants: 30,
-      groups: 1,
       privacy: { unit: 'request', rho: 0.005, deltaInverse: 1_000_000 },
       sendDelayMs: 0,
       durationMs: 1000,

@@ -59,7 +59,7 @@ afterAll(() => {
 describe('if a local node belongs to another fleet', () => {
   beforeEach(() => addNode('berlin', 'other'));
 
-  it.each(['status', 'doctor', 'round result', 'round status', 'audit', 'evidence list', 'suspicion', 'login link'])(
+  it.each(['status', 'doctor', 'round result', 'round status', 'audit', 'evidence list', 'login link'])(
     'reports the choice of %s in one line',
     async (line) => expect((await readErrors(line)).split('\n')).toEqual([expect.stringContaining(WARNING)]),
   );

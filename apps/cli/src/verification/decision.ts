@@ -6,7 +6,7 @@ import { decisionProofMessage } from '@secagg/schema/internal';
 import { replaceFile } from '../base/files';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { isUrl } from '../base/parameter-roles';
-import { UsageError, pluralise } from '../base/output';
+import { UsageError } from '../base/output';
 import { serviceUrl } from '../base/parse';
 import { readProof, parseRoundUrl } from './proof-source';
 import { type ProofCredentials, withProofServer } from '../requests/clients';
@@ -60,7 +60,7 @@ function buildVerdict(
   const what =
     body.kind === 'abort'
       ? `aborted, ${body.reason}`
-      : `to be opened, ${contributions} contributions in ${pluralise(groups.length, 'group')}`;
+      : `to be opened, ${contributions} contributions${groups.length > 1 ? ` in ${groups.length} groups` : ''}`;
   const lines = [
     `VERIFIED round ${round} of cluster ${clusterName(cluster, target.fleet)} (fleet ${fleet}): ${what}`,
     `  decided by  ${decidedBy.join(', ')}, of ${verified.epoch.size} members`,

@@ -13,7 +13,6 @@ import { type Polled, useNow, usePolled } from '@secagg/dashboard/api/request';
 import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
 import { formatDate, formatNumber, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
 import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
-import { type SuspicionReport } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { AttendancePanel } from './attendance-panel';
@@ -76,7 +75,6 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
     latestRound?.phase,
   );
   const routers = usePolled<ClusterRouters>(path && `${path}/routers`, OVERVIEW_POLL_MS);
-  const suspicion = usePolled<SuspicionReport>(path && `${path}/suspicion`, SLOW_POLL_MS, ended);
   const enrolments = usePolled<{ enrolments: WaitingEnrolments }>('/v1/enrolments', OVERVIEW_POLL_MS);
   const report = usePolled<RegressionReport>(path && `${path}/regressions`, REPORT_POLL_MS, ended);
 
@@ -116,7 +114,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
         <Details title="Rounds, routers and committee">
           <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />
           <History rounds={rounds} now={now} />
-          <RoutersPanel routers={routers} suspicion={suspicion} enrolments={enrolments} now={now} />
+          <RoutersPanel routers={routers} enrolments={enrolments} now={now} />
           <CommitteePanel overview={overview} now={now} />
         </Details>
       </main>

@@ -47,7 +47,6 @@ const OPERATION_IDS: Readonly<Record<Exclude<Audience, 'logins'>, readonly strin
     'get-signal',
     'get-regressions',
     'get-budget',
-    'get-suspicion',
     'get-overview',
     'get-work',
     'get-current-epoch',

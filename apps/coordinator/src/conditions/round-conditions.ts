@@ -61,7 +61,11 @@ export const implausible = defineCondition({
   severity: 'due',
   detail: () => 'the result was withheld because honest nodes could not have produced these sums',
   remedies: () => [
-    { actor: 'operator', text: 'check the suspects, and contact the operators of the gateways in the outlying groups' },
+    { actor: 'operator', text: "ask the owners of the round's routers whether their nodes were modified" },
+    {
+      actor: 'authority',
+      text: 'if the policy has no proofs, require them, so that a round excludes an invalid input',
+    },
   ],
 });
 

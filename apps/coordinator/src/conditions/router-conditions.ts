@@ -178,19 +178,3 @@ export const misbehaviourProven = defineCondition({
     },
   ],
 });
-
-export const suspects = defineCondition({
-  reason: 'suspects',
-  summary: 'A router was in [an outlying group](malicious-routers.md) in too many rounds.',
-  severity: 'due',
-  detail: ({ names }: { names: readonly string[]; cluster: string }) =>
-    `${names.length === 1 ? '1 router was' : `${names.length} routers were`} flagged ` +
-    `in too many rounds: ${formatNames(names)}`,
-  remedies: ({ cluster }) => [
-    {
-      actor: 'operator',
-      text: "check the scores and ask the gateway's owner what it reports; it may be faulty or malicious",
-      command: ['suspicion', '--cluster', cluster],
-    },
-  ],
-});

@@ -1,5 +1,5 @@
 /** Finds the routers that are proven to have sent an invalid input (docs/reference/malicious-routers.md). */
-import { type CoordinatorState, isClusterMember, sameBytes } from '@secagg/protocol/internal';
+import { type CoordinatorState, type FleetView, isClusterMember, sameBytes } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 
 /**
@@ -16,3 +16,7 @@ export function listInvalidSenders({ misbehaviour, view }: CoordinatorState, clu
   });
   return senders.sort();
 }
+
+/** Returns whether the cluster's policy quarantines the routers that sent an invalid input. */
+export const hasQuarantine = (view: FleetView, cluster: string): boolean =>
+  view.policy.clusters.some((policy) => policy.cluster === cluster && policy.quarantine_rounds !== undefined);

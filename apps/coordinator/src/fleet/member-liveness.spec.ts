@@ -12,7 +12,6 @@ const plan = {
   maxRequestsPerRouter: 10,
   minParticipantsPerGroup: 3,
   maxParticipants: 4,
-  groups: 1,
   privacy: { unit: 'request' as const, rho: 0.001, assumedColluders: 1, deltaInverse: 1_000_000 },
   sendDelayMs: 0,
   durationMs: 1000,

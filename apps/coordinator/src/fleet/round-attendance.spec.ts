@@ -12,7 +12,6 @@ const plan = {
   fields: defaultFields(),
   maxRequestsPerRouter: 5,
   minParticipantsPerGroup: 2,
-  groups: 1,
   privacy: { unit: 'request' as const, rho: 0.01, deltaInverse: 100_000 },
   sendDelayMs: 0,
   durationMs: 1000,

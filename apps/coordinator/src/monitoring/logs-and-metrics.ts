@@ -11,7 +11,6 @@ import { EVENT_MESSAGES } from './event-messages';
 import { type RuntimeState } from '../state/runtime-state';
 import { getRoundKey } from '../store/journal-entries';
 import { type JoiningPeriod } from '../fleet/joining';
-import { type NewSuspect } from '../fleet/scores';
 import { type Deferral } from '../schedule/next-round';
 import { type FinishedRound } from '../store/round-store';
 
@@ -82,14 +81,6 @@ export function attachLogsAndMetrics(
         metrics.roundUnpublished(record.cluster);
         metrics.roundFailed(getFailureCode(round));
       }
-    },
-    /** Logs the routers that became suspects after the cluster's latest published round. */
-    routersNamed: (cluster: string, named: readonly NewSuspect[]) => {
-      for (const { router, round, quarantinedUntil } of named)
-        logger.warn(
-          { cluster, router, round, quarantined_until_round: quarantinedUntil },
-          "a router is suspected of corrupting its groups' results",
-        );
     },
     epochStarted: (epoch: number, why: string) => logger.info({ epoch, reason: why }, 'setting up a new epoch'),
   };

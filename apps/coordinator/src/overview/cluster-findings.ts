@@ -11,14 +11,13 @@ import {
   noPeriods,
   tooSmallForRouting,
 } from '../conditions/round-conditions';
-import { invalidInputs, routersDecline, suspects } from '../conditions/router-conditions';
+import { invalidInputs, routersDecline } from '../conditions/router-conditions';
 import { type NextFacts } from '../schedule/obstacles';
 import { explainRound } from '../results/round-advice';
 
 export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   /** Recent rounds, latest first. */
   readonly rounds: readonly ListedRound[];
-  readonly suspects: readonly string[];
   /** The routers that are proven to have sent an invalid input. */
   readonly invalidSenders?: readonly string[];
   /** The names of the local limits that cause active nodes to decline rounds. */
@@ -37,7 +36,7 @@ const LIMITS: Readonly<Record<string, string>> = {
   'limits.round_cost': 'its cost exceeds `maxRoundRho`',
   'limits.sampling':
     'it is sampled, which their `maxDrawnEpsilon`, `sampledRounds`, `budgetDelta` or `budgetRho` does not allow',
-  'limits.honest_quorum': 'its groups have fewer honest routers than `minHonestPerGroup`',
+  'limits.honest_quorum': 'it has fewer honest routers than `minHonestPerGroup`',
   'limits.noise': 'it has no noise, and `unsafeNoNoise` is not set',
   'limits.privacy_unit': 'its privacy unit differs from `privacyUnit`',
 };
@@ -68,7 +67,6 @@ export function listClusterFindings(facts: ClusterFacts): Condition[] {
   const { cluster, budget, invalidSenders = [] } = facts;
   const found = checkLastRound(facts);
   if (invalidSenders.length > 0) found.push(invalidInputs({ names: invalidSenders }));
-  if (facts.suspects.length > 0) found.push(suspects({ cluster, names: facts.suspects }));
   if (typeof budget?.without_noise === 'number') found.push(noNoise({ round: budget.without_noise }));
   if (facts.isTooNoisy) found.push(tooSmallForRouting({ cluster }));
   return found;

@@ -166,7 +166,7 @@ function describeNextRound(
     scheduleProblems: planned ? listScheduleProblems(state, planned) : [],
     next,
     waiting: withParties ? sources.waiting.countWaiting(cluster) : null,
-    needed: plan ? plan.minParticipantsPerGroup * plan.groups : policy.min_participants_per_group,
+    needed: plan ? plan.minParticipantsPerGroup : policy.min_participants_per_group,
   };
 }
 

@@ -161,7 +161,6 @@ function cluster(changes: Partial<ClusterFacts & NextFacts> = {}): string[] {
     isPlanned: true,
     rounds: [],
     budget: undefined,
-    suspects: [],
     next: { atMs: nowMs },
     waiting: 4,
     needed: 3,
@@ -184,7 +183,7 @@ const round = (changes: Partial<ListedRound>): ListedRound => ({
 
 describe('after a round without a result', () => {
   const find = (facts: Partial<ClusterFacts>) =>
-    listClusterFindings({ cluster: 'c', rounds: [round({})], budget: undefined, suspects: [], ...facts });
+    listClusterFindings({ cluster: 'c', rounds: [round({})], budget: undefined, ...facts });
   const list = (facts: Partial<ClusterFacts>) => listDue(find(facts));
   const empty = round({ phase: 'published', result: { keys: 0 } as ListedRound['result'] });
   const absent = { round: 1, count: 3, ids: ['lima', 'osaka'] };
@@ -238,8 +237,7 @@ it('warns when manual rounds will exhaust the budget', () => {
   expect(cluster({ budget: outlook(null) })).toEqual([]);
 });
 
-it('reports suspected routers', () => {
-  expect(cluster({ suspects: ['oslo-2'] })).toEqual(['suspects']);
+it('reports rounds that are too noisy for routing', () => {
   expect(cluster({ isTooNoisy: true })).toEqual(['too_small_for_routing']);
 });
 

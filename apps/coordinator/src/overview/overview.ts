@@ -21,7 +21,6 @@ import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { checkEvidence } from './recent-evidence';
 import { checkRoundAttendance } from '../fleet/round-attendance';
 import { eligibleRouters, listRosterRouters } from '../fleet/routers';
-import { quarantineRounds, suspicionReport } from '../fleet/scores';
 import { isAtLeast, QUOTAS_RELEASE, SCORE_LIMIT_RELEASE } from '../fleet/user-agent';
 
 /** Two rounds cover both the latest round and the last finished round. */
@@ -135,7 +134,6 @@ async function describeCluster(
   const [published] = served ? await sources.rounds.listRecords([served]) : [];
   const hasPromise = budget !== undefined && typeof budget.without_noise !== 'number';
   const declined = sources.routerActivity.declined(cluster, nowMs);
-  const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
   const eligible = eligibleRouters(state.view, cluster);
   const routers = eligible.length;
   // A fleet with a signed layout may not route at all. A node that does route warns its own operator.
@@ -147,7 +145,6 @@ async function describeCluster(
   const failing = findFailingRound(state, cluster);
   const absent = failing ?? (aborted?.absent && { round: ended, ...aborted.absent });
   const findings = {
-    suspects,
     invalidSenders: listInvalidSenders(state, cluster),
     declined,
     isTooNoisy,
@@ -157,7 +154,7 @@ async function describeCluster(
   };
   const absences = checkRoundAttendance(await sources.rounds.readAttendance(cluster), {
     eligible,
-    explained: [...findings.invalidSenders, ...suspects],
+    explained: findings.invalidSenders,
     isConnected: (router) => sources.contacts.get(router, nowMs).isConnected === true,
     withNames: withParties,
   });

@@ -32,7 +32,6 @@ function setUp() {
     minParticipantsPerGroup: 2,
     adaptiveMinimum: true,
     maxParticipants: 20,
-    groups: 1,
     privacy: { unit: 'request', rho: 0.005, assumedColluders: 0, deltaInverse: 1_000_000 },
     sendDelayMs: 0,
     durationMs: 1000,
@@ -142,10 +141,9 @@ describe('after a round with ten routers', () => {
     const { plan, getMinimum } = context;
     const plans = [
       { ...plan, adaptiveMinimum: undefined },
-      { ...plan, groups: 2 },
       { ...plan, minParticipantsPerGroup: 9 },
       withOverrides(plan, { min_participants_per_group: 3 }),
     ];
-    expect(plans.map(getMinimum)).toEqual([2, 2, 9, 3]);
+    expect(plans.map(getMinimum)).toEqual([2, 9, 3]);
   });
 });

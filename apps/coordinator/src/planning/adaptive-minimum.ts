@@ -12,13 +12,10 @@ import { eligibleRouters } from '../fleet/routers';
 /** The time that nodes get to verify an abort, which returns their observations and their budget. */
 const RETRY_DELAY_MS = 15_000;
 
-/** The sizes of several groups vary from round to round, so a tight minimum would often fail. */
-const isAdaptive = (plan: ClusterPlan): boolean => plan.adaptiveMinimum === true && plan.groups === 1;
-
 /** Returns the plan for the next round. After an undecided round, the configured minimum applies. */
 export function withAdaptiveMinimum(state: CoordinatorState, plan: ClusterPlan): ClusterPlan {
   const { aborted, participants = aborted?.contributions } = pastRounds(state, plan.cluster);
-  if (!isAdaptive(plan) || participants === undefined) return plan;
+  if (!plan.adaptiveMinimum || participants === undefined) return plan;
   // The roster may have shrunk since that round, and nodes decline a minimum that it cannot reach.
   const routers = eligibleRouters(state.view, plan.cluster).length;
   const minimum = getAdaptiveMinimum(Math.min(participants, routers, plan.maxParticipants));
@@ -36,7 +33,7 @@ export function findRetryTime(
   haveRoutersReturned: boolean,
 ): number | undefined {
   const { aborted, announced, ended, why } = pastRounds(state, plan.cluster);
-  if (!isAdaptive(plan) || !aborted || announced !== ended) return undefined;
+  if (!plan.adaptiveMinimum || !aborted || announced !== ended) return undefined;
   const hasEnoughRouters = aborted.contributions >= plan.minParticipantsPerGroup || haveRoutersReturned;
   const canSucceed = why === 'too_few_routers' ? hasEnoughRouters : !aborted.followsFailure;
   return canSucceed ? aborted.atMs + RETRY_DELAY_MS : undefined;

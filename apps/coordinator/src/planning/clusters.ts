@@ -81,13 +81,14 @@ export function plannedCluster(clusters: LiveClusters, cluster: string): Trigger
   return found;
 }
 
+/** @throws SecaggError `policy` if the operator requests several groups */
 export function withOverrides(plan: ClusterPlan, overrides: RoundOverrides): ClusterPlan {
-  const { send_delay_ms, duration_ms, groups, min_participants_per_group, max_participants, rho_units } = overrides;
+  const { send_delay_ms, duration_ms, groups = 1, min_participants_per_group, max_participants, rho_units } = overrides;
+  if (groups > 1) throw new SecaggError('policy', `a round has one group, got ${groups}; omit overrides.groups`);
   return {
     ...plan,
     sendDelayMs: send_delay_ms ?? plan.sendDelayMs,
     durationMs: duration_ms ?? plan.durationMs,
-    groups: groups ?? plan.groups,
     minParticipantsPerGroup: min_participants_per_group ?? plan.minParticipantsPerGroup,
     ...(min_participants_per_group !== undefined && { adaptiveMinimum: false }),
     maxParticipants: max_participants ?? plan.maxParticipants,

@@ -21,7 +21,7 @@ const capacities = new WeakMap<ClusterPlan, { readonly view: FleetView; readonly
 export function withRosterLimit(view: FleetView, plan: ClusterPlan): ClusterPlan {
   if (!plan.followsRoster) return plan;
   // If no round fits, use the minimum, so that planProblems names the cause.
-  const minimum = plan.groups * withPeriodMinimum(view, plan).minParticipantsPerGroup;
+  const minimum = withPeriodMinimum(view, plan).minParticipantsPerGroup;
   return { ...plan, maxParticipants: Math.max(minimum, getCapacity(view, plan)) };
 }
 

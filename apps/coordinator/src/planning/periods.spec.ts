@@ -87,7 +87,7 @@ describe('when the first of four routers has sent an invalid proof', () => {
 describe('when a round needs three of four routers', () => {
   function createTriggers(now: () => number) {
     const { cluster, coordinator, routers } = createFleet();
-    const plan = { cluster, groups: 1, minParticipantsPerGroup: 2 } as ClusterPlan;
+    const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
     const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0, spreadBudget: false } as const;
     const waiting = new WaitingRouters();
     let marks = new Map<string, number>();
@@ -165,7 +165,7 @@ describe('when a newcomer could replace the absent one of four founders', () => 
     const { state } = coordinator;
     const period = { endMs: START_MS, participants: 4 };
     state.pastRounds.set(cluster, { announced: 1, announcedAtMs: START_MS, ended: 1, fruitless: 0, period });
-    const plan = { cluster, groups: 1, minParticipantsPerGroup: 2 } as ClusterPlan;
+    const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
     const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0, spreadBudget: false } as const;
     const waiting = new WaitingRouters();
     let marks = new Map<string, number>();
@@ -233,7 +233,7 @@ describe('when nodes return long after an aborted round', () => {
     const aborted = { atMs: announcedAtMs + 60_000, contributions: 0, followsFailure: false };
     const past = { announced: 1, firstAtMs: announcedAtMs, announcedAtMs, ended: 1, fruitless: 1, aborted };
     coordinator.state.pastRounds.set(cluster, past);
-    const plan = { cluster, groups: 1, minParticipantsPerGroup: 2 } as ClusterPlan;
+    const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
     const waiting = new WaitingRouters();
     let marks = new Map<string, number>();
     let nowMs = START_MS;

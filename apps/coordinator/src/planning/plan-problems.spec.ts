@@ -26,7 +26,6 @@ const createPlan = (
   maxRequestsPerRouter: 10,
   minParticipantsPerGroup: 5,
   maxParticipants: 7,
-  groups: 1,
   sendDelayMs: 0,
   durationMs: 1000,
   ...changes,
@@ -65,7 +64,6 @@ it.each<[string, Partial<ClusterPolicy>, ClusterPlan]>([
     { min_participants_per_group: 6 },
     createPlan(),
   ],
-  ['groups: 2: the policy (version 1) allows at most 1', { max_groups: 1 }, createPlan({ groups: 2 })],
   ['privacy.unit: request: the policy (version 1) allows router', { privacy_units: ['router'] }, createPlan()],
   [
     'privacy.deltaInverse: 1000000: the policy (version 1) requires at least 10000000',
@@ -133,12 +131,15 @@ describe('with a signed layout', () => {
     layout: createSignedLayout({ measures: ['success'] }),
   };
 
-  it.each<[Partial<ClusterPlan>, RegExp]>([
-    [{ combination: 'median' }, /^combination: .* requires sum$/],
-    [{ watch: { models: ['a', 'b'] } }, /^watch: .* requires the measure quality/],
-  ])('rejects %j', (changes, message) => {
-    expect(texts(policy, createPlan(changes))).toContainEqual(expect.stringMatching(message));
+  it('rejects watched models without the measure quality', () => {
+    const problems = texts(policy, createPlan({ watch: { models: ['a', 'b'] } }));
+    expect(problems).toContainEqual(expect.stringMatching(/^watch: .* requires the measure quality/));
   });
+});
+
+it('starts no round in a cluster that has several groups and no signed pairs', () => {
+  const { view, cluster } = createFleet({ max_groups: 7 });
+  expect(() => assertPlanAllowed(view, { ...createPlan(), cluster })).toThrow('secagg fleet upgrade');
 });
 
 it('requires the quality fields for watching without a signed layout', () => {

@@ -82,7 +82,7 @@ export function planProblems(view: FleetView, configured: ClusterPlan): PlanProb
 }
 
 function listLimitRequirements({ plan, policy, policyName }: PlanContext): Requirement[] {
-  const { minParticipantsPerGroup, groups, privacy } = plan;
+  const { minParticipantsPerGroup, privacy } = plan;
   return [
     {
       isMet: minParticipantsPerGroup >= policy.min_participants_per_group,
@@ -90,13 +90,6 @@ function listLimitRequirements({ plan, policy, policyName }: PlanContext): Requi
       field: 'minParticipantsPerGroup',
       value: minParticipantsPerGroup,
       explanation: `${policyName} requires at least ${policy.min_participants_per_group}`,
-    },
-    {
-      isMet: groups <= policy.max_groups,
-      check: 'policy.groups',
-      field: 'groups',
-      value: groups,
-      explanation: `${policyName} allows at most ${policy.max_groups}`,
     },
     {
       isMet: policy.privacy_units.includes(privacy.unit),
@@ -130,15 +123,8 @@ function getDurationRequirement({ view, plan, policyName }: PlanContext, activeM
 
 function listPeriodRequirements({ plan, policy, policyName }: PlanContext): Requirement[] {
   if (!policy.periods) return [];
-  const { groups, maxParticipants, minParticipantsPerGroup } = plan;
+  const { maxParticipants, minParticipantsPerGroup } = plan;
   return [
-    {
-      isMet: groups === 1,
-      check: 'period.participants',
-      field: 'groups',
-      value: groups,
-      explanation: `${policyName} has periods, which require one group`,
-    },
     {
       isMet: maxParticipants >= minParticipantsPerGroup,
       check: 'period.participants',
@@ -151,20 +137,13 @@ function listPeriodRequirements({ plan, policy, policyName }: PlanContext): Requ
 
 /** Watching models needs the measure quality, which comes from the signed layout or else from the plan's fields. */
 function listLayoutRequirements({ plan, policy: { layout }, policyName }: PlanContext): Requirement[] {
-  const { combination = 'sum', watch, fields } = plan;
+  const { watch, fields } = plan;
   const check = 'policy.layout';
   if (!layout) {
     const isMet = !watch || fields.some(({ name }) => name === 'quality');
     return [{ isMet, check, field: 'watch', value: watch?.models, explanation: 'requires fields.quality' }];
   }
   return [
-    {
-      isMet: combination === 'sum',
-      check,
-      field: 'combination',
-      value: combination,
-      explanation: `${policyName} signs a layout, which requires sum`,
-    },
     {
       isMet: !watch || layout.measures.includes('quality'),
       check,
@@ -238,6 +217,10 @@ function formatCost(units: number, deltaInverse: number): string {
  * problems are left for the layout code to report.
  */
 export function assertPlanAllowed(view: FleetView, plan: ClusterPlan): void {
+  const policy = findCluster(view, plan.cluster);
+  // Ordinary rounds would silently lose the protection that such a cluster had from its groups.
+  if (policy && policy.max_groups > 1 && !policy.layout?.pairs && !plan.vector)
+    throw new SecaggError('policy', 'a cluster with several groups starts no round; run secagg fleet upgrade');
   const problem = planProblems(view, plan).find(({ field, check }) => check !== undefined || field === 'cluster');
   if (!problem) return;
   const details = { path: problem.field, check: problem.check };
@@ -276,7 +259,7 @@ export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCl
   const plan = withPeriodMinimum(state.view, triggered.plan);
   if (!findCluster(state.view, plan.cluster)) return [];
   const routers = eligibleRouters(state.view, plan.cluster).length;
-  const needed = plan.groups * plan.minParticipantsPerGroup;
+  const needed = plan.minParticipantsPerGroup;
   return [
     ...(routers < needed && !isJoining ? [rosterTooSmall({ needed, admitted: routers }).detail] : []),
     ...warnAboutLoweredCost(state.view, plan),

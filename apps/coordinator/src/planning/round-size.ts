@@ -69,7 +69,6 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
     dimension,
     bits,
     maxParticipants,
-    groups: plan.groups,
     members: size,
     pieces: committee.pieces.length,
   });

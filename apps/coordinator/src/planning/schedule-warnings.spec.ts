@@ -37,7 +37,6 @@ function warnings(
     maxRequestsPerRouter: 100,
     minParticipantsPerGroup: least,
     maxParticipants: 100,
-    groups: 1,
     privacy: { ...half, ...privacy },
     sendDelayMs: 0,
     durationMs: 1000,

@@ -20,7 +20,7 @@ import { PostgresLog } from './postgres-log';
 import { ReplicaStore } from './replica-store';
 import { SessionCheck } from './session-check';
 import { SharedContributionStore } from './shared-contributions';
-import { ClusterShare, followScores, shareActivity, shareWaiting } from './sharing';
+import { ClusterShare, shareActivity, shareWaiting } from './sharing';
 import { isTransient, toConnectionFault, toDatabaseFault } from './startup-errors';
 import { TaskRunner } from './tasks';
 
@@ -82,7 +82,6 @@ export async function openReplica(
         activityTasks: [
           shareWaiting(runtime, store, waiting, clusters.all),
           shareActivity(runtime, store, memberLiveness, routerActivity),
-          followScores(runtime, finisher, rest.refreshScores),
           needs.tasks.every(TASKS.sessionCheck, SESSION_CHECK_MS, () => sessionCheck.run()),
         ],
       }),

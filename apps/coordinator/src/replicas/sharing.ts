@@ -1,4 +1,4 @@
-/** The information that replicas exchange: cluster configuration, node activity and suspicion scores. */
+/** The information that replicas exchange: cluster configuration and node activity. */
 import { createHash } from 'node:crypto';
 import { ConfigError, type Part } from '@secagg/host';
 import { type TriggeredCluster } from '../cluster-config';
@@ -9,7 +9,6 @@ import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type LiveClusters, type OtherReplicas } from '../planning/clusters';
 import { TASKS } from '../tasks';
 import { type ReplicaStore } from './replica-store';
-import { type RoundFinisher } from '../rounds/round-finisher';
 
 /** How many superseded configurations are remembered. A replica that starts with an even older one keeps it. */
 const MAX_REPLACED = 100;
@@ -173,39 +172,4 @@ export function shareWaiting(
     }
   };
   return tasks.every(TASKS.sharedPolls, WAITING_INTERVAL_MS, share);
-}
-
-/** The interval for a full refresh, which catches updates missed during a database outage or a state rebuild. */
-const SCORES_EVERY_MS = 15_000;
-
-/**
- * Reloads the stored scores after each published round, which is scored by whichever replica finishes it. Until a
- * replica has reloaded them, a newly quarantined router can still contribute there. A single coordinator has the same
- * window while it writes the round's record.
- */
-export function followScores(
-  { journal, tasks }: Pick<RuntimeState, 'journal' | 'tasks'>,
-  finisher: Pick<RoundFinisher, 'waitUntilWritten'>,
-  refresh: (cluster: string) => Promise<void>,
-): Part {
-  const refreshAll = async (): Promise<void> => {
-    for (const { cluster } of journal.state.view.policy.clusters) await refresh(cluster);
-  };
-  const timer = tasks.every(TASKS.scores, SCORES_EVERY_MS, refreshAll);
-  return {
-    ...timer,
-    start: () => {
-      journal.onEvent((event) => {
-        if (event.type !== 'round-published') return;
-        const cluster = journal.state.rounds.get(event.key)?.verified.config.cluster;
-        if (cluster === undefined) return;
-        // After a failure, the timer repeats the refresh. Another task reports a record that cannot be written.
-        finisher
-          .waitUntilWritten(event.key)
-          .then(() => refresh(cluster))
-          .catch(() => undefined);
-      });
-      timer.start?.();
-    },
-  };
 }

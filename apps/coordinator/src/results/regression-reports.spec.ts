@@ -69,7 +69,7 @@ describe("if a round's summary lacks its sums", () => {
   });
   fleet.startEpoch(nowMs);
   const privacy = { unit: 'request', rho: 1, deltaInverse: 1_000_000 } as const;
-  const sizes = { maxRequestsPerRouter: 1000, minParticipantsPerGroup: 3, maxParticipants: 3, groups: 1 };
+  const sizes = { maxRequestsPerRouter: 1000, minParticipantsPerGroup: 3, maxParticipants: 3 };
   const { key, config } = fleet.announce(
     { keys: ['m:t'], fields: [], ...sizes, privacy, sendDelayMs: 0, durationMs: 1000 },
     nowMs,

@@ -133,7 +133,7 @@ describe('when a round has been published', () => {
   function announce(fleet: LocalFleet, nowMs: number) {
     fleet.startEpoch(nowMs);
     const privacy = { unit: 'request' as const, rho: 0.01, deltaInverse: 1_000_000 };
-    const limits = { maxRequestsPerRouter: 10, minParticipantsPerGroup: 3, maxParticipants: 3, groups: 1 };
+    const limits = { maxRequestsPerRouter: 10, minParticipantsPerGroup: 3, maxParticipants: 3 };
     const plan = { keys: ['m:t'], fields: defaultFields(), ...limits, privacy, sendDelayMs: 0, durationMs: 1000 };
     fleet.announce(plan, nowMs);
     return [...fleet.coordinator.state.rounds.values()][0].verified;

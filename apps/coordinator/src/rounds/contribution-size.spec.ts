@@ -30,7 +30,6 @@ describe('largestContribution', () => {
         maxRequestsPerRouter: 10,
         minParticipantsPerGroup: 1,
         maxParticipants: 8,
-        groups: 1,
         privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 },
         sendDelayMs: 0,
         durationMs: 1000,

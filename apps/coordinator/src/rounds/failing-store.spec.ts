@@ -42,7 +42,6 @@ function answeredRound(createLog?: (history: JournalEntry[]) => JournalLog) {
       maxRequestsPerRouter: 10,
       minParticipantsPerGroup: 1,
       maxParticipants: 3,
-      groups: 1,
       privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1e6 },
       sendDelayMs: 0,
       durationMs: 1000,

@@ -30,7 +30,6 @@ function disputeForgedProof() {
       maxRequestsPerRouter: 10,
       minParticipantsPerGroup: 1,
       maxParticipants: 4,
-      groups: 1,
       privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1e6 },
       sendDelayMs: 0,
       durationMs: 1000,

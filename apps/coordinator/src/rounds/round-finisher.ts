@@ -1,8 +1,8 @@
 /**
  * Stores the outcome of each finished round outside the journal, from which retention soon removes the round.
  *
- * Every finished round gets a record. A decided round also gets a transcript, and a published round gets a signal, a
- * summary for regressions and suspicion scores. The write follows the round's last event in a separate transaction. It
+ * Every finished round gets a record. A decided round also gets a transcript, and a published round gets a signal and a
+ * summary for regressions. The write follows the round's last event in a separate transaction. It
  * is due whenever the round's phase is final and differs from the phase in the stored record. That rule also covers a
  * crash between the two transactions, and an undecided round that a late vote decides.
  */
@@ -17,14 +17,11 @@ import {
   publishedResult,
   roundCost,
   type RoundState,
-  suspicionEvent,
-  type SuspicionEvent,
   type VerifiedDecision,
 } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { addBounds, decisionMessage, isFinalPhase, omitWatchKeys } from '@secagg/schema/internal';
 import { addRound, type PollRecords } from '../fleet/round-attendance';
-import { countRound } from '../fleet/scores';
 import { encodeSummary } from '../results/round-summaries';
 import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
@@ -45,7 +42,7 @@ export class RoundFinisher {
   constructor(
     private readonly runtime: RuntimeState,
     private readonly polls: PollRecords,
-    private readonly onFinished: (round: FinishedRound, state: RoundState, result?: PublishedResult) => Promise<void>,
+    private readonly onFinished: (round: FinishedRound, state: RoundState, result?: PublishedResult) => void,
   ) {}
 
   /**
@@ -133,13 +130,12 @@ export class RoundFinisher {
   private async write(key: string, round: RoundState): Promise<void> {
     const { journal, store, now } = this.runtime;
     const record = createRecord(key, round, now());
-    const { output, suspicion, result } = deriveOutcome(journal.state, key, round);
-    const updateScores = suspicion && countRound(journal.state.view, record.cluster, suspicion);
+    const { output, result } = deriveOutcome(journal.state, key, round);
     const addAttendance = result && ((before: AttendanceHistory) => addRound(before, round, this.polls, now()));
-    await store.finishRound(record, output && { ...output, addAttendance }, updateScores);
+    await store.finishRound(record, output && { ...output, addAttendance });
     // Wake the committee members, who can now attest the round.
     if (this.stalled.delete(key)) this.runtime.changes.notify('record');
-    await this.onFinished(record, round, result);
+    this.onFinished(record, round, result);
   }
 }
 
@@ -162,8 +158,6 @@ function createRecord(key: string, round: RoundState, finishedAtMs: number): Fin
 interface Outcome {
   /** Present if the round was published or aborted. */
   readonly output?: RoundOutput;
-  /** The round's effect on the routers' suspicion scores. Only a published round has one. */
-  readonly suspicion?: SuspicionEvent;
   /** Present if the round was published. */
   readonly result?: PublishedResult;
 }
@@ -182,9 +176,7 @@ function deriveOutcome(state: CoordinatorState, key: string, round: RoundState):
     summary: encodeSummary(opened, result),
     isEmpty: countPublished(signal) === 0,
   };
-  // Skip scoring if there is only one group, because there is nothing to compare and scoring would scan every key.
-  const groupScores = opened.set.groups.length > 1 ? result.robust?.scores : [];
-  return { output, suspicion: suspicionEvent(opened, groupScores), result };
+  return { output, result };
 }
 
 /** Builds the result that an auditor would compute, reusing the data that was verified during the round. */

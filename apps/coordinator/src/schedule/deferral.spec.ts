@@ -33,7 +33,6 @@ function setUp(privacy: Partial<ClusterPlan['privacy']> = {}, policy: Partial<Cl
     maxRequestsPerRouter: 1000,
     minParticipantsPerGroup: 2,
     maxParticipants: 8,
-    groups: 1,
     privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000, ...privacy },
     sendDelayMs: 0,
     durationMs: 1000,

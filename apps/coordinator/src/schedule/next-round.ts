@@ -120,7 +120,7 @@ export function nextDue(
  * not to contribute, so they are no reason to retry.
  */
 function haveRoutersReturned(plan: ClusterPlan, { now, atAnnouncement = 0 }: Situation['waiting']): boolean {
-  const needed = countNeededRouters(plan);
+  const needed = plan.minParticipantsPerGroup;
   return now >= needed && atAnnouncement < needed;
 }
 
@@ -199,7 +199,7 @@ function deferAfterEmptyRounds(
       ? `the last round ${AFTER_ONE[reason]}`
       : `each of the last ${emptyRounds} rounds ${AFTER_SEVERAL[reason]}`;
   if (reason === 'too_few_routers') {
-    const needed = countNeededRouters(plan);
+    const needed = plan.minParticipantsPerGroup;
     // Enough routers may be waiting, but decline every round.
     const attendance =
       aborted && waiting.now >= needed ? `${aborted.contributions} contributed` : `${waiting.now} waiting`;
@@ -207,8 +207,6 @@ function deferAfterEmptyRounds(
   }
   return { reason, untilMs: lastMs + delayMs, intervals: countSkippedIntervals(delayMs, everyMs), detail };
 }
-
-const countNeededRouters = (plan: ClusterPlan): number => plan.groups * plan.minParticipantsPerGroup;
 
 const countSkippedIntervals = (delayMs: number, everyMs: number): number => Math.ceil(delayMs / everyMs) - 1;
 

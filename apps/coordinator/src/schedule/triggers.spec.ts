@@ -47,7 +47,6 @@ function setUp(trigger: Trigger, withEpoch = true) {
     maxRequestsPerRouter: 10,
     minParticipantsPerGroup: 2,
     maxParticipants: 8,
-    groups: 1,
     privacy: { unit: 'request' as const, rho: 'unsafe-none' as const, assumedColluders: 0, deltaInverse: 1_000_000 },
     sendDelayMs: 0,
     durationMs: 1000,

@@ -56,7 +56,7 @@ function createClusterReloader(shared: SharedParts, { readiness }: Monitoring): 
 
 function createReplica(
   { backend, runtime, clusters, presence, unstored, environment }: SharedParts,
-  { finisher, refreshScores }: RoundParts,
+  { finisher }: RoundParts,
   reloader: ClusterReloader,
   settings: Settings<object>,
 ): ReplicaParts | undefined {
@@ -67,7 +67,6 @@ function createReplica(
     clusters,
     finisher,
     unstored,
-    refreshScores,
     applyClusters: (next) => reloader.apply(next, 'another replica'),
     changedMs: statSync(configFile, { throwIfNoEntry: false })?.mtimeMs,
   });

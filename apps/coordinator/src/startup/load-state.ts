@@ -22,7 +22,6 @@ import { type StorageBackend, type StorageOptions, openJournal } from '../storag
 import { type Config, formatSetting } from '../config';
 import { type RuntimeState, wakeOnEvents } from '../state/runtime-state';
 import { DailyBackups } from '../monitoring/daily-backups';
-import { Scores } from '../fleet/scores';
 import { checkDocuments, readStartFiles } from './key-files';
 import { JournalContributionStore } from '../state/contributions';
 import { RoundStore } from '../store/round-store';
@@ -64,16 +63,11 @@ export async function loadState(service: ServiceContext<Config>) {
         logger.warn(failureFields(error), 'ignoring the statement in freshnessFile');
       });
   wakeOnEvents(changes, journal);
-  const scores = new Scores(store, await store.clusterRecords());
-  const context = {
-    identity: { id: config.id, ...keys },
-    timings: config.timings,
-    quarantinedUntil: (cluster: string, router: string) => scores.quarantinedUntil(journal.state.view, cluster, router),
-  };
+  const context = { identity: { id: config.id, ...keys }, timings: config.timings };
   const runtime: RuntimeState = { journal, contributionStore, context, store, tasks, changes, now: backend.now };
   const dataDir = config.databaseUrl === undefined ? config.dataDir : undefined;
   const backups = new DailyBackups(findMachineRoot(environment), databaseIdentity, runtime, dataDir);
-  return { backend, runtime, scores, backups };
+  return { backend, runtime, backups };
 }
 
 /** Does not verify the proof, because a key that has since been replaced may have signed it. */

@@ -11,7 +11,7 @@ import {
 import { listNodes } from '../fleet/contacts';
 import { listDueCertificates } from '../overview/fleet-actions';
 import { assessHealth } from '../overview/health';
-import { listInvalidSenders } from '../fleet/invalid-inputs';
+import { hasQuarantine, listInvalidSenders } from '../fleet/invalid-inputs';
 import { Readiness } from '../monitoring/readiness';
 import { SITE_CHECK_INTERVAL_MS, SiteCertificate } from '../monitoring/site-certificate';
 import { computeBudgetMetrics } from '../planning/budget';
@@ -52,7 +52,7 @@ export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedu
     refreshPresenceGauges(shared);
     refreshScheduleGauges(shared, schedule, readiness);
     refreshFleetGauges(shared);
-    refreshSuspicionGauges(shared);
+    refreshInvalidInputGauges(shared);
     metrics.tlsExpiry(siteCertificate.expiries, runtime.now());
     metrics.backups(shared.backups.check());
   };
@@ -123,12 +123,13 @@ function refreshFleetGauges({ runtime, clusters, metrics }: SharedParts): void {
   metrics.clustersKnown(state.view.policy.clusters.map(({ cluster }) => cluster));
 }
 
-function refreshSuspicionGauges({ runtime, scores, metrics }: SharedParts): void {
+function refreshInvalidInputGauges({ runtime, metrics }: SharedParts): void {
   const { state } = runtime.journal;
-  const clusters = state.view.policy.clusters.map(({ cluster }) => {
-    const invalidSenders = listInvalidSenders(state, cluster);
-    return { cluster, invalidSenders, suspects: scores.count(state.view, cluster, invalidSenders) };
-  });
-  metrics.routersSuspected(new Map(clusters.map(({ cluster, suspects }) => [cluster, suspects])));
-  metrics.invalidSenders(new Map(clusters.map(({ cluster, invalidSenders }) => [cluster, invalidSenders.length])));
+  const counts = state.view.policy.clusters.map(
+    ({ cluster }) => [cluster, listInvalidSenders(state, cluster).length] as const,
+  );
+  metrics.invalidSenders(new Map(counts));
+  metrics.routersQuarantined(
+    new Map(counts.map(([cluster, count]) => [cluster, hasQuarantine(state.view, cluster) ? count : 0])),
+  );
 }

@@ -9,35 +9,27 @@ import { RoundDriver } from '../rounds/round-driver';
 import { RoundFinisher } from '../rounds/round-finisher';
 import { type RouteParts } from '../route-parts';
 import { type RuntimeState } from '../state/runtime-state';
-import { TASKS } from '../tasks';
 import { type SharedParts } from './shared-parts';
 
 export interface RoundParts extends Pick<
   RouteParts,
-  'finisher' | 'histories' | 'misbehaviour' | 'proofs' | 'refreshScores' | 'regressions' | 'rounds' | 'served' | 'views'
+  'finisher' | 'histories' | 'misbehaviour' | 'proofs' | 'regressions' | 'rounds' | 'served' | 'views'
 > {
   readonly driver: RoundDriver;
 }
 
-export function createRoundParts({ runtime, presence, scores, logger, metrics, observer }: SharedParts): RoundParts {
+export function createRoundParts({ runtime, presence, logger, metrics, observer }: SharedParts): RoundParts {
   const misbehaviour = new EvidenceRecorder(runtime, logger, metrics.misbehaviourProven);
   const driver = new RoundDriver(runtime);
   const regressions = new RegressionReports(runtime, logger);
-  const refreshScores = async (cluster: string): Promise<void> => {
-    const newSuspects = await scores.refresh(runtime.journal.state.view, cluster);
-    observer.routersNamed(cluster, newSuspects);
-  };
-  const finisher = new RoundFinisher(runtime, presence, async (record, round, result) => {
+  const finisher = new RoundFinisher(runtime, presence, (record, round, result) => {
     regressions.refresh([record.cluster]);
-    if (record.phase === 'published')
-      await runtime.tasks.runUntilDone(TASKS.scores, () => refreshScores(record.cluster), record.cluster);
     observer.roundFinished(record, round, result);
   });
   return {
     misbehaviour,
     driver,
     regressions,
-    refreshScores,
     finisher,
     views: createViewSource(runtime),
     histories: new PairHistories(runtime.store),

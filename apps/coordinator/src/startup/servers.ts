@@ -30,7 +30,7 @@ export function createServers(
   shared: SharedParts,
   { rounds, schedule, monitoring, configuration }: Subsystems,
 ): HttpServers & Pick<RouteParts, 'refreshGauges'> {
-  const { config, runtime, clusters, scores, presence, closing, logger, metrics } = shared;
+  const { config, runtime, clusters, presence, closing, logger, metrics } = shared;
   const logins = createLogins(shared);
   const verdict = new VerdictGauge(metrics);
   const parts: RouteParts = {
@@ -38,7 +38,6 @@ export function createServers(
     ...rounds,
     config,
     clusters,
-    scores,
     unstored: shared.unstored,
     metrics,
     triggers: schedule.triggers,

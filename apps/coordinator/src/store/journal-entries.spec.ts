@@ -35,7 +35,6 @@ function history(): { fleet: LocalFleet; key: string; events: CoordinatorEvent[]
     maxRequestsPerRouter: 10,
     minParticipantsPerGroup: 2,
     maxParticipants: 8,
-    groups: 1,
     privacy: { unit: 'request' as const, rho: 'unsafe-none' as const, assumedColluders: 0, deltaInverse: 1_000_000 },
     sendDelayMs: 0,
     durationMs: 1000,

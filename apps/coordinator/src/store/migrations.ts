@@ -106,7 +106,7 @@ const journal: Migration = {
   ]),
 };
 
-/** Adds the suspicion scores. Depends only on the first migration. */
+/** Adds two tables that the service no longer uses. Depends only on the first migration. */
 const suspicion: Migration = {
   version: 3,
   up: statements(({ integer }) => [

@@ -6,7 +6,6 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type ClusterRecord, type KeptRecord } from '@secagg/protocol/internal';
 import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { failpoint } from '../failpoint';
@@ -15,7 +14,7 @@ import { ContactStore } from './contact-store';
 import { IdentityStore } from './identity-store';
 import { type StoredContribution, yieldAfterLargePage } from './journal-log';
 import { SummaryStore } from './summary-store';
-import { type SuspicionRow, type Tables } from './tables';
+import { type Tables } from './tables';
 import { fillOutline, type TranscriptOutline } from './transcript-parts';
 import { insertTranscript, pruneOldestTranscript, TranscriptStore } from './transcript-store';
 
@@ -41,9 +40,6 @@ export interface RoundOutput extends TranscriptOutline {
   /** Adds a published round to its cluster's attendance. */
   readonly addAttendance?: UpdateAttendance;
 }
-
-/** Adds a finished round to its cluster's suspicion scores. */
-export type CountRound = (before: ClusterRecord) => ClusterRecord;
 
 /** The number of contributions per query. Most are a few kilobytes, but each can be up to 17 MB. */
 const PAGE = 16;
@@ -113,14 +109,11 @@ export class RoundStore {
 
   /**
    * Writes a round's record, replacing any earlier one. If two replicas write the same round, the records differ only
-   * in their timestamps and the round is scored once.
-   * @param count Updates the cluster's scores in the same transaction, at most once per round. It is a function because
-   * rounds may finish concurrently. It must not throw.
+   * in their timestamps.
    */
   async finishRound(
     { key, cluster, round, phase, contributions, decision, finishedAtMs }: FinishedRound,
     output?: RoundOutput,
-    count?: CountRound,
   ): Promise<void> {
     const outcome = {
       phase,
@@ -133,19 +126,16 @@ export class RoundStore {
     };
     const writing = this.write('finish-round', async (transaction) => {
       // Upsert the row first, which locks the round for the rest of this transaction.
-      const before = await transaction
+      await transaction
         .insertInto('finished_rounds')
-        .values({ round_key: key, cluster, round, ...outcome, phase: 'collecting' })
-        .onConflict((conflict) => conflict.column('round_key').doUpdateSet({ round }))
-        .returning('phase')
-        .executeTakeFirstOrThrow();
-      await transaction.updateTable('finished_rounds').set(outcome).where('round_key', '=', key).execute();
+        .values({ round_key: key, cluster, round, ...outcome })
+        .onConflict((conflict) => conflict.column('round_key').doUpdateSet(outcome))
+        .execute();
       if (output) {
         const parts = fillOutline(output, (routers) => this.contributions(key, routers, transaction));
         await insertTranscript(transaction, key, finishedAtMs, parts);
       }
       if (output?.addAttendance) await updateAttendance(transaction, cluster, output.addAttendance);
-      if (count && before.phase !== 'published') await countSuspicion(transaction, cluster, count);
     });
     try {
       await writing;
@@ -153,11 +143,6 @@ export class RoundStore {
       this.options.onFinishError?.(error);
       throw error;
     }
-  }
-
-  /** Returns the suspicion scores by cluster, for one cluster or for all that have scores. */
-  clusterRecords(cluster?: string): Promise<Map<string, ClusterRecord>> {
-    return this.ask(() => readSuspicion(this.db, cluster));
   }
 
   attendance(cluster: string): Promise<AttendanceHistory> {
@@ -287,85 +272,3 @@ async function pruneOldestRecords(transaction: Kysely<Tables>, beforeMs: number)
       ORDER BY finished_at_ms LIMIT ${sql.lit(PRUNE_RECORDS)})`.execute(transaction);
   return numAffectedRows ? Number(numAffectedRows) : undefined;
 }
-
-/** Suspicion scores are stored as one row per cluster plus one row per router. */
-
-/** The number of rows per statement, chosen to stay below the limit of 65535 parameters. */
-const ROWS_PER_STATEMENT = 1000;
-
-/** Reads the scores of one cluster, or of all clusters that have scores. */
-async function readSuspicion(db: Kysely<Tables>, cluster?: string): Promise<Map<string, ClusterRecord>> {
-  // Read both tables from one snapshot, because another replica may be scoring a round.
-  return db
-    .transaction()
-    .setIsolationLevel('repeatable read')
-    .setAccessMode('read only')
-    .execute(async (transaction) => {
-      const clusters = transaction.selectFrom('suspicion_clusters').selectAll();
-      const rows = await (cluster === undefined ? clusters : clusters.where('cluster', '=', cluster)).execute();
-      const records = new Map<string, ClusterRecord>();
-      for (const row of rows) records.set(row.cluster, await readClusterRecord(transaction, row));
-      return records;
-    });
-}
-
-/** Updates a cluster's scores. Must run in a transaction, which blocks other updates to the cluster until it ends. */
-async function countSuspicion(transaction: Kysely<Tables>, cluster: string, count: CountRound): Promise<void> {
-  // Lock the cluster's row, creating it if necessary.
-  const row = await transaction
-    .insertInto('suspicion_clusters')
-    .values({ cluster, rounds: 0, latest_round: 0 })
-    .onConflict((conflict) => conflict.column('cluster').doUpdateSet({ cluster }))
-    .returningAll()
-    .executeTakeFirstOrThrow();
-  const before = await readClusterRecord(transaction, row);
-  const { rounds, latestRound, routers } = count(before);
-  const counted = { rounds, latest_round: latestRound };
-  await transaction.updateTable('suspicion_clusters').set(counted).where('cluster', '=', cluster).execute();
-  // Rewrite only the rows that changed.
-  const old = Object.keys(before.routers).filter((router) => before.routers[router] !== routers[router]);
-  for (let at = 0; at < old.length; at += ROWS_PER_STATEMENT) {
-    const some = old.slice(at, at + ROWS_PER_STATEMENT);
-    await transaction.deleteFrom('suspicion').where('cluster', '=', cluster).where('router', 'in', some).execute();
-  }
-  const changed = Object.entries(routers).filter(([router, record]) => record !== before.routers[router]);
-  for (let at = 0; at < changed.length; at += ROWS_PER_STATEMENT) {
-    const rows = changed
-      .slice(at, at + ROWS_PER_STATEMENT)
-      .map(([router, record]) => toSuspicionRow(cluster, router, record));
-    await transaction.insertInto('suspicion').values(rows).execute();
-  }
-}
-
-async function readClusterRecord(
-  db: Kysely<Tables>,
-  { cluster, rounds, latest_round }: Tables['suspicion_clusters'],
-): Promise<ClusterRecord> {
-  const routers = await db.selectFrom('suspicion').selectAll().where('cluster', '=', cluster).execute();
-  return { rounds, latestRound: latest_round, routers: Object.fromEntries(routers.map(fromSuspicionRow)) };
-}
-
-const fromSuspicionRow = (row: SuspicionRow): [string, KeptRecord] => [
-  row.router,
-  {
-    rounds: row.rounds,
-    flagged: row.flagged,
-    expected: row.expected,
-    ...(row.named_in_round === null ? {} : { namedInRound: row.named_in_round }),
-    ...(row.quarantined_after === null ? {} : { quarantinedAfter: row.quarantined_after }),
-  },
-];
-
-const toSuspicionRow = (
-  cluster: string,
-  router: string,
-  { rounds, flagged, expected, namedInRound, quarantinedAfter }: KeptRecord,
-): SuspicionRow => ({
-  cluster,
-  router,
-  rounds,
-  flagged,
-  expected,
-  named_in_round: namedInRound ?? null,
-  quarantined_after: quarantinedAfter ?? null,
-});

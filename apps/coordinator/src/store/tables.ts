@@ -5,7 +5,7 @@
 import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Generated } from 'kysely';
 
-export interface SuspicionRow {
+interface SuspicionRow {
   cluster: string;
   router: string;
   rounds: number;
@@ -46,6 +46,7 @@ export interface Tables {
   transcript_parts: { round_key: string; start: number; framing: Bytes; ciphertext: Bytes | null };
   operator_nonces: { operator: string; nonce: Bytes; expires_at_ms: number };
   snapshots: { name: string; body: Bytes };
+  /** The service neither reads nor writes this table and the next, but their rows survive migrations and backups. */
   suspicion_clusters: { cluster: string; rounds: number; latest_round: number };
   suspicion: SuspicionRow;
   tasks: {

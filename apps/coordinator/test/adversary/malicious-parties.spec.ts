@@ -10,7 +10,6 @@ import { auditTranscript } from '@secagg/protocol';
 import {
   buildContribution,
   checkRound,
-  groupOf,
   type Identity,
   signDocument,
   type VerifiedRound,
@@ -134,14 +133,12 @@ afterAll(async () => {
   await Promise.all(serving);
 });
 
-const openRound = (groups = 1): Promise<OpenRound> =>
+const openRound = (): Promise<OpenRound> =>
   coordinator.client.startRound(
     fleet.cluster,
     operatorRequest(fleet, fleet.operator, {
       action: 'start-round',
       cluster: fleet.cluster,
-
-      overrides: { groups },
       force: true,
     }),
   );
@@ -318,11 +315,9 @@ it.each(Object.entries(forged))(
   },
 );
 
-// This test runs last, because it replaces the policy.
-it('rejects a contribution for another group if the policy allows groups', async () => {
-  await coordinator.client.putFleet(fleet.switchPreset('unsigned-layout', { max_groups: 2 }));
-  const router = new HttpRouter(fleet.view, fleet.routers[4]);
-  const round = checkRound(router.state, router, await openRound(2), Date.now());
-  const group = 1 - groupOf(round.config, router.identity.id);
-  await expectLayers(round, contribution(round, router.identity, { group }), ['header.group']);
+it('rejects a contribution that names another group', async () => {
+  const round = verifyRound(await openRound());
+  const bytes = contribution(round, fleet.routers[4], { group: 1 });
+  const sending = coordinator.client.contribute(fleet.cluster, round.config.round, bytes);
+  await expect(sending).rejects.toMatchObject({ code: 'wrong_group', details: { check: 'header.group' } });
 });

@@ -60,19 +60,15 @@ export function testPlans(store: Store): void {
     const fleet = new CoordinatorFleet({ store, ...options, policy });
     const fits = { minParticipantsPerGroup: 3, privacy: { epsilon: 0.2 } };
     expect(await tryStart(fleet, fits)).toBe('it has started');
-    const {
-      policyFile: _,
-      rosterFile: __,
-      ...config
-    } = fleet.config({}, { ...fits, privacy: { epsilon: 5 }, groups: 1 });
+    const { policyFile: _, rosterFile: __, ...config } = fleet.config({}, { ...fits, privacy: { epsilon: 5 } });
     const clusters = config.clusters as object[];
     const output = await tryConfig(fleet, {
       ...config,
-      clusters: [{ ...clusters[0], groups: 2, maxParticipants: 9, minParticipantsPerGroup: 1 }],
+      clusters: [{ ...clusters[0], privacy: { epsilon: 1, deltaInverse: 10 }, minParticipantsPerGroup: 1 }],
     });
     expect(output).toMatch(/^exit 78: /);
     expect(output).toContain('clusters.0.minParticipantsPerGroup: 1');
-    expect(output).toContain('clusters.0.groups: 2');
+    expect(output).toContain('clusters.0.privacy.deltaInverse: 10');
   });
 
   it('keeps the previous policy if startup rejects a newer one', async () => {

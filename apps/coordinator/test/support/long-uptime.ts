@@ -33,7 +33,6 @@ const plan = {
   maxRequestsPerRouter: 10,
   minParticipantsPerGroup: 2,
   maxParticipants: 8,
-  groups: 1,
   privacy: { unit: 'request' as const, rho: 0.1, deltaInverse: 1_000_000 },
   sendDelayMs: 0,
   durationMs: 1000,

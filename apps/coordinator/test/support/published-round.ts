@@ -14,7 +14,7 @@ export function createPublishedRound() {
   fleet.startEpoch(nowMs);
   const keys = Array.from({ length: 1500 }, (_, i) => `m:t${1000 + i}`);
   const plan = { keys, fields: defaultFields(), maxRequestsPerRouter: 1, sendDelayMs: 0, durationMs: 60_000 };
-  const sizes = { minParticipantsPerGroup: ROUTERS, maxParticipants: ROUTERS, groups: 1 };
+  const sizes = { minParticipantsPerGroup: ROUTERS, maxParticipants: ROUTERS };
   const { key } = fleet.announce({ ...plan, ...sizes, privacy: { unit: 'request', rho: 1, deltaInverse: 1e6 } }, nowMs);
   const vector = new Float64Array(keys.length * plan.fields.length);
   for (const router of fleet.routers)

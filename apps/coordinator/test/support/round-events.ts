@@ -17,7 +17,6 @@ export function recordRound(fleet: LocalFleet, now: number): { key: string; even
     maxRequestsPerRouter: 10,
     minParticipantsPerGroup: 2,
     maxParticipants: 8,
-    groups: 1,
     privacy: { unit: 'request' as const, rho: 0.1, deltaInverse: 1_000_000 },
     sendDelayMs: 0,
     durationMs: 1000,

@@ -52,7 +52,6 @@ export class LocalCohort {
         maxRequestsPerRouter: 1000,
         minParticipantsPerGroup: 2,
         maxParticipants: 2,
-        groups: 1,
         privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 },
         sendDelayMs: 0,
         durationMs: 1000,

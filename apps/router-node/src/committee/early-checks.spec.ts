@@ -26,7 +26,6 @@ const { key } = fleet.announce(
     maxRequestsPerRouter: 10,
     minParticipantsPerGroup: 2,
     maxParticipants: 4,
-    groups: 1,
     privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1e6 },
     sendDelayMs: 0,
     durationMs: 1000,

@@ -32,7 +32,6 @@ function fleetAfterARound(): { fleet: LocalFleet; events: MemberEvent[] } {
       maxRequestsPerRouter: 5,
       minParticipantsPerGroup: 2,
       maxParticipants: 4,
-      groups: 1,
       privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 100_000 },
       sendDelayMs: 0,
       durationMs: 1000,

@@ -63,7 +63,6 @@ function closeRound() {
       maxRequestsPerRouter: 10,
       minParticipantsPerGroup: 2,
       maxParticipants: 2,
-      groups: 1,
       privacy: { unit: 'request', rho: 0.01, assumedColluders: 0, deltaInverse: 1e6 },
       sendDelayMs: 0,
       durationMs: 1000,

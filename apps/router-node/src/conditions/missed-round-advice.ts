@@ -27,7 +27,7 @@ export function adviseOnMissedRound(missed: MissedRound | undefined): Remedy {
     case 'unusable':
       return toOperator(`check the committee's logs, because too few members could use the contribution to ${round}`);
     case 'group_too_small':
-      return toOperator(`plan fewer groups, because this node's group had too few contributions in ${round}`);
+      return toOwner(`wait for the next round, because this node's group had too few contributions in ${round}`);
     case 'left_out':
       return adviseOnDelivery(round, missed?.deliveryError);
   }

@@ -109,13 +109,13 @@ export const resultOverdue = defineCondition<{ hasResult: boolean }>({
 
 export const quarantined = defineCondition<{ untilRound: number }>({
   reason: 'quarantined',
-  summary: "The node's contributions were invalid, or flagged too often.",
+  summary: 'The node sent an invalid input, and the policy has a quarantine.',
   severity: 'due',
   detail: ({ untilRound }) => `the coordinator has quarantined this node until round ${untilRound}`,
   remedies: () => [
     {
-      actor: 'gateway_owner',
-      text: 'check that the gateway reports accurate data, because its contributions were flagged in too many rounds',
+      actor: 'node_owner',
+      text: 'reinstall the node and replace its key, because its software was modified or its key was stolen',
     },
   ],
 });

@@ -4,7 +4,14 @@
  */
 import { pause } from '@secagg/coordinator-api';
 import { isDiskFault } from '@secagg/host';
-import { checkRound, ownKey, recordContribution, roundKey, type VerifiedRound } from '@secagg/protocol/internal';
+import {
+  checkRound,
+  checkSingleSum,
+  ownKey,
+  recordContribution,
+  roundKey,
+  type VerifiedRound,
+} from '@secagg/protocol/internal';
 import { type OpenRound, SecaggError } from '@secagg/schema';
 import { roundConfigMessage } from '@secagg/schema/internal';
 import { type Prepared } from '../worker/messages';
@@ -61,6 +68,7 @@ function verifyRound(router: RouterParts, open: OpenRound, nowMs: number): Verif
   const { misbehaviour, store, context } = router;
   const state = getRouterState(router);
   const round = checkRound(state, context, open, nowMs);
+  checkSingleSum(round.config);
   router.periods.check(round.config, nowMs);
   const { cluster, round: number } = round.config;
   // The result may have arrived by another route while a slow clock makes the round still appear open.

@@ -31,8 +31,6 @@ const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
   maxRequestsPerRouter: 100,
   minParticipantsPerGroup: 2,
   maxParticipants: 3,
-  groups: 1,
-  combination: 'sum',
   privacy: { unit: 'request', rho: 0.01, assumedColluders: 1, deltaInverse: 1_000_000 },
   sendDelayMs: 0,
   durationMs: 1000,

@@ -10,7 +10,6 @@ import {
   answer,
   decidedSet,
   evidenceOfTwo,
-  groupOf,
   type Identity,
   type OpenedViews,
   openViews,
@@ -404,22 +403,4 @@ describe('a member that restarts from an older disk', () => {
       expect(reply.refused).toMatchObject({ code: 'no_seat', check: 'seat.secrets' });
     }
   });
-});
-
-// This attack runs last, because it replaces the policy.
-it("defeats routers that choose the victim's group, if the policy allows groups", async () => {
-  await harness.switchToUnsignedLayout({ max_groups: 2, min_participants_per_group: 3 });
-  const run = async () => {
-    const { round, expected } = await victimsRound({ groups: 2 });
-    const group = groupOf(round.config, VICTIM as PartyId);
-    // Move routers from the other group first. Otherwise, every claimed group could be the assigned one by chance.
-    const isWithVictim = (id: PartyId) => Number(groupOf(round.config, id) === group);
-    const routers = own(6).toSorted((a, b) => isWithVictim(a.id) - isWithVictim(b.id));
-    const steered = routers.map((identity, i) =>
-      reheaded(emptyContribution(round, identity), identity, { group: i < 2 ? group : 1 - group }),
-    );
-    const answers = await openAll(harness, round, [harness.getContribution(round), ...steered]);
-    return same(harness.opened(round, answers, group), expected);
-  };
-  await expectLayers(harness, { layers: ['header.group'], run });
 });

@@ -1,8 +1,10 @@
 /** Tests participation beyond a plain round: the budget, a malicious coordinator, and newer fleet documents. */
 import { type RewardObservation, transcriptMessage } from '@secagg/schema';
-import { roundConfigMessage, roundStatusMessage } from '@secagg/schema/internal';
+import { defaultFields, roundConfigMessage, roundStatusMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
+import { announceGroups } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
+import { convict } from '../../../../libs/protocol/test/support/conviction';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from '../support/fleet';
 import { TestNode } from '../support/test-node';
@@ -332,6 +334,20 @@ it('completes a round in progress despite new documents and a restart', async ()
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
 });
 
+it('declines a round with several groups, even if the policy allows them', async () => {
+  const node = await begin({}, { preset: 'recommended-exact', cluster: { max_groups: 3, periods: undefined } });
+  await node.client.postObservations([row]);
+  const layout = { keys: ['m1:t1'], fields: defaultFields(), maxRequestsPerRouter: 1000 };
+  const plan = { ...layout, ...noisy, maxParticipants: 3, sendDelayMs: 0, durationMs: 60_000, groups: 3 };
+  announceGroups({ coordinator: coordinator.local, cluster: fleet.cluster }, plan, Date.now());
+  await eventually('the rejection', async () => (await node.client.status()).last_refusal?.round === 1);
+  expect(await node.client.status()).toMatchObject({
+    last_refusal: { code: 'policy', problem: expect.stringContaining('expected one group') as string },
+    observations: { waiting: 1, taken: 0 },
+    participations: [],
+  });
+});
+
 describe('a router in quarantine', () => {
   const refusedThere = (): number => coordinator.refused.filter(({ code }) => code === 'quarantined').length;
   const joined = async (node: TestNode): Promise<number[]> =>
@@ -346,10 +362,7 @@ describe('a router in quarantine', () => {
     const settings = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06' };
     // With periods, the observations would expire with the rounds that the node misses.
     let node = await begin(settings, { preset: 'unsigned-layout', cluster: { quarantine_rounds: 3 } }, 'router-1');
-    let untilRound: number | undefined = 3;
-    Object.assign(coordinator.local.context, {
-      quarantinedUntil: (_cluster: string, router: string) => (router === 'router-1' ? untilRound : undefined),
-    });
+    const acquit = convict(coordinator.local.state, 'router-1');
     await node.client.postObservations([row, row]);
     expect((await node.client.status()).quarantine).toBeNull();
 
@@ -391,7 +404,7 @@ describe('a router in quarantine', () => {
     expect(refusedThere()).toBe(1);
     expect((await node.client.status()).privacy).toMatchObject({ spent_rho: 0, open_rho: 0 });
 
-    untilRound = undefined;
+    acquit();
     await coordinator.publishRound(nodes, noisy);
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
     expect(await joined(node)).toEqual([4, 1]);
@@ -404,19 +417,22 @@ describe('a router in quarantine', () => {
 
   it('ignores a quarantine that the policy does not allow', async () => {
     const node = await begin();
-    let untilRound: number | undefined = Number.MAX_SAFE_INTEGER;
-    Object.assign(coordinator.local.context, {
-      quarantinedUntil: (_cluster: string, router: string) => (router === 'router-1' ? untilRound : undefined),
-    });
+    const { state } = coordinator.local;
+    const { view } = state;
+    const acquit = convict(state, 'router-1');
     await node.client.postObservations([row]);
     const first = coordinator.startRound(plain);
+    // The coordinator applies a quarantine that the authority has not signed.
+    const clusters = view.policy.clusters.map((cluster) => ({ ...cluster, quarantine_rounds: 10_000 }));
+    state.view = { ...view, policy: { ...view.policy, clusters } };
     await coordinator.releaseSlots(first, nodes, 1000);
     await eventually('the rejection', () => refusedThere() > 0);
+    state.view = view;
     await coordinator.closeRound(first, 1);
     await ended(first);
     await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
     expect((await node.client.status()).quarantine).toBeNull();
-    untilRound = undefined;
+    acquit();
     await coordinator.publishRound(nodes, plain);
     await eventually('the second round', async () => (await joined(node)).includes(2));
     await eventually('settlement', async () => (await participation(node))?.state === 'included');

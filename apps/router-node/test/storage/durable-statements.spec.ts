@@ -60,7 +60,6 @@ const PLAN: Omit<RoundPlan, 'round' | 'cluster'> = {
   maxRequestsPerRouter: 10,
   minParticipantsPerGroup: 2,
   maxParticipants: 4,
-  groups: 1,
   privacy: { unit: 'request', rho: 0.01, assumedColluders: 1, deltaInverse: 1e6 },
   sendDelayMs: 0,
   durationMs: 1000,

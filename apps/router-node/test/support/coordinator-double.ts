@@ -159,7 +159,6 @@ export class CoordinatorDouble {
       maxRequestsPerRouter: 1000,
       minParticipantsPerGroup: Math.max(2, minimum),
       maxParticipants: routers.length,
-      groups: 1,
       privacy: { unit: 'request', rho: terms.rho, deltaInverse: 1_000_000 },
       startMs,
       sendDelayMs: 0,

@@ -113,7 +113,6 @@ export class SharingStore {
       maxRequestsPerRouter: 10_000,
       minParticipantsPerGroup: 2,
       maxParticipants: 3,
-      groups: 1,
       privacy: { unit: 'request', rho: 0.01, assumedColluders: 1, deltaInverse: 1_000_000 },
       sendDelayMs: 0,
       durationMs: 1000,

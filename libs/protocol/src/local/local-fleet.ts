@@ -103,7 +103,6 @@ export class LocalFleet {
             max_round_rho_units: unlimitedBudget,
             budget_rho_units: unlimitedBudget,
             privacy_units: ['router', 'request'],
-            max_groups: 1024,
             ...options.cluster,
           }),
         ],

@@ -115,7 +115,6 @@ export class LocalVectorFleet {
       maxRequestsPerRouter: 1,
       minParticipantsPerGroup: minParticipants,
       maxParticipants: routers,
-      groups: 1,
       privacy: { unit: 'router', rho, deltaInverse: DELTA_INVERSE },
       sendDelayMs: 0,
       durationMs: DURATION_MS,

@@ -1,6 +1,6 @@
 /** The values that the coordinator of the high-level API returns. */
 import { type AbortReason, type Bytes, type ProblemCode, type ScreenedResult } from '@secagg/schema';
-import { type ImplausibleGroup } from '../accountability/robust/plausibility';
+import { type ImplausibleGroup } from '../accountability/plausibility';
 import { type PublishedResult } from '../core/result/published-result';
 
 /**

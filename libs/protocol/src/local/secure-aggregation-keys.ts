@@ -86,7 +86,6 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   const plan: SecureAggregationKeys['plan'] = {
     ...setup.plan,
     maxParticipants: n,
-    groups: 1,
     sendDelayMs: 0,
     // The deadline becomes the result's timestamp. The caller closes the round explicitly, regardless of the deadline.
     durationMs: 1,

@@ -9,10 +9,10 @@ import {
   type LocalCoordinator,
   type LocalFleetOptions,
   type LocalRouter,
-  type RoundPlan,
   roundOf,
   type RoundState,
 } from '../../src/internal';
+import { announceGroups, type GroupedPlan } from '../stored-rounds/announce-groups';
 
 /** The fixed start time of every scenario. */
 export const now = Date.UTC(2026, 0, 1);
@@ -30,15 +30,12 @@ export function catchCode(run: () => unknown): string | undefined {
   return undefined;
 }
 
-type Plan = Omit<RoundPlan, 'round' | 'cluster'>;
-
-export const plan: Plan = {
+export const plan: GroupedPlan = {
   keys: ['m:a', 'm:b'],
   fields: defaultFields(),
   maxRequestsPerRouter: 1000,
   minParticipantsPerGroup: 2,
   maxParticipants: 64,
-  groups: 1,
   privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 },
   sendDelayMs: 0,
   durationMs: 1000,
@@ -57,7 +54,7 @@ export const quietFleet = (
     random,
     nowMs: now,
     ...options,
-    cluster: { unsafe_no_noise: true, ...options.cluster },
+    cluster: { unsafe_no_noise: true, max_groups: 1024, ...options.cluster },
     limits: { unsafeNoNoise: true, ...options.limits },
   });
 
@@ -72,12 +69,14 @@ export class Scenario {
 
   constructor(
     readonly fleet: LocalFleet,
-    changes: Partial<Plan> = {},
+    changes: Partial<GroupedPlan> = {},
     readonly openMs = now,
   ) {
     if (!fleet.coordinator.state.epoch) fleet.startEpoch(openMs);
     const terms = { ...plan, ...changes };
-    ({ key: this.key, config: this.config } = fleet.announce(terms, openMs));
+    ({ key: this.key, config: this.config } = terms.groups
+      ? announceGroups(fleet, terms, openMs)
+      : fleet.announce(terms, openMs));
     this.closeMs = openMs + terms.durationMs;
   }
 

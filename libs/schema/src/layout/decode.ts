@@ -80,9 +80,9 @@ export interface KeyDetails {
  * - `no_samples`: the count rounds to less than 1.
  * - `noise`: the count is too small relative to its standard error.
  * - `few_routers`: too few routers had enough requests for the policy's minimum, so it remained encrypted.
- * - `few_groups`: in a robust combination, the count is not usable in a majority of the groups.
+ * - `few_groups`: in a stored round with a robust combination, the count is not usable in a majority of the groups.
  * - `spoiled_groups`: more groups were found to be corrupted than the robust combination tolerates.
- * - `implausible`: honest routers could not have produced a group's sums, and no other groups can outweigh it.
+ * - `implausible`: honest routers could not have produced the sums.
  * - `lower_bound`: in a served result, the noise could hide so many slow or expensive requests that the mean has no upper bound.
  * - `range`: in a served result, the cost is known only as the range in the key's details.
  */

@@ -101,8 +101,8 @@ export class CheckedFleet {
       }
     }
     if (second && contributions) {
-      const { sent, groups } = contributions();
-      expected.merge(groups);
+      const { sent, sum } = contributions();
+      expected.merge(sum);
       second.start(
         'keepReceipts',
         key,
@@ -122,7 +122,7 @@ export class CheckedFleet {
   /** Runs a round in which every router takes part, and calibrates the noise for that. */
   sumAll(plan: Pick<StudyRoundPlan, 'keys' | 'fields' | 'maxRequestsPerRouter' | 'privacy'>, encode: Encoder) {
     const { length } = this.fleet.routers;
-    const announced = this.announce({ ...plan, minParticipantsPerGroup: length, maxParticipants: length, groups: 1 });
+    const announced = this.announce({ ...plan, minParticipantsPerGroup: length, maxParticipants: length });
     const { key, config } = announced;
     const vectors = this.fleet.routers.map((_, i) => encode(config.layout, i));
     const opened = this.runRound(announced, { vectorOf: (i) => vectors[i].slice() });

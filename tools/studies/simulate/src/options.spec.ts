@@ -10,7 +10,6 @@ describe('simulate options', () => {
         dropout: 0,
         suite: 'pad',
         committee: { size: 7, threshold: 3 },
-        groups: 1,
         rounds: 1,
         unsafeNoNoise: false,
       },

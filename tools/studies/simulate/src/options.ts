@@ -10,7 +10,7 @@ type Suite = RoundConfig['suite'];
 /** A second thread pays off at this number of routers. */
 const LARGE = 2000;
 
-const SET_BY_PAIRS = ['dimension', 'suite', 'groups', 'minParticipants', 'check', 'rho', 'unsafeNoNoise', 'threads'];
+const SET_BY_PAIRS = ['dimension', 'suite', 'minParticipants', 'check', 'rho', 'unsafeNoNoise', 'threads'];
 
 const command = () =>
   toolCommand('simulate', 'Runs rounds of a whole fleet in one process and measures their cost.')
@@ -35,10 +35,9 @@ const command = () =>
     )
     .option('--committee <m>', 'committee size', wholeNumber(1, 30), 7)
     .option('--threshold <t>', 'members needed to decrypt a sum', wholeNumber(1, 15), 3)
-    .option('--groups <g>', 'number of groups that are decrypted separately', wholeNumber(1, 1024), 1)
     .option(
       '--min-participants <k>',
-      'minimum participants per group (default: half of the expected number)',
+      'minimum participants (default: half of the expected number)',
       wholeNumber(1, 1_000_000),
     )
     .option('--requests <r>', 'requests per router (default: 50, or 1000 for routing)', wholeNumber(0, 1000))

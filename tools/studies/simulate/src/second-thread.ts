@@ -53,7 +53,7 @@ class WorkerParties {
     const about = { recorder: this.recorder, nowMs, run: <T>(_role: unknown, work: () => T) => work() };
     const sent = new Map<string, Bytes>();
     for (const [id, vector] of vectors) sent.set(id, expected.build(this.router(id), open, vector, about));
-    return { sent, groups: expected.groups };
+    return { sent, sum: expected.sum };
   }
 
   keepReceipts(key: string, receipts: ReadonlyMap<string, Signed>): void {

@@ -46,15 +46,10 @@ describe('simulation', () => {
     expect(result).toMatchObject({ checked: true, rejected: [expect.any(String), expect.any(String)] });
   });
 
-  it('supports noiseless rounds, a single member and multiple groups', () => {
+  it('supports noiseless rounds and a single member', () => {
     expect(simulate({ ...small, unsafeNoNoise: true, committee: { size: 1, threshold: 1 } })).toMatchObject({
       checked: true,
       noise_variance: 0,
-    });
-    expect(simulate({ ...small, routers: 40, dropout: 0, groups: 2, minParticipants: 5 })).toMatchObject({
-      checked: true,
-      groups: 2,
-      participants: 40,
     });
   });
 
@@ -96,7 +91,6 @@ describe('ExpectedSums', () => {
       maxRequestsPerRouter: 10,
       minParticipantsPerGroup: 3,
       maxParticipants: 3,
-      groups: 1,
       privacy: { unit: 'request', rho: 1, deltaInverse: 1e6 },
       sendDelayMs: 0,
       durationMs: 1000,

@@ -90,7 +90,6 @@ export function simulate(options: SimulationOptions, script?: URL) {
     word_bits: layout.word_bits,
     suite: rounds[0].config.suite,
     committee: options.committee,
-    groups: options.groups,
     noise_variance: privacy.noise_variance_numerator / privacy.noise_variance_denominator,
     rounds: options.rounds,
     /** With two threads, CPU times come from the main thread, and are means across routers instead of medians. */
@@ -116,7 +115,7 @@ class Simulation {
     private readonly options: SimulationOptions,
     script: URL | undefined,
   ) {
-    const { routers, groups, committee, unsafeNoNoise, seed } = options;
+    const { routers, committee, unsafeNoNoise, seed } = options;
     const { keys, fields } = catalogueFor(options.dimension);
     this.participants = routers - Math.round(routers * options.dropout);
     this.next = uniform(hashSeed(seed ?? String(Date.now())));
@@ -125,9 +124,8 @@ class Simulation {
       fields,
       maxRequestsPerRouter: MAX_REQUESTS,
       minParticipantsPerGroup:
-        options.minParticipants ?? Math.max(1, Math.floor((this.participants - (options.invalid ?? 0)) / groups / 2)),
+        options.minParticipants ?? Math.max(1, Math.floor((this.participants - (options.invalid ?? 0)) / 2)),
       maxParticipants: routers,
-      groups,
       suite: options.suite,
       privacy: { unit: 'request', rho: unsafeNoNoise ? 'unsafe-none' : options.rho, deltaInverse: DELTA_INVERSE },
       ...(options.pairs && createRecommendedPlan(routers)),

@@ -24,7 +24,6 @@ beforeAll(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const simulator = (...args: string[]) => spawnSync(process.execPath, [script, ...args], { encoding: 'utf8' });
-// The groups are random. With 32 participants, the probability that one is too small is below 10^-6.
 const small = ['--routers', '40', '--dimension', '20', '--dropout', '0.2', '--committee', '4', '--threshold', '2'];
 
 it.each(['1', '2'])('writes metrics for verified rounds with --threads %s', (threads) => {
@@ -33,8 +32,6 @@ it.each(['1', '2'])('writes metrics for verified rounds with --threads %s', (thr
   const { status, stdout } = simulator(
     ...small,
     '--rounds',
-    '2',
-    '--groups',
     '2',
     '--min-participants',
     '3',

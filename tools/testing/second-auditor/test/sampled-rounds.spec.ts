@@ -33,6 +33,7 @@ import {
 } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
+import { announceGroups, type GroupedPlan } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
 
 const NOW = Date.UTC(2026, 0, 1);
 const toUnits = (epsilon: number): number => rhoToBudgetUnits(epsilonToRho(epsilon, 1e-6));
@@ -41,7 +42,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 interface Options extends Partial<Pick<LocalFleetOptions, 'routers' | 'cluster' | 'limits' | 'policy'>> {
   readonly privacy?: Partial<RoundPlan['privacy']>;
-  readonly plan?: Partial<RoundPlan>;
+  readonly plan?: Partial<GroupedPlan>;
 }
 
 /** Announces a sampled round that costs exactly the policy's limit of epsilon 0.5. */
@@ -57,14 +58,14 @@ function announce({ routers = 6, cluster, limits, policy, privacy, plan }: Optio
   });
   fleet.startEpoch(NOW);
   const rho = unitsToRho(toUnits(0.5));
-  const announced = fleet.announce(
+  const announced = announceGroups(
+    fleet,
     {
       keys: ['m:chat'],
       fields: defaultFields(QUALITY_FIELD_OPTIONS),
       maxRequestsPerRouter: 1000,
       minParticipantsPerGroup: 5,
       maxParticipants: 64,
-      groups: 1,
       privacy: { unit: 'request', rho, assumedColluders: 2, deltaInverse: 1_000_000, samplingPpm: 25_000, ...privacy },
       sendDelayMs: 0,
       durationMs: 1000,
@@ -160,7 +161,7 @@ describe('both auditors', () => {
     ['a rate of one', { privacy: { samplingPpm: 1_000_000 } }],
     ['a smaller delta', { privacy: { deltaInverse: 1e9 } }],
     // The groups are random. With 32 routers, the probability that one is too small is below 10^-6.
-    ['two groups', { routers: 32, plan: { groups: 2, minParticipantsPerGroup: 3 } }],
+    ['two groups', { routers: 32, cluster: { max_groups: 2 }, plan: { groups: 2, minParticipantsPerGroup: 3 } }],
   ])('accept a sampled round with %s', (_, options) => {
     const { files } = runRound(options);
     expect(auditFiles(files).audited.kind).toBe('opened');

@@ -57,12 +57,18 @@ function announce(cluster: Partial<ClusterPolicy> = {}, plan: Partial<RoundPlan>
     committee: { size: 4, threshold: 2 },
     random: unsafeSeededRandom(name),
     nowMs: NOW,
-    cluster: { layout: createSignedLayout(), privacy_units: ['request'], unsafe_no_noise: true, ...cluster },
+    cluster: {
+      layout: createSignedLayout(),
+      privacy_units: ['request'],
+      unsafe_no_noise: true,
+      max_groups: 3,
+      ...cluster,
+    },
     limits: { unsafeNoNoise: true, sampling: { ppm: 25_000, delta: 1e-6 } },
     policy: { protocol_versions: [1, 2, 3], suites: ['pad'] },
   });
   fleet.startEpoch(NOW);
-  const limits = { maxRequestsPerRouter: ROWS.length, minParticipantsPerGroup: 4, maxParticipants: 1000, groups: 1 };
+  const limits = { maxRequestsPerRouter: ROWS.length, minParticipantsPerGroup: 4, maxParticipants: 1000 };
   const terms = { keys: KEYS, fields: defaultFields(), privacy: PRIVACY, sendDelayMs: 0, durationMs: 1000 };
   return { fleet, ...fleet.announce({ ...limits, ...terms, ...plan }, NOW) };
 }

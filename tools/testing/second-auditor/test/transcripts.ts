@@ -17,6 +17,7 @@ import { type PartyId } from '@secagg/schema';
 import { contributionMessage, defaultFields, headerMessage } from '@secagg/schema/internal';
 import { decodeCbor } from '../cbor.mjs';
 import { domainHash, domainMessage } from '../crypto.mjs';
+import { announceGroups } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
 
 export interface Scenario {
   readonly name: string;
@@ -193,6 +194,7 @@ export function generateTranscripts(scenario: Scenario): Record<'files' | 'befor
     random: createSeededRandom(scenario.name),
     nowMs: now,
     cluster: {
+      max_groups: 1024,
       unsafe_no_noise: withoutNoise,
       quarantine_rounds: scenario.quarantine,
       budget_protects: scenario.protects,
@@ -217,7 +219,8 @@ export function generateTranscripts(scenario: Scenario): Record<'files' | 'befor
     quality: scenario.quality ?? false,
     latencySamples: scenario.latencySamples,
   });
-  const { key, config } = fleet.announce(
+  const { key, config } = announceGroups(
+    fleet,
     {
       keys,
       fields,

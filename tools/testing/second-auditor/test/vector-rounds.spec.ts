@@ -43,7 +43,7 @@ function runRound({ rho = 'unsafe-none', suite = 'pad', unclipped, maxExamples }
     committee: { size: 4, threshold: 2 },
     random,
     nowMs: NOW,
-    cluster: { unsafe_no_noise: true, privacy_units: [unit, 'request'] },
+    cluster: { unsafe_no_noise: true, max_groups: 2, privacy_units: [unit, 'request'] },
     limits: { unsafeNoNoise: true, privacyUnit: unit },
     policy: { suites: [suite] },
   });
@@ -57,7 +57,6 @@ function runRound({ rho = 'unsafe-none', suite = 'pad', unclipped, maxExamples }
       maxRequestsPerRouter: 1,
       minParticipantsPerGroup: 3,
       maxParticipants: 4,
-      groups: 1,
       privacy: { unit, rho, deltaInverse: 1_000_000 },
       sendDelayMs: 0,
       durationMs: 1000,

@@ -8,7 +8,6 @@ import {
   type Identity,
   LocalFleet,
   roundOf,
-  type RoundPlan,
   runCommittee,
   type TranscriptFiles,
   type VerifiedRound,
@@ -17,6 +16,7 @@ import { type Bytes, type ClusterPolicy, type FleetPolicy } from '@secagg/schema
 import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { audit } from '../audit.mjs';
+import { announceGroups, type GroupedPlan } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
 
 export const now = Date.UTC(2026, 0, 1);
 export const random = unsafeSeededRandom('verified rounds');
@@ -29,7 +29,7 @@ export interface RoundOptions {
   readonly policy?: Pick<Partial<FleetPolicy>, 'protocol_versions' | 'readers'>;
   readonly encode?: typeof buildVector;
   readonly cluster?: Partial<ClusterPolicy>;
-  readonly plan?: Partial<RoundPlan>;
+  readonly plan?: Partial<GroupedPlan>;
   /** The number of routers, counted from the end, that do not contribute. */
   readonly dropped?: number;
   /** The number of members, counted from the end, that are unreachable. */
@@ -62,6 +62,7 @@ export function runRound(options: RoundOptions) {
     nowMs: now,
     policy: { suites: ['pad', 'rlwe-4096'], ...options.policy },
     cluster: {
+      max_groups: 1024,
       privacy_units: ['request'],
       unsafe_no_noise: true,
       verified_inputs: { max_requests_per_router: 200, max_scored_per_router: 10 },
@@ -69,14 +70,14 @@ export function runRound(options: RoundOptions) {
     },
   });
   fleet.startEpoch(now);
-  const { key } = fleet.announce(
+  const { key } = announceGroups(
+    fleet,
     {
       keys: Array.from({ length: keys }, (_, k) => `m:t${1000 + k}`),
       fields: defaultFields({ quality: true, cost: true }),
       maxRequestsPerRouter: 5000,
       minParticipantsPerGroup: 3,
       maxParticipants: 16,
-      groups: 1,
       suite: 'pad',
       privacy: { unit: 'request', rho, deltaInverse: 1_000_000 },
       sendDelayMs: 0,

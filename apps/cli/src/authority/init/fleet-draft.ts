@@ -120,9 +120,9 @@ function buildPolicyOptions(options: FleetDefinition, content: Content, isMainta
  * conflicts with one of them, and `--dev` omits only the periods.
  */
 function chooseSignedDefaults(options: FleetDefinition): SignedTermOptions {
-  const { unit = 'request', verifiedInputs, maxGroups = 1, dev } = options;
-  const modes = { otherUnit: unit !== 'request', verified: typeof verifiedInputs === 'object', groups: maxGroups > 1 };
-  if (findConflict({ ...modes, layout: true, periods: true }, 'layout', 'periods')) return {};
+  const { unit = 'request', verifiedInputs, dev } = options;
+  const modes = { otherUnit: unit !== 'request', verified: typeof verifiedInputs === 'object' };
+  if (findConflict({ ...modes, layout: true }, 'layout')) return {};
   return dev ? { input: 'requests' } : { input: 'requests', periods: true };
 }
 

@@ -10,7 +10,7 @@ const GROUPS: Readonly<Record<string, string>> = {
     'min-routers-per-pair quotas assumed-colluders periods require-noise unsafe-no-noise',
   'Inputs:':
     'input measures requests-per-pair max-scores-per-pair max-latency-s max-usd-per-million-tokens ' +
-    'verified-inputs max-groups quarantine-rounds misbehaviour',
+    'verified-inputs quarantine-rounds misbehaviour',
   'Cluster:': 'cluster salt members',
   'Committee:': 'candidates committee threshold max-per-organisation max-epoch-hours suites sealing',
   'Signed documents:': 'valid-days freshness-hours freshness-grace-hours clock-tolerance-s',

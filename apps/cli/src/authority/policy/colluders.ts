@@ -22,7 +22,7 @@ export function withColluders(terms: ClusterTerms, others: number, committee: Co
   const minParticipants = terms.min_participants_per_group;
   if (corrupt + others >= minParticipants)
     throw new CommandError(
-      `a group of ${minParticipants} with ${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(others, 'other assumed colluder')} ` +
+      `a round of ${minParticipants} with ${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(others, 'other assumed colluder')} ` +
         'has no honest router; raise --min-participants, lower --assumed-colluders, or choose --members that ' +
         'are not candidates',
     );
@@ -38,7 +38,7 @@ export function describeColluders(committee: Committee, terms: ClusterPolicy): s
       ? `${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(colluders - corrupt, 'other router')}`
       : 'no committee candidate is a router of the cluster';
   return (
-    `of at least ${minParticipants} routers in a group, ${colluders} ${colluders === 1 ? 'is' : 'are'} assumed to collude or to add no noise ` +
+    `of at least ${minParticipants} routers in a round, ${colluders} ${colluders === 1 ? 'is' : 'are'} assumed to collude or to add no noise ` +
     `(${breakdown}), so privacy relies on the noise of ${minParticipants - colluders}`
   );
 }
@@ -52,7 +52,7 @@ export function checkColluders({ clusters, committee }: FleetPolicy): void {
     const corrupt = corruptCandidates(committee, terms);
     if (!terms.unsafe_no_noise && terms.min_assumed_colluders < corrupt)
       throw new CommandError(
-        `cluster ${terms.cluster} assumes ${pluralise(terms.min_assumed_colluders, 'colluder')} in a group, but ` +
+        `cluster ${terms.cluster} assumes ${pluralise(terms.min_assumed_colluders, 'colluder')} in a round, but ` +
           `${pluralise(corrupt, 'corrupt committee candidate')} may be among its routers, so every party would reject its ` +
           'rounds. Sign a new policy: secagg fleet policy --cluster <id>',
       );

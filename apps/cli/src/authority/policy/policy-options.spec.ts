@@ -105,9 +105,9 @@ describe('help', () => {
   it('shows defaults for init but not for options that policy preserves', async () => {
     const [first, next] = [await help('init'), await help('policy')];
     expect(first).toContain('committee members (default: 4, or 7 with at least 20 nodes)');
-    expect(first).toContain('maximum number of groups per round (default: 1)');
+    expect(first).toContain('committee members (default: 1)');
     expect(next).toContain('stay unchanged');
-    expect(next).toContain('maximum number of groups per round (new cluster: 1)');
+    expect(next).toContain('committee members (new cluster: 1)');
     // Only options that are not inherited from the previous policy have defaults.
     expect([...next.matchAll(/\(default: ([^)]*)\)/g)].map(([, value]) => value)).toEqual([
       '"fleet", env: SECAGG_FLEET_DIR',

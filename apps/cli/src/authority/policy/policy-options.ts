@@ -50,16 +50,15 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
     )
     .option(
       '--min-participants <n>',
-      `minimum number of routers in a group for its sum to be decrypted, or all with periods${clusterDefault('three quarters of the routers, and 5 of 6')}`,
+      `minimum number of routers for a round's sum to be decrypted, or all with periods${clusterDefault('three quarters of the routers, and 5 of 6')}`,
       parseMinParticipants,
     )
     .option(
       '--assumed-colluders <n>',
-      'routers per group assumed to collude or to add no noise, in addition to up to t-1 committee ' +
+      'routers assumed to collude or to add no noise, in addition to up to t-1 committee ' +
         `members${clusterDefault('1')}`,
       count,
     )
-    .option('--max-groups <n>', `maximum number of groups per round${clusterDefault('1')}`, positiveCount)
     .option('--epsilon <e>', `maximum privacy cost of one round${clusterDefault('0.5, or 1 for vectors')}`, positive)
     .option(
       '--rounds <n>',
@@ -94,7 +93,7 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
     )
     .option(
       '--quarantine-rounds <n>',
-      `number of rounds for which a suspected router is excluded, 0 to 10000${clusterDefault('0, no quarantine')}`,
+      `reject a router that is proven to have sent an invalid input, and let it retry after this many rounds, 0 to 10000${clusterDefault('0, no quarantine')}`,
       count,
     )
     .option(

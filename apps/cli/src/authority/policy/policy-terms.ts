@@ -173,14 +173,13 @@ function toClusterChanges(options: PolicyOptions, before: ClusterPolicy | undefi
   if (options.rounds !== undefined && options.epsilon !== undefined)
     throw new UsageError('--rounds and --epsilon are mutually exclusive; --budget-epsilon sets the total');
 
-  const { members, unit, minParticipants, maxGroups, epsilon, maxRoundUnits, budgetEpsilon } = options;
+  const { members, unit, minParticipants, epsilon, maxRoundUnits, budgetEpsilon } = options;
   const { budgetDays, budgetProtects, verifiedInputs, quarantineRounds } = options;
   const changes: ClusterChanges = {};
   if (members !== undefined) changes.members = [...new Set(members)].sort() as PartyId[];
   if (unit !== undefined) changes.privacy_units = unit === 'both' ? ['router', 'request'] : [unit];
   // The value `all` depends on the roster, so `preparePolicy` resolves it.
   if (typeof minParticipants === 'number') changes.min_participants_per_group = minParticipants;
-  if (maxGroups !== undefined) changes.max_groups = maxGroups;
   if (epsilon !== undefined) changes.max_round_rho_units = epsilonToUnits(epsilon, options);
   if (maxRoundUnits !== undefined) changes.max_round_rho_units = maxRoundUnits;
   if (budgetEpsilon !== undefined) changes.budget_rho_units = epsilonToUnits(budgetEpsilon, options);

@@ -85,7 +85,6 @@ export const ROUND_FORMS = {
   'epoch start': (_: object, invocation) => ({ title: 'Started a committee epoch.', next: checkFleet(invocation) }),
   'epoch show': (_: object, invocation) => ({ next: checkFleet(invocation) }),
   'evidence list': (_: object, invocation) => ({ next: checkFleet(invocation) }),
-  suspicion: (_: object, invocation) => ({ next: checkFleet(invocation) }),
   audit: (_: object, invocation) => ({ next: listEvidence(invocation) }),
   decision: ({ round }: VerifiedDecision) => ({
     next: [`verify the whole transcript with \`secagg audit --round ${round}\``],

@@ -1,8 +1,8 @@
 /**
  * Decides which of the fleet's estimates a ranking may use (docs/features/routing.md, "Fleet advice").
  *
- * The node needs a veto because the other defences leave gaps. Proofs hardly protect scarce scores, robust groups add
- * too much noise for a small fleet, and the fleet's weight misses a fleet that is truthful about most models.
+ * The node needs a veto because the other defences leave gaps. Proofs hardly protect scarce scores, and the
+ * fleet's weight misses a fleet that is truthful about most models.
  */
 import { type Estimates, type Prior } from '@secagg/priors';
 import { contradicts, MIN_OWN_EVIDENCE } from '@secagg/priors/internal';

@@ -22,7 +22,6 @@ import {
   type RoundStatus,
   SecaggError,
   type Signed,
-  type SuspicionReport,
   type Transcript,
   transcriptMessage,
   type Vote,
@@ -48,7 +47,6 @@ import {
   roundConfigMessage,
   roundStatusMessage,
   signedMessage,
-  suspicionReportSchema,
   voteMessage,
   workMessage,
 } from '@secagg/schema/internal';
@@ -338,14 +336,6 @@ export class CoordinatorClient extends PartyClient {
     const { rounds } = options;
     const call = pickCallOptions(options);
     return ifFound(this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call, { rounds }));
-  }
-
-  /**
-   * Fetches the coordinator's report on routers suspected of repeatedly corrupting their groups' sums.
-   * @throws SecaggError `not_found` if the cluster is not in the policy.
-   */
-  suspicion(cluster: string, call?: CallOptions): Promise<SuspicionReport> {
-    return this.getJson(suspicionReportSchema, `${clusterPath(cluster)}/suspicion`, call);
   }
 
   /**

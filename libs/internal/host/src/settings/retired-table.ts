@@ -41,6 +41,19 @@ export const RETIRED: readonly RetiredRow[] = [
   // Sampled rounds
 
   // Robust groups
+  { setting: 'clusters.*.groups', effect: 'ignored', advice: 'delete it, because every round opens one sum' },
+  { setting: 'clusters.*.combination', effect: 'ignored', advice: 'delete it, because every round opens one sum' },
+  {
+    option: '--max-groups',
+    commands: ['fleet init', 'fleet up', 'fleet policy'],
+    advice: 'every round opens one sum, and the proofs of --verified-inputs on limit a malicious router',
+  },
+  {
+    option: '--groups',
+    commands: ['round start', 'privacy plan'],
+    advice: 'omit it, because every round opens one sum',
+  },
+  { command: 'suspicion', advice: 'run `secagg status`, which names the routers that sent an invalid input' },
 
   // Proofs with limits per router
 

@@ -33,13 +33,14 @@ export const checks = {
   'round.times': "the round's times are in order, close to the participant's clock, and within the epoch",
   'round.since_restored': 'a router restored from a backup skips any round it may already have contributed to',
   'round.once': 'a party takes part in each round number only once, and round numbers only increase',
-  'round.minimum': "the minimum group size is at most the greater of the cluster's routers and the signed minimum",
+  'round.minimum':
+    "the minimum number of routers is at most the greater of the cluster's routers and the signed minimum",
   'round.watched_pairs': 'the round has no more watched pairs than a plan can have',
   'policy.protocol': 'the policy allows the protocol version and the suite',
   'policy.delta': 'epsilon is reported at a delta the policy allows',
   'policy.privacy_unit': 'the privacy unit is allowed',
-  'policy.min_participants': 'the minimum group size is at least what the policy requires',
-  'policy.groups': 'the number of groups is within the policy limit and sufficient for the combination',
+  'policy.min_participants': 'the minimum number of routers is at least what the policy requires',
+  'policy.groups': 'a new round has one sum, and the groups of a stored round comply with its policy',
   'policy.colluders':
     'the assumed number of colluders covers both the policy minimum and the committee members that may be ' +
     'corrupt routers, and leaves at least one honest router',
@@ -58,7 +59,7 @@ export const checks = {
   'period.attempts': 'a router prepares a limited number of rounds within the length of one period',
   // A party's own limits, which apply in addition to the policy
   'limits.privacy_unit': 'the round uses the privacy unit that this router requires',
-  'limits.honest_quorum': 'each group has enough honest routers',
+  'limits.honest_quorum': 'the round has enough honest routers',
   'limits.noise': 'the round adds noise',
   'limits.round_cost': "the privacy cost of the round is within this party's own limit",
   'limits.sampling': 'the charge of a sampled round is valid for the rate at which this router draws requests',

@@ -1,13 +1,6 @@
 import { planNoise, rhoToBudgetUnits, type Variance } from '@secagg/dp-noise';
 import { honestQuorum } from '@secagg/dp-noise/internal';
-import {
-  type ClusterHash,
-  type Combination,
-  type RoundConfig,
-  type RoundNumber,
-  SecaggError,
-  type Signed,
-} from '@secagg/schema';
+import { type ClusterHash, type RoundConfig, type RoundNumber, SecaggError, type Signed } from '@secagg/schema';
 import {
   getRoundVersion,
   omitLatencyCount,
@@ -89,12 +82,6 @@ export interface RoundPlan extends LayoutPlan {
   readonly cluster: ClusterHash;
   readonly round: RoundNumber;
   readonly minParticipantsPerGroup: number;
-  readonly groups: number;
-  /**
-   * How the groups are combined into one result. Defaults to `sum`. The robust combinations need at least 3 groups and
-   * tolerate a minority of corrupted groups.
-   */
-  readonly combination?: Combination;
   /** The cipher suite. Defaults to the suite allowed by the policy that is cheapest for the committee. */
   readonly suite?: RoundConfig['suite'];
   readonly privacy: {
@@ -106,7 +93,7 @@ export interface RoundPlan extends LayoutPlan {
     readonly routerClipNorm?: number;
     /** The target privacy cost of the round. `unsafe-none` disables noise and gives no privacy guarantee. */
     readonly rho: number | 'unsafe-none';
-    /** The number of colluders assumed in each group. Defaults to the minimum that the policy allows. */
+    /** The number of assumed colluders. Defaults to the minimum that the policy allows. */
     readonly assumedColluders?: number;
     readonly deltaInverse: number;
     /** Makes the round sampled, at this rate in parts per million. `rho` is then the cost after amplification. */
@@ -161,7 +148,6 @@ export function planRound(
     dimension,
     bits: wordBits,
     maxParticipants,
-    groups: plan.groups,
     members: epoch.body.members.length,
     pieces: epoch.pieces.length,
   });
@@ -189,8 +175,8 @@ export function planRound(
       delta_inverse: deltaInverse,
       ...(samplingPpm !== undefined && { sampling_ppm: samplingPpm }),
     },
-    groups: plan.groups,
-    combination: plan.combination ?? 'sum',
+    groups: 1,
+    combination: 'sum',
     min_participants_per_group: plan.minParticipantsPerGroup,
     max_participants: maxParticipants,
     ...(inputs && { verified_inputs: inputs.announced }),

@@ -85,7 +85,7 @@ export const createDecayAllocation = (fraction: number): DecayAllocation => ({
 
 /**
  * Returns the rho that an allocation assigns to the next round.
- * @param terms `expectedParticipants` is the expected number of routers per group. The budget saved by groups larger
+ * @param terms `expectedParticipants` is the expected number of routers. The budget saved by rounds larger
  * than the minimum is spread over later rounds.
  * @throws SecaggError `budget_exhausted` if no budget is left, with the date on which more becomes available.
  */

@@ -5,7 +5,7 @@
  */
 import { WordSum } from '@secagg/crypto/internal';
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
-import { implausibility } from '../../accountability/robust/plausibility';
+import { implausibility } from '../../accountability/plausibility';
 import { listRouters } from '../round/periods';
 import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';
 import { addSampledRound } from '../round/sampling';

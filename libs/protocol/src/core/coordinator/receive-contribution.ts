@@ -92,18 +92,18 @@ const toRouter = ({ config, configHash }: VerifiedRound, router: PartyId) => ({
 });
 
 /**
- * Rejects a router that is in quarantine. Contributions accepted before the quarantine began are unaffected.
+ * Rejects a router that is proven to have sent an invalid input. Contributions accepted earlier are unaffected.
  * @throws SecaggError `quarantined`, with the last round of the quarantine and a signed notice, because routers do not
  * act on an unsigned rejection.
  */
 function checkQuarantine(
   state: CoordinatorState,
-  { identity, quarantinedUntil }: CoordinatorContext,
+  { identity }: CoordinatorContext,
   round: VerifiedRound,
   router: PartyId,
 ): void {
-  const { fleet, cluster, round: number } = round.config;
-  const end = provenQuarantineEnd(state, round.config, router) ?? quarantinedUntil?.(cluster, router);
+  const { fleet, round: number } = round.config;
+  const end = provenQuarantineEnd(state, round.config, router);
   const untilRound = end as QuarantineNotice['until_round'] | undefined;
   if (untilRound === undefined || number > untilRound) return;
   const notice: QuarantineNotice = { ...toRouter(round, router), until_round: untilRound };

@@ -9,7 +9,6 @@ import {
   type AbortReason,
   type AnswerBody,
   type Bytes,
-  type ClusterHash,
   type Contribution,
   type Enrolment,
   type Invitation,
@@ -51,10 +50,6 @@ export interface CoordinatorTimings {
 export interface CoordinatorContext {
   readonly identity: Identity;
   readonly timings: CoordinatorTimings;
-  /**
-   * Returns the last round of a router's quarantine in a cluster, if it has one. By default no router is in quarantine.
-   */
-  readonly quarantinedUntil?: (cluster: ClusterHash, router: PartyId) => number | undefined;
 }
 
 export interface EpochTerms {

@@ -159,7 +159,7 @@ export function signPolicy(authority: Authority, terms: PolicyTerms): Signed {
     if (!cluster.unsafe_no_noise && cluster.min_assumed_colluders < corrupt)
       reject(
         `cluster ${cluster.cluster}: its routers may include ${corrupt} corrupt committee candidates, so at least ` +
-          `${corrupt} colluders must be assumed per group, got ${cluster.min_assumed_colluders}; raise the ` +
+          `${corrupt} colluders must be assumed, got ${cluster.min_assumed_colluders}; raise the ` +
           'number, or list cluster members that are not candidates',
       );
   }

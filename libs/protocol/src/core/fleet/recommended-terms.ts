@@ -19,7 +19,7 @@ import { getPeriodQuorum } from '../round/periods';
 /** How many organisations own a fleet's routers. */
 export type Owners = 'one' | 'several';
 
-/** The number of honest routers in the smallest group, unless the operator sets the group size. */
+/** The number of honest routers in the smallest round, unless the operator sets the minimum. */
 export const HONEST_BY_DEFAULT = 3;
 /** By default, a node declines a round that relies on the noise of fewer routers. */
 export const MIN_HONEST = 2;

@@ -2,15 +2,13 @@
  * The signal that routers use, decoded from the opened sums of a round, in the canonical form in which it is published
  * and compared (docs/design/protocol.md, "The signal" and "Privacy cost and ledger").
  */
-import { type DecodedSums, type PartyId } from '@secagg/schema';
+import { type Combination, type DecodedSums, type PartyId } from '@secagg/schema';
 import { decodeSums, type PrivacyUnit } from '@secagg/schema/internal';
-import { combineGroups, computeMajority, type RobustCombination } from '../../accountability/robust/combine';
-import { examineGroups, type GroupScore } from '../../accountability/robust/examine';
-import { implausibility, type ImplausibleGroup } from '../../accountability/robust/plausibility';
+import { implausibility, type ImplausibleGroup } from '../../accountability/plausibility';
+import { computeRobustResult, type RobustReport } from '../../stored-rounds/groups/robust-result';
 import { noiseVariance, withNoise } from '../round/privacy';
 import { type OpenedRound, type OpenedSums } from './audited-round';
 import { summariseVector, type VectorSummary } from './vector-result';
-import { type SuspicionEvent } from '../../accountability/robust/cluster-record';
 
 export interface OpenedResult extends DecodedSums {
   /** Present for a plausible vector round, whose signal has no model–task pairs. */
@@ -18,7 +16,7 @@ export interface OpenedResult extends DecodedSums {
   /** The ids of the included routers, sorted. This field and `left_out` are absent if only the sums are known. */
   readonly participants?: readonly string[];
   readonly left_out?: readonly { readonly router: PartyId; readonly reason: 'unusable' | 'group_too_small' }[];
-  /** How the groups were combined. Absent for a plain sum. */
+  /** Present only for a stored round whose groups were combined by a median or a trimmed mean. */
   readonly robust?: RobustReport;
   /**
    * Present if no honest fleet could have produced the result, and lists the groups responsible. All model–task pairs
@@ -43,7 +41,7 @@ export interface OpenedResult extends DecodedSums {
 export type PublishedResult = OpenedResult & Required<Pick<OpenedResult, 'participants' | 'left_out'>>;
 
 /**
- * Combines the opened groups into the result, using the announced combination.
+ * Decodes the opened sums into the result. Only a stored round can have several groups or a robust combination.
  *
  * - `participant_count` is the number of contributions in the combined groups, or in all opened groups if none was
  *   combined.
@@ -108,34 +106,11 @@ function sumGroups(sums: OpenedSums['sums'], dimension: number): Float64Array {
   return total;
 }
 
-function robustSum(audited: OpenedSums, combination: RobustCombination): Combined {
-  const { config } = audited.round;
-  const examined = examineGroups(config, audited.sums);
-  const { keys, withheld } = combineGroups(config, examined, combination);
-  const report: RobustReport = {
-    combination,
-    combined_groups: (keys.size > 0 ? examined.plausible : []).map(({ group }) => group),
-    discarded_groups: implausibleGroups(audited),
-    scores: examined.scores.map(roundScore),
-  };
-  // The round is implausible if so many groups were discarded that no majority remains.
-  const implausible =
-    examined.plausible.length < computeMajority(examined.scores.length) ? report.discarded_groups : [];
-  const groups = new Set(report.combined_groups);
+function robustSum(audited: OpenedSums, combination: Exclude<Combination, 'sum'>): Combined {
+  const { signals, ...result } = computeRobustResult(audited, combination, implausibleGroups(audited));
+  const groups = new Set(result.robust.combined_groups);
   const header = buildHeader(audited, countContributions(audited, groups) || countContributions(audited));
-  const entries = [...keys];
-  return {
-    signal: {
-      schema_version: 1,
-      ...header,
-      reward_signals: Object.fromEntries(entries.map(([key, { entry }]) => [key, entry])),
-    },
-    details: Object.fromEntries(entries.map(([key, { details }]) => [key, details])),
-    withheld,
-    groups,
-    robust: report,
-    ...(implausible.length > 0 ? { implausible } : {}),
-  };
+  return { ...result, signal: { schema_version: 1, ...header, reward_signals: signals }, groups };
 }
 
 /** Counts the contributions in the given groups, or in all opened groups. */
@@ -170,62 +145,12 @@ function buildHeader({ round: { config }, cost }: OpenedSums, participants: numb
 export const publishedResultBytes = (result: PublishedResult): Uint8Array =>
   new TextEncoder().encode(`${JSON.stringify(result, null, 2)}\n`);
 
-// Applies the robustness checks to an audited round.
-
-/**
- * Scores how far each opened group is from the others, for any combination including a plain sum. This is
- * post-processing, so it has no privacy cost.
- */
-export const groupScores = (audited: OpenedSums): readonly GroupScore[] =>
-  examineGroups(audited.round.config, audited.sums).scores;
-
-/** Builds the event that adds a round to its routers' suspicion records. */
-export function suspicionEvent(
-  audited: OpenedRound,
-  scores: readonly GroupScore[] = groupScores(audited),
-): SuspicionEvent {
-  const flagged = new Map(scores.map((entry) => [entry.group, entry.flagged]));
-  return {
-    type: 'groups-scored',
-    round: audited.round.config.round,
-    groups: audited.set.groups.map(({ group, members }) => ({
-      flagged: flagged.get(group) ?? false,
-      routers: members.map(({ header }) => header.router),
-    })),
-  };
-}
-
-/**
- * Tells the operator which groups were combined, which were discarded and why. The report is published, and is the same
- * for every party that recomputes the round.
- */
-export interface RobustReport {
-  readonly combination: RobustCombination;
-  /** The groups in the result, which are the plausible ones. Empty if everything is withheld. */
-  readonly combined_groups: readonly number[];
-  readonly discarded_groups: readonly ImplausibleGroup[];
-  /** The score of every opened group, rounded to three decimal places. */
-  readonly scores: readonly GroupScore[];
-}
-
 /** Returns the groups whose sums could not have come from honest routers, in the order in which they were opened. */
 const implausibleGroups = ({ round: { config }, set, sums }: OpenedSums): ImplausibleGroup[] =>
   sums.flatMap((sum) => {
     const wrong = implausibility(config, sum);
     return wrong ? [{ group: sum.group, routers: listRouters(set, new Set([sum.group])), ...wrong }] : [];
   });
-
-const toThousandths = (value: number): number => Math.round(value * 1000) / 1000;
-
-function roundScore(score: GroupScore): GroupScore {
-  if (score.score === undefined) return score;
-  const { largest } = score;
-  return {
-    ...score,
-    score: toThousandths(score.score),
-    ...(largest ? { largest: { ...largest, deviation: toThousandths(largest.deviation) } } : {}),
-  };
-}
 
 // The input to the priors model. It is the same for every party that recomputes the round.
 

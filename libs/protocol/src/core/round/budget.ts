@@ -20,7 +20,7 @@ import { createPolicyCheck, honestQuorum, LONGEST_CHARGE_DAYS, withNoise, worstC
 export interface RoundLimits {
   /** The maximum worst-case cost of one round, in units of 2^-40 rho. */
   readonly maxRoundRhoUnits: number;
-  /** The minimum honest quorum per group. */
+  /** The minimum honest quorum of a round. */
   readonly minHonestPerGroup: number;
   /** Whether to take part in rounds without noise. */
   readonly unsafeNoNoise: boolean;

@@ -1,7 +1,7 @@
 import { suiteBytes } from '@secagg/crypto/internal';
 import { chooseSuite } from './choose-suite';
 
-const shape = { dimension: 100_000, bits: 26, maxParticipants: 300, groups: 1, members: 7, pieces: 21 };
+const shape = { dimension: 100_000, bits: 26, maxParticipants: 300, members: 7, pieces: 21 };
 
 it('selects the lattice suite for long vectors and `pad` for short ones', () => {
   expect(chooseSuite(['pad', 'rlwe-4096'], shape)).toBe('rlwe-4096');

@@ -54,19 +54,19 @@ export interface TranscriptShape {
   readonly dimension: number;
   readonly bits: number;
   readonly maxParticipants: number;
-  readonly groups: number;
   readonly members: number;
   readonly pieces: number;
 }
 
 /** Returns an upper bound on the size of the transcript of a round with this shape, in bytes. */
 export function largestTranscript(suite: RoundConfig['suite'], shape: TranscriptShape): number {
-  const { dimension, bits, maxParticipants, groups, members, pieces } = shape;
+  const { dimension, bits, maxParticipants, members, pieces } = shape;
   const { ciphertext, piece } = suiteBytes(suite, dimension, bits, maxParticipants);
   return (
     DOCUMENTS_BYTES +
     maxParticipants * (HEADER_BYTES + ciphertext) +
-    groups * pieces * (piece + FRAME_BYTES + members * FRAME_BYTES) +
-    groups * (packedLength(dimension, bits) + FRAME_BYTES)
+    pieces * (piece + FRAME_BYTES + members * FRAME_BYTES) +
+    packedLength(dimension, bits) +
+    FRAME_BYTES
   );
 }

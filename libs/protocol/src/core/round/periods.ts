@@ -5,7 +5,6 @@
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import { findConflict, getModes } from '@secagg/schema/internal';
 import { type FleetView, listEligibleRouters } from '../fleet/fleet-view';
-import { checkModes } from './modes';
 import { createPolicyCheck } from './privacy';
 
 /** Returns how many of a cluster's routers must take part in a round with a period. */
@@ -33,7 +32,6 @@ export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config:
   const { min_ms: minMs } = policy.periods;
   const lengthMs = startMs === undefined ? 0 : config.round_time_ms - startMs;
   rejectUnless('period.length', lengthMs >= minMs, `expected a period of at least ${minMs} ms, got ${lengthMs} ms`);
-  checkModes('period.participants', config, 'periods');
   const minimum = getPeriodMinimum(view, policy);
   rejectUnless(
     'period.participants',
@@ -44,7 +42,7 @@ export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config:
 
 /** Explains why a cluster cannot be upgraded to periods, or returns undefined if it can. */
 export const findPeriodsConflict = (policy: ClusterPolicy): string | undefined =>
-  findConflict({ ...getModes(policy), layout: true, periods: true }, 'layout', 'periods');
+  findConflict({ ...getModes(policy), layout: true }, 'layout');
 
 /** Returns a note for a cluster of requests that has no periods. The unit `router` and vectors do not need them. */
 export function describeMissingPeriods(

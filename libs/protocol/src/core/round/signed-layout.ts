@@ -65,7 +65,7 @@ export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: Rou
     sameBytes(encodeCanonical(layout.fields), encodeCanonical(expected)),
     'its fields differ from the measures and bounds that the policy signs',
   );
-  checkModes('policy.layout', config, 'layout', 'pairs', 'minimum');
+  checkModes('policy.layout', config, 'layout', 'pairs');
   if (!signed.pairs) return;
   // A key cannot contain a line break, so the joined lists are unambiguous.
   rejectUnless(

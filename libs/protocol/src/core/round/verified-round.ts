@@ -20,6 +20,7 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { checkBytes, layoutDimension, roundConfigMessage, wordBitsFor } from '@secagg/schema/internal';
+import { checkGroups } from '../../stored-rounds/groups/check-groups';
 import { ensure, openUnder, under } from '../checks/check';
 import { type VerifiedEpoch } from '../epoch/verified-epoch';
 import {
@@ -35,7 +36,6 @@ import { namedView, viewOfRound } from '../fleet/view-of-round';
 import { checkInputTerms, createProofs } from '../verified-inputs/terms';
 import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
-import { checkModes } from './modes';
 import { checkPeriodTerms } from './periods';
 import { checkClipNorm, createPolicyCheck, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
 import { allowsSampledRounds, checkSampling } from './sampling';
@@ -69,11 +69,6 @@ export interface VerifiedRound extends AnnouncedRound {
   readonly view: FleetView;
   readonly policy: ClusterPolicy;
 }
-
-/**
- * A robust combination needs at least three groups, because with two it is impossible to tell which one is corrupted.
- */
-export const MIN_ROBUST_GROUPS = 3;
 
 export const configHash = (body: Bytes): Bytes => {
   checkBytes('body', body);
@@ -202,22 +197,22 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
   rejectUnless('policy.delta', isDelta, 'delta is larger than the policy allows');
   rejectUnless('policy.privacy_unit', policy.privacy_units.includes(unit), `privacy unit ${unit} is not allowed`);
   const areEnough = least >= policy.min_participants_per_group;
-  rejectUnless('policy.min_participants', areEnough, 'the minimum group size is smaller than the policy requires');
-  rejectUnless('policy.groups', groups <= policy.max_groups, 'it has more groups than the policy allows');
-  const withstands = config.combination === 'sum' || groups >= MIN_ROBUST_GROUPS;
-  const robust = `a ${config.combination} needs at least ${MIN_ROBUST_GROUPS} groups to tolerate a malicious router`;
-  rejectUnless('policy.groups', withstands, robust);
-  checkModes('policy.groups', config, 'vectors');
+  rejectUnless(
+    'policy.min_participants',
+    areEnough,
+    'the minimum number of routers is smaller than the policy requires',
+  );
+  checkGroups(policy, config);
   const required = policy.min_assumed_colluders;
-  const few = `the policy requires at least ${required} assumed colluders per group, got ${colluders}`;
+  const few = `the policy requires at least ${required} assumed colluders, got ${colluders}`;
   rejectUnless('policy.colluders', colluders >= required, few);
-  rejectUnless('policy.colluders', colluders < least, 'the assumed colluders leave no honest router in a group');
+  rejectUnless('policy.colluders', colluders < least, 'the assumed colluders leave no honest router');
   const isSame = most === layout.max_participants;
   rejectUnless('policy.capacity', isSame, 'the layout and the round disagree on the maximum number of participants');
   rejectUnless(
     'policy.capacity',
     most >= groups * least,
-    'the participant limit is too low for every group to reach the minimum size',
+    'the participant limit is too low to reach the minimum number of routers',
   );
   const noise = noiseStdDevUnits(most, {
     numerator: privacy.noise_variance_numerator,
@@ -243,7 +238,7 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
   }
   const corrupt = leastColluders(view.policy.committee, policy);
   const members = `its routers may include ${corrupt} corrupt committee members`;
-  rejectUnless('policy.colluders', colluders >= corrupt, `it assumes ${colluders} colluders per group, but ${members}`);
+  rejectUnless('policy.colluders', colluders >= corrupt, `it assumes ${colluders} colluders, but ${members}`);
   const rho = under('policy.noise_floor', () => worstCaseRho(config));
   const isCheap = rho <= policy.max_round_rho_units / 2 ** 40;
   rejectUnless('policy.noise_floor', isCheap, "the noise is below the policy's noise floor");

@@ -45,7 +45,7 @@ export interface Participation {
   outcome?: RoundOutcome;
 }
 
-/** A quarantine as reported by the coordinator (docs/design/annex.md, "Scores over rounds"). */
+/** A quarantine as reported by the coordinator (docs/design/protocol.md, "Checks by a router"). */
 export interface ToldQuarantine {
   /** The round in which the contribution was rejected. */
   readonly round: number;

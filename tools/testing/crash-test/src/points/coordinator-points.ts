@@ -81,7 +81,6 @@ const operations: Readonly<Record<string, Need>> = {
   'get-decision': 'probe',
   'get-inclusion': 'probe',
   'get-regressions': 'probe',
-  'get-suspicion': 'probe',
   'list-evidence': 'probe',
   'get-evidence': 'probe',
   'post-evidence': 'probe',

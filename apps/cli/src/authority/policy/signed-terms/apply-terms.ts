@@ -71,8 +71,9 @@ function updateCluster(cluster: ClusterPolicy, options: SignedTermOptions, terms
   if (!cluster.layout && !needsSignedLayout(options)) return cluster;
 
   const layout = updateLayout(cluster.layout, options, terms);
-  if (!cluster.periods && !options.periods) return { ...cluster, layout };
-  return { ...cluster, layout, periods: updatePeriods(cluster.periods, layout, options) };
+  const updated = { ...cluster, layout, ...(layout.pairs && { max_groups: 1 }) };
+  if (!cluster.periods && !options.periods) return updated;
+  return { ...updated, periods: updatePeriods(cluster.periods, layout, options) };
 }
 
 /** Rejects the options that apply only to signed pairs. */
@@ -194,11 +195,7 @@ function chooseDetectedTasks(
 }
 
 function checkCombination(cluster: ClusterPolicy, { clusters, suites }: PolicyTerms): void {
-  const modes = getModes({ ...cluster, suites });
-  // No signed layout allows a robust combination, which is the only use for several groups. With signed pairs, several
-  // groups are therefore rejected as if they were that combination. Other signed layouts tolerate `--max-groups`, as
-  // earlier releases did.
-  rejectConflicts({ ...modes, robust: modes.pairs && modes.groups });
+  rejectConflicts(getModes({ ...cluster, suites }));
   const admitsEveryRouter = cluster.members.length === 0;
   if (cluster.periods && admitsEveryRouter && clusters.length > 1)
     throw new UsageError(

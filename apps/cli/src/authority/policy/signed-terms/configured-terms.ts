@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy, type FieldOptions } from '@secagg/schema';
-import { DEFAULT_TASKS, findConflict, getModes, listSignedKeys, type SignedPairs } from '@secagg/schema/internal';
+import { DEFAULT_TASKS, listSignedKeys, type SignedPairs } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
 import { clusterName } from '../../../fleet-directory/fleet-lookup';
 import { type LocalPlan, readLocalPlan } from '../../../fleet-directory/local-plan';
@@ -25,7 +25,6 @@ export interface ConfiguredPlan extends LocalPlan {
   readonly sampled?: boolean;
   readonly maxParticipants?: number;
   readonly maxRequestsPerRouter?: number;
-  readonly combination?: string;
   readonly trigger?: { readonly everyMs?: number };
 }
 
@@ -38,15 +37,10 @@ export const findSignedCluster = (directory: FleetDirectory, hash: string): Clus
   directory.document('policy') && directory.policy().clusters.find(({ cluster }) => cluster === hash);
 
 /** @throws CommandError if the plan could not run under the cluster's signed layout */
-export function checkPlanFits(
-  { layout }: ClusterPolicy,
-  plan: Pick<ConfiguredPlan, 'watch' | 'combination'> | undefined,
-): void {
+export function checkPlanFits({ layout }: ClusterPolicy, plan: Pick<ConfiguredPlan, 'watch'> | undefined): void {
   if (!layout || !plan) return;
   if (plan.watch && !layout.measures.includes('quality'))
     throw new CommandError('watching models requires the measure quality; add it to --measures in the policy');
-  const conflict = findConflict(getModes({ layout, combination: plan.combination ?? undefined }), 'layout');
-  if (conflict) throw new CommandError(`${conflict}; change the plan first`);
 }
 
 /**

@@ -24,7 +24,6 @@ const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   signals: '--input signals',
   pairs: '--owners',
   proofs: 'the proofs of --owners',
-  minimum: '--min-routers-per-pair',
   verified: '--verified-inputs <requests>,<scored>',
   watch: '--watch',
   xwing: '--sealing xwing',
@@ -34,8 +33,6 @@ const OPTION_NAMES: Readonly<Record<Mode, string>> = {
 const REMEDIES: Readonly<Partial<Record<Mode, string>>> = {
   sampled: 'omit --sampled, or run secagg fleet sampling off',
   verified: 'with --owners, pass --verified-inputs on or off',
-  robust: 'the policy needs --max-groups 1',
-  groups: 'pass --max-groups 1',
   otherUnit: 'it requires --unit request',
   lattice: 'add pad to --suites, or pass --verified-inputs off',
 };

@@ -3,7 +3,7 @@ import { defaultFields, encodeSignal, requiredWordBits } from '@secagg/schema/in
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { combineGroups, type RobustCombination } from './combine';
 import { examineGroups } from './examine';
-import { type GroupSums } from './plausibility';
+import { type GroupSums } from '../../accountability/plausibility';
 
 const fields = defaultFields({ quality: true, unitsPerRequest: 1024 });
 const shape = { keys: ['m:a', 'm:b'], fields, max_requests_per_router: 10_000, max_participants: 100 };

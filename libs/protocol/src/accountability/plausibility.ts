@@ -13,8 +13,8 @@ import {
   NOISE_TAIL_STD_DEVS,
   separatesComparisons,
 } from '@secagg/schema/internal';
-import { noiseVariance } from '../../core/round/privacy';
-import { computeProvenDeviation } from '../../core/verified-inputs/terms';
+import { noiseVariance } from '../core/round/privacy';
+import { computeProvenDeviation } from '../core/verified-inputs/terms';
 
 /** The opened sum of a group of `size` contributions, as d signed integers. */
 export interface GroupSums {

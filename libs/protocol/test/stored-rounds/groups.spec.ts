@@ -2,8 +2,8 @@
  * Groups are summed and opened separately, groups that are too small are left out, and no party can choose its group.
  */
 import { type PartyId } from '@secagg/schema';
-import { groupOf, LocalFleet, type LocalRouter, roundCost } from '../src/internal';
-import { drawGroups, inGroups, now, quietFleet, random, Scenario } from './support/scenario';
+import { groupOf, LocalFleet, type LocalRouter, roundCost } from '../../src/internal';
+import { drawGroups, inGroups, now, quietFleet, random, Scenario } from '../support/scenario';
 
 const full = (groups: LocalRouter[][]): LocalRouter[][] => groups.filter((group) => group.length >= 3);
 
@@ -49,7 +49,13 @@ it('aborts if no more than half of the groups remain', () => {
 });
 
 it('charges a round the privacy cost of its smallest group', () => {
-  const fleet = new LocalFleet({ routers: 12, committee: { size: 3, threshold: 2 }, random, nowMs: now });
+  const fleet = new LocalFleet({
+    routers: 12,
+    committee: { size: 3, threshold: 2 },
+    cluster: { max_groups: 1024 },
+    random,
+    nowMs: now,
+  });
   const noise = {
     privacy: { unit: 'request', rho: 0.5, assumedColluders: 1, deltaInverse: 1_000_000 },
     groups: 2,

@@ -1,5 +1,5 @@
 /**
- * Simulates 55 routers in 11 groups, 5 of them malicious (docs/design/annex.md, "Robust groups"). Groups change every
+ * Checks the recomputed results of stored rounds with 55 routers in 11 groups, 5 of them malicious. Groups change every
  * round. There is no guarantee if the malicious routers land in half or more of the opened groups, so such rounds are
  * counted but not compared with the true values.
  */
@@ -7,19 +7,14 @@ import { epsilonToRho } from '@secagg/dp-noise';
 import { type Combination, type RandomBytes, type RoundConfig } from '@secagg/schema';
 import { defaultFields } from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
-import { type AuditedRound, auditTranscript } from '../src';
-import {
-  evolveSuspicion,
-  noSuspicion,
-  suspects,
-  type SuspicionState,
-} from '../src/accountability/robust/cluster-record';
-import { combineGroups } from '../src/accountability/robust/combine';
-import { examineGroups } from '../src/accountability/robust/examine';
-import { groupScores, publishedResultBytes } from '../src/core/result/published-result';
-import { LocalFleet, publishedResult, runCommittee, suspicionEvent } from '../src/internal';
-import { pooled, RoundSimulator, routerName, type SimulatedRound } from './support/round-simulator';
-import { lies, type Lie, type Signals, Traffic, encodeVector } from './support/routing-traffic';
+import { type AuditedRound, auditTranscript } from '../../src';
+import { combineGroups } from '../../src/stored-rounds/groups/combine';
+import { examineGroups } from '../../src/stored-rounds/groups/examine';
+import { publishedResultBytes } from '../../src/core/result/published-result';
+import { LocalFleet, publishedResult, runCommittee } from '../../src/internal';
+import { announceGroups } from './announce-groups';
+import { pooled, RoundSimulator, routerName, type SimulatedRound } from './round-simulator';
+import { lies, type Lie, type Signals, Traffic, encodeVector } from '../support/routing-traffic';
 
 const now = Date.UTC(2026, 0, 1);
 const routers = 55;
@@ -53,13 +48,14 @@ function newFleet(size: number, seed: number): LocalFleet {
     committee: { size: 4, threshold: 2 },
     random: unsafeRandom(seed),
     nowMs: now,
+    cluster: { max_groups: 1024 },
   });
   fleet.startEpoch(now);
   return fleet;
 }
 
 const makeConfig = (epsilon: number, requests: number, combination: Combination, seed: number): RoundConfig =>
-  newFleet(4, seed).announce(makePlan(epsilon, requests, combination), now).config;
+  announceGroups(newFleet(4, seed), makePlan(epsilon, requests, combination), now).config;
 
 const liarsAt = (of: readonly Lie[]): ReadonlyMap<number, Lie> => new Map(of.map((lie, i) => [3 + 11 * i, lie]));
 const withinTolerance = ({ spoiled, sums }: SimulatedRound): boolean => 2 * spoiled.size < sums.length;
@@ -96,15 +92,6 @@ function measureErrors(round: SimulatedRound, honest: number): Errors {
   );
   return { standardised, withheld: withheld.length };
 }
-
-const toSuspicionEvent = (round: SimulatedRound) => {
-  const flagged = new Map(examine(round).scores.map((score) => [score.group, score.flagged]));
-  return {
-    type: 'groups-scored' as const,
-    round: round.config.round,
-    groups: round.groups.map(({ group, routers: of }) => ({ flagged: flagged.get(group) === true, routers: of })),
-  };
-};
 
 const share = (values: readonly number[], test: (value: number) => boolean): number =>
   values.filter(test).length / values.length;
@@ -152,15 +139,6 @@ describe.each(Object.entries(attacks))('30 rounds with 5 malicious routers %s', 
     expect(standardised.length).toBeGreaterThan(0.95 * tolerable.length * keys * measures.length);
     expect(share(standardised, (error) => Math.abs(error) > 3)).toBeLessThanOrEqual(0.01);
   });
-
-  it('identifies exactly the malicious routers', () => {
-    const state = rounds.map(toSuspicionEvent).reduce(evolveSuspicion, noSuspicion());
-    expect(
-      suspects(state)
-        .map(({ router }) => router)
-        .sort(),
-    ).toEqual([...liars.keys()].map(routerName).sort());
-  });
 });
 
 describe('without malicious routers', () => {
@@ -173,10 +151,9 @@ describe('without malicious routers', () => {
   });
   const rounds = Array.from({ length: 30 }, (_, i) => simulator.round(i + 1));
 
-  it('flags at most 3% of groups and suspects no router', () => {
+  it('flags at most 3% of groups', () => {
     const flags = rounds.flatMap((round) => examine(round).scores.map(({ flagged }) => Number(flagged)));
     expect(share(flags, (flag) => flag === 1)).toBeLessThanOrEqual(0.03);
-    expect(suspects(rounds.map(toSuspicionEvent).reduce(evolveSuspicion, noSuspicion()))).toEqual([]);
   });
 
   it('reports standard errors that are not overly conservative', () => {
@@ -217,7 +194,7 @@ describe('a noisy round through the full protocol', () => {
 
   beforeAll(() => {
     const fleet = newFleet(routers, 21);
-    const { key, config } = fleet.announce(makePlan(1, 2000, 'median'), now);
+    const { key, config } = announceGroups(fleet, makePlan(1, 2000, 'median'), now);
     const traffic = makeTraffic(2000, 1);
     const random = uniform(3);
     const honest: Signals[] = [];
@@ -276,32 +253,14 @@ describe('a noisy round through the full protocol', () => {
     expect(read).toEqual(result);
     expect(publishedResultBytes(publishedResult(audited))).toEqual(publishedResultBytes(result));
   });
-
-  it("adds to its routers' suspicion records", () => {
-    const event = suspicionEvent(audited);
-    expect(event.groups.flatMap(({ routers: of }) => of)).toHaveLength(
-      audited.set.groups.reduce((sum, { members }) => sum + members.length, 0),
-    );
-    const state: SuspicionState = evolveSuspicion(noSuspicion(), event);
-    expect(liarNames.filter((name) => state.routers[name]).every((name) => state.routers[name].flagged === 1)).toBe(
-      true,
-    );
-    expect(groupScores(audited).filter(({ flagged }) => flagged)).toHaveLength(
-      event.groups.filter(({ flagged }) => flagged).length,
-    );
-  });
 });
 
 describe('announcements', () => {
   it.each([1, 2])('rejects a median of %d groups, which tolerates no corruption', (groups) => {
     const fleet = newFleet(4, 5);
-    expect(() => fleet.announce({ ...makePlan(1, 2000, 'median'), groups }, now)).toThrow(
+    expect(() => announceGroups(fleet, { ...makePlan(1, 2000, 'median'), groups }, now)).toThrow(
       expect.objectContaining({ code: 'policy' }),
     );
-    expect(() => fleet.announce({ ...makePlan(1, 2000, 'sum'), groups }, now)).not.toThrow();
-  });
-
-  it('defaults to the `sum` combination', () => {
-    expect(newFleet(4, 5).announce(makePlan(1, 2000), now).config.combination).toBe('sum');
+    expect(() => announceGroups(fleet, { ...makePlan(1, 2000, 'sum'), groups }, now)).not.toThrow();
   });
 });

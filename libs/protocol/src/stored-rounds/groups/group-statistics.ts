@@ -2,7 +2,7 @@
 import { type Measure, type RoundConfig } from '@secagg/schema';
 import { decodeSums, isPlaceholder, MEASURES } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
-import { type GroupSums } from './plausibility';
+import { type GroupSums } from '../../accountability/plausibility';
 
 export interface GroupEntry {
   /** The index of the group in the input list. */

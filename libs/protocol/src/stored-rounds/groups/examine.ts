@@ -1,8 +1,8 @@
-/** Checks whether the sums of each group can be trusted. */
+/** Recomputes the scores of the groups in a stored round, which are part of its published result. */
 import { type Measure, type RoundConfig } from '@secagg/schema';
 import { clamp, computeBonferroniLimit } from '@secagg/schema/internal';
 import { type GroupStatistic, groupStatistics } from './group-statistics';
-import { type GroupSums, type Implausibility, implausibility } from './plausibility';
+import { type GroupSums, type Implausibility, implausibility } from '../../accountability/plausibility';
 import { computeExcessDegrees, chiSquaredQuantile, fitAll, median, normalEquivalent, standardised } from './fit';
 
 export interface GroupScore extends Partial<GroupJudgement> {
@@ -44,8 +44,7 @@ export function examineGroups(config: RoundConfig, sums: readonly GroupSums[]): 
  * With 11 groups and 12 model–task pairs, the measured rate is below 0.01 if groups differ only by noise and sampling.
  * It reaches 0.04 if a router is slower or busier than the others by several times the noise. With less data the spread
  * between honest groups is poorly estimated: the rate reaches 0.07 with 7 groups, 0.2 with 5 groups, and 0.08 with 11
- * groups and a single pair. Suspect detection uses the observed fraction of flagged groups, so it is valid whatever the
- * true rate is.
+ * groups and a single pair.
  */
 export const FALSE_ALARM_RATE = 0.03;
 /** Three tests can flag a group, and they share that probability equally. */

@@ -1,15 +1,14 @@
 /** The opened group sums of a round with malicious routers, simulated without any cryptography. */
 import { type PartyId, type RewardSignal, type RoundConfig } from '@secagg/schema';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import { type GroupSums } from '../../src/accountability/robust/plausibility';
+import { type GroupSums } from '../../src/accountability/plausibility';
 import { groupOf, noiseVariance } from '../../src/internal';
-import { type Lie, type Signals, type Traffic, encodeVector } from './routing-traffic';
+import { type Lie, type Signals, type Traffic, encodeVector } from '../support/routing-traffic';
 
 export interface SimulatedRound {
   readonly config: RoundConfig;
   /** The sums of the groups that reach the minimum size. */
   readonly sums: readonly GroupSums[];
-  readonly groups: readonly { readonly group: number; readonly routers: readonly string[] }[];
   /** The true values over all honest routers. */
   readonly truth: Signals;
   /** The opened groups that contain at least one malicious router. */
@@ -64,7 +63,6 @@ export class RoundSimulator {
     return {
       config,
       sums,
-      groups: opened.map(([group, of]) => ({ group, routers: of.map(routerName) })),
       truth: pooled(seen.filter((_, i) => !liars.has(i))),
       spoiled: new Set(opened.filter(([, of]) => of.some((i) => liars.has(i))).map(([group]) => group)),
     };

@@ -1,3 +1,0 @@
-import { testScoresCrash } from './suites/scores-crash';
-
-testScoresCrash('sqlite');

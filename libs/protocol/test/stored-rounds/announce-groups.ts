@@ -1,0 +1,25 @@
+/** Creates rounds with several groups, which the product only reads, for the specs of their readers. */
+import { type Combination, type RoundConfig } from '@secagg/schema';
+import { roundConfigMessage } from '@secagg/schema/internal';
+import { announceRound, type LocalFleet, type RoundPlan, signDocument, verifyAnnouncement } from '../../src/internal';
+
+export interface GroupedPlan extends Omit<RoundPlan, 'round' | 'cluster'> {
+  readonly groups?: number;
+  readonly combination?: Combination;
+}
+
+/** Like `LocalFleet.announce`. The cluster's `max_groups` must allow the groups. */
+export function announceGroups(
+  { coordinator, cluster }: Pick<LocalFleet, 'coordinator' | 'cluster'>,
+  { groups = 1, combination = 'sum', ...plan }: GroupedPlan,
+  nowMs: number,
+): { key: string; config: RoundConfig } {
+  const { state, context } = coordinator;
+  const { reply: planned } = announceRound(state, context, { ...plan, cluster }, nowMs, true);
+  const body = { ...roundConfigMessage.decode(planned.body), groups, combination };
+  const announcement = signDocument(roundConfigMessage, body.fleet, body, context.identity.secretKey);
+  const epoch = state.epoch as NonNullable<typeof state.epoch>;
+  const { key, config } = verifyAnnouncement(state.view, epoch, announcement);
+  coordinator.commit({ events: [{ type: 'round-announced', announcement }], reply: undefined });
+  return { key, config };
+}
