@@ -203,8 +203,14 @@ const impureModules = [
     '@secagg/journal/sqlite',
   ]);
 
+/** Only tests and test vectors prove the statement of stored rounds with limits per router. */
+const ROUTER_LIMIT_PROVER = 'crypto/test/support/router-limit-prover$';
 /** The apps' tests replace protocol modules with these doubles, and run a committee member in these rounds. */
-const protocolTestSupport = ['libs/protocol/test/support/(doubles|disabled-checks|minimum-round|rosters|scenario)$'];
+const protocolTestSupport = [
+  'libs/protocol/test/support/(doubles|disabled-checks|minimum-round|rosters|scenario)$',
+  'libs/protocol/test/stored-rounds/',
+  ROUTER_LIMIT_PROVER,
+];
 
 export default tseslint.config(
   {
@@ -261,6 +267,10 @@ export default tseslint.config(
   {
     files: ['**/*.spec.ts', '**/test/**/*.ts'],
     rules: { '@nx/enforce-module-boundaries': moduleBoundaries(testBoundaries, protocolTestSupport) },
+  },
+  {
+    files: ['tools/testing/vectors/src/verified-inputs.ts'],
+    rules: { '@nx/enforce-module-boundaries': moduleBoundaries(boundaries, [ROUTER_LIMIT_PROVER]) },
   },
   {
     // Whole-system specs run the CLI in their own process, and reuse the apps' fixtures.

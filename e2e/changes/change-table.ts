@@ -101,8 +101,8 @@ export const SERIES = {
       },
       { command: `${POLICY} --unit both` },
       { command: 'cluster add-quality' },
-      { command: `${POLICY} --unit request --verified-inputs 1000,100` },
-      { command: `${POLICY} --verified-inputs off --input signals --max-latency-s 30 --max-usd-per-million-tokens 50` },
+      { command: `${POLICY} --unit request` },
+      { command: `${POLICY} --input signals --max-latency-s 30 --max-usd-per-million-tokens 50` },
       {
         command:
           'fleet policy --cluster other --new --salt 0123456789abcdef --models m --readers anyone --members router-0,router-1,router-2,router-3,router-4',

@@ -29,7 +29,6 @@ it('retains the combinations of fleet init', async () => {
     signals: '--input signals',
     periods: '--periods',
     sampled: '--sampled',
-    verified: '--verified-inputs 1000,100',
     vectors: '--vector-length 8 --l2-bound 1',
     router: '--unit router',
     both: '--unit both',
@@ -86,7 +85,6 @@ it('retains the combinations of a policy and its announcements', async () => {
     pairs: { policy: { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 100, proofs: false } }) } },
     proofs: { policy: { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 100 } }) } },
     sampled: { privacy: { samplingPpm: 25_000 } },
-    verified: { policy: { verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 } } },
     vectors: {
       policy: { privacy_units: ['router'] },
       plan: { keys: [], fields: [], vector: { length: 8, l2Bound: 1 } },

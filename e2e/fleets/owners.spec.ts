@@ -105,7 +105,6 @@ describe('fleet init --owners', () => {
     ['sampled rounds', '--owners one --sampled'],
     ['with vectors', '--owners one --vector-length 4 --l2-bound 1'],
     ['--unit request', '--owners one --unit router'],
-    ['on or off', '--owners one --verified-inputs 100,10'],
     ['--verified-inputs off', '--owners one --suites rlwe-4096'],
     ['512', `--owners one --models ${listNames(512)}`],
     ['--requests-per-pair requires --owners', '--sampled --requests-per-pair 5'],
@@ -283,30 +282,27 @@ describe('with an unused copy of the configuration', () => {
 });
 
 describe('fleet upgrade --owners', () => {
-  it.each(['--periods', '--dev', '--verified-inputs 1000,100'])(
-    'signs the running plan of a fleet with %s',
-    async (options) => {
-      await startWithoutOwners(options);
-      await fleet.json(`cluster add-model n --config ${fleet.at('server/coordinator.json')}`);
-      const before = fleet.directory.policy();
-      const { out, err } = await fleet.run('fleet upgrade --owners several --json');
-      const { changes, warnings } = JSON.parse(out) as Record<string, unknown>;
-      for (const text of [err, String(warnings)]) expect(text).toContain("directory's: it adds the models n; if");
-      expect(changes).toContain('maximum epsilon: 0.5 (was: 1)');
-      expect(String(warnings)).toContain('routers invite a b c d e f --preapprove');
-      const { committee, clusters } = (await fetchPublished(fleet)).policy;
-      expect(clusters[0].layout?.pairs).toEqual({
-        models: ['m', 'n'],
-        tasks: ['chat', 'general'],
-        max_requests: 2500,
-        proofs: true,
-      });
-      expect(clusters[0].layout?.measures).not.toContain('speed');
-      expect([committee, clusters[0].periods]).toEqual([before.committee, before.clusters[0].periods]);
-      expect(await applyPlan({ models: ['m', 'n'] })).toMatchObject({ status: 0 });
-      expect((await fleet.json('routers invite a --preapprove')).file).toBe(locateFile('a'));
-    },
-  );
+  it.each(['--periods', '--dev'])('signs the running plan of a fleet with %s', async (options) => {
+    await startWithoutOwners(options);
+    await fleet.json(`cluster add-model n --config ${fleet.at('server/coordinator.json')}`);
+    const before = fleet.directory.policy();
+    const { out, err } = await fleet.run('fleet upgrade --owners several --json');
+    const { changes, warnings } = JSON.parse(out) as Record<string, unknown>;
+    for (const text of [err, String(warnings)]) expect(text).toContain("directory's: it adds the models n; if");
+    expect(changes).toContain('maximum epsilon: 0.5 (was: 1)');
+    expect(String(warnings)).toContain('routers invite a b c d e f --preapprove');
+    const { committee, clusters } = (await fetchPublished(fleet)).policy;
+    expect(clusters[0].layout?.pairs).toEqual({
+      models: ['m', 'n'],
+      tasks: ['chat', 'general'],
+      max_requests: 2500,
+      proofs: true,
+    });
+    expect(clusters[0].layout?.measures).not.toContain('speed');
+    expect([committee, clusters[0].periods]).toEqual([before.committee, before.clusters[0].periods]);
+    expect(await applyPlan({ models: ['m', 'n'] })).toMatchObject({ status: 0 });
+    expect((await fleet.json('routers invite a --preapprove')).file).toBe(locateFile('a'));
+  });
 
   it('names a node of an unknown release, and signs nothing', async () => {
     await startWithoutOwners();
@@ -418,13 +414,13 @@ describe('a later command', () => {
     await fleet.json('fleet upgrade --owners one');
   });
 
-  it.each([
-    ['the limit of 100 scores', '--verified-inputs 1000,100', 'upgrade --owners several'],
-    ['share invitations.txt', '--owners several', 'upgrade --owners one'],
-  ])('warns with "%s"', async (warning, options, command) => {
-    await start(options);
-    expect(String((await fleet.json(`fleet ${command} --dry-run`)).warnings)).toContain(warning);
-  });
+  it.each([['share invitations.txt', '--owners several', 'upgrade --owners one']])(
+    'warns with "%s"',
+    async (warning, options, command) => {
+      await start(options);
+      expect(String((await fleet.json(`fleet ${command} --dry-run`)).warnings)).toContain(warning);
+    },
+  );
 
   it('rejects suites that cannot add up the signed pairs', async () => {
     await initFleet(fleet, `${NODES} --owners one --verified-inputs off`);

@@ -185,7 +185,6 @@ describe('after `fleet sampling off`', () => {
 describe('fleet init --sampled', () => {
   it.each([
     ['--unit router', 'require the privacy unit request'],
-    ['--verified-inputs 1000,100', 'cannot be combined with verified inputs'],
     ['--unsafe-no-noise', 'require noise'],
     ['--budget-epsilon 2', 'needs epsilon 2.1'],
   ])('rejects %s', async (options, problem) => {

@@ -45,7 +45,6 @@ describe('fleet init', () => {
     ['--watch m,n --measures success', 'requires the measure quality'],
     ['--measures latency', 'expected success'],
     ['--max-latency-s 30', '--input signals'],
-    ['--input requests --verified-inputs 100,10', '--verified-inputs'],
     ['--dev --min-participants all', '--periods'],
     ['--every-s 604800', 'a week of data'],
   ])('rejects %s', async (options, text) => {

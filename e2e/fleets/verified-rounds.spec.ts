@@ -6,6 +6,7 @@ import { ServiceProcess } from '@secagg/fixtures/processes';
 import { auditTranscript } from '@secagg/protocol';
 import { buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol/internal';
 import { type OpenRound } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { findShippedProgram } from '@secagg/fixtures/programs';
@@ -18,7 +19,7 @@ import { TestCoordinator } from '../../apps/coordinator/test/support/test-coordi
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping verified inputs on replicas');
 const TIMEOUT_MS = 240_000;
-const plan = { fields: { quality: true }, maxParticipants: 5, durationMs: TIMEOUT_MS };
+const plan = { maxParticipants: 5, durationMs: TIMEOUT_MS };
 const timings = {
   reportGraceMs: 60_000,
   answerGraceMs: 5000,
@@ -31,16 +32,19 @@ let fleet: CoordinatorFleet;
 let coordinators: TestCoordinator[] = [];
 let nodes: ServiceProcess[] = [];
 
-/** Uses the released mode with limits per router. recommended-fleet.spec.ts covers the proofs of signed pairs. */
+/** The fleet has no periods, which would need more honest routers. recommended-fleet.spec.ts covers those. */
 function createFleet(store: Store): CoordinatorFleet {
-  const verified_inputs = { max_requests_per_router: 8, max_scored_per_router: 3 };
-  const policy = { privacy_units: ['request' as const], verified_inputs, quarantine_rounds: 5 };
+  const layout = createSignedLayout({
+    measures: ['success', 'latency', 'quality'],
+    pairs: { models: ['m1'], tasks: ['t1'], maxRequests: 8, quotas: true, maxScores: 3 },
+  });
   return new CoordinatorFleet({
     store,
-    preset: 'unsigned-layout',
+    preset: 'recommended-exact',
     routers: 6,
     committee: { size: 4, threshold: 2 },
-    policy,
+    policy: { layout, periods: undefined, quarantine_rounds: 5 },
+    fleetPolicy: { readers: undefined },
   });
 }
 
@@ -126,7 +130,11 @@ it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
       );
     const transcript = await coordinators[0].client.transcript(cluster, 1);
     const { round, set, sums } = auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound;
-    const [samples, , , , scored] = round.config.layout.fields.map(({ scale }, field) => sums[0].values[field] / scale);
+    const { keys, fields } = round.config.layout;
+    const [samples, scored] = ['samples', 'quality_samples'].map((name) => {
+      const field = fields.findIndex((candidate) => candidate.name === name);
+      return sums[0].values[keys.indexOf('m1:t1') * fields.length + field] / fields[field].scale;
+    });
     expect({ samples, scored }).toEqual({ samples: 4 * 8, scored: 4 * 3 });
     expect(set.excluded).toEqual([{ router: 'router-5', reason: 'unusable' }]);
     expect((await clients[0].signal())?.signal.reward_signals['m1:t1']).toMatchObject({

@@ -81,15 +81,13 @@ describe('a new fleet of reward signals', () => {
   });
 });
 
-it.each([
-  '--vector-length 4 --l2-bound 1',
-  '--models m --sampled',
-  '--models m --verified-inputs 1000,100',
-  '--models m --unit router',
-])('gives a fleet with %s no pairs, and private results', async (options) => {
-  const { readers, layout } = (await create(`${URL} ${options}`)).readTerms();
-  expect([readers, layout?.pairs]).toEqual(['members', undefined]);
-});
+it.each(['--vector-length 4 --l2-bound 1', '--models m --sampled', '--models m --unit router'])(
+  'gives a fleet with %s no pairs, and private results',
+  async (options) => {
+    const { readers, layout } = (await create(`${URL} ${options}`)).readTerms();
+    expect([readers, layout?.pairs]).toEqual(['members', undefined]);
+  },
+);
 
 describe('a cluster that a later policy adds', () => {
   const MEMBERS = '--members a,b,c,d,e,f';

@@ -33,16 +33,9 @@ export { type CiphertextSum, type KeystreamSum, type VectorCipher } from './suit
 export { domainHash, domainMessage, type HashPart, lengthPrefixed } from './transcript/hashing';
 export { merkleRoot, type ProvenLeaf, verifyNeighbours } from './transcript/merkle';
 
-export {
-  coarsenFields,
-  findTermsProblem,
-  getSumExcess,
-  type InputTerms,
-  offsetBounds,
-  TRUNCATION_PROBABILITY,
-  verifiedRequestNorm,
-  verifiedWordBits,
-} from './verified-inputs/bounds';
+export { offsetBounds, TRUNCATION_PROBABILITY, verifiedRequestNorm } from './stored-rounds/router-bounds';
+
+export { getSumExcess, type InputTerms } from './verified-inputs/bounds';
 export { getPairTruncationProbability, listRanges, MAX_PROVEN_PAIRS } from './verified-inputs/pair-ranges';
 export {
   type ContributionContext,
@@ -52,3 +45,4 @@ export {
   type ProofCommittee,
   type ProvenCiphertext,
 } from './verified-inputs/proof-system';
+export { findTermsProblem, verifiedWordBits } from './verified-inputs/terms';

@@ -82,13 +82,6 @@ const signedPairs: Setting = {
 
 const MODES: Record<string, Setting> = {
   'signed pairs': signedPairs,
-  'verified inputs': {
-    highest: ROUTERS,
-    cluster: {
-      privacy_units: ['request'],
-      verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 },
-    },
-  },
   'sampled rounds': {
     highest: ROUTERS,
     limits: { sampling: { ppm: 100_000, delta: 1e-6 } },
@@ -177,7 +170,7 @@ describe('a transcript of an earlier release', () => {
   });
 });
 
-const getDistance = (a: Float64Array, b?: Float64Array): number => Math.hypot(...a.map((x, i) => x - (b?.[i] ?? 0)));
+const getDistance = (vector: Float64Array): number => Math.hypot(...vector);
 
 const EXTREMES = [true, false].flatMap((success) =>
   [0, 1e6].flatMap((size) =>
@@ -186,7 +179,7 @@ const EXTREMES = [true, false].flatMap((success) =>
 );
 
 /** Measures how far one privacy unit can move a router's vector. For requests, it ignores the announced clip norm. */
-function measureSensitivity({ layout, privacy: terms, verified_inputs: limits }: RoundConfig): number {
+function measureSensitivity({ layout, privacy: terms }: RoundConfig): number {
   if (layout.vector) return layout.vector.bound_units;
   if (terms.unit === 'router') {
     const vector = Float64Array.of(2 ** 47);
@@ -195,14 +188,7 @@ function measureSensitivity({ layout, privacy: terms, verified_inputs: limits }:
   }
   const rows = layout.keys.flatMap((key) => EXTREMES.map((row) => ({ ...splitSignalKey(key), ...row })));
   const encode = (...counted: RewardObservation[]) => accumulate(layout, counted).vector;
-  const distances = rows.map((row) => getDistance(encode(row)));
-  // At the limit on scores, a scored request also removes the score of another request.
-  const scored = limits?.max_scored_per_router ?? 0;
-  if (scored > 0 && scored < layout.max_requests_per_router)
-    for (const row of rows)
-      for (const other of rows)
-        distances.push(getDistance(encode(row, { ...other, quality: undefined }), encode(other)));
-  return Math.max(...distances);
+  return Math.max(...rows.map((row) => getDistance(encode(row))));
 }
 
 /** Returns the cost of the Gaussian mechanism (Bun and Steinke, 2016, Proposition 1.6), in units of 2^-40 rho. */

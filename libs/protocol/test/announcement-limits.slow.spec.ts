@@ -8,7 +8,6 @@ import { type FieldSpec, type RoundLayout } from '@secagg/schema';
 import {
   buildWatchKeys,
   createSignedLayout,
-  defaultFields,
   SIGNED_MEASURES,
   type SignedLayout,
   wordBitsFor,
@@ -40,10 +39,6 @@ const createSigned = (layout: SignedLayout, keys = ['a:general']): Round =>
 
 const ROUNDS: Record<string, Round> = {
   'an unsigned layout': createRound({}, unsigned),
-  'limits per router': createRound(
-    { privacy_units: ['request'], verified_inputs: { max_requests_per_router: 10, max_scored_per_router: 5 } },
-    { ...unsigned, fields: defaultFields({ unitsPerRequest: 64, quality: true, cost: true }) },
-  ),
   sampling: createRound(
     {},
     { maxRequestsPerRouter: 1, privacy: { rho: 0.001, samplingPpm: sampling.ppm } },
@@ -175,11 +170,6 @@ function listModeBounds({ config, policy }: Round): Bound[] {
       ['a period of at least', (excess) => ({ round: { start_ms: now - PERIOD_MS + excess } })],
       ['periods require', (excess) => ({ round: { min_participants_per_group: 4 - excess } })],
       ['whole period', (excess) => ({ state: { consumedUntilMs: now - PERIOD_MS + excess } })],
-    );
-  if (policy.verified_inputs)
-    bounds.push(
-      ['at most 10 requests', (excess) => ({ layout: { max_requests_per_router: 10 + excess } })],
-      ['at most 5 scored', (excess) => ({ round: { verified_inputs: { max_scored_per_router: 5 + excess } } })],
     );
   return bounds;
 }

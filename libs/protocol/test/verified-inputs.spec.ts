@@ -28,13 +28,13 @@ import {
   verifyAnnouncement,
   verifyEvidence,
 } from '../src/internal';
-import { implausibility } from '../src/accountability/plausibility';
 import { disputedRouters } from '../src/core/coordinator/disputes';
-import { computeProvenDeviation } from '../src/core/verified-inputs/terms';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 
-const verified_inputs = { max_requests_per_router: 100, max_scored_per_router: 10 };
-const fields = defaultFields({ quality: true, cost: true });
+const signedLayout = createSignedLayout({
+  measures: ['success', 'quality'],
+  pairs: { models: ['m'], tasks: ['a', 'b'], maxRequests: 10 },
+});
 const noisy = { ...plan.privacy, rho: 0.5, assumedColluders: 2 };
 
 class VerifiedScenario extends Scenario {
@@ -93,8 +93,9 @@ function start(
   cluster: Partial<ClusterPolicy> = {},
   options: Partial<LocalFleetOptions> = {},
 ) {
-  const terms = { privacy_units: ['request' as const], verified_inputs, ...cluster };
-  return new VerifiedScenario(quietFleet(7, 3, 9, { ...options, cluster: terms }), { fields, ...changes });
+  const terms = { privacy_units: ['request' as const], layout: signedLayout, ...cluster };
+  const policy = { protocol_versions: [1, 3, 4] };
+  return new VerifiedScenario(quietFleet(7, 3, 9, { policy, ...options, cluster: terms }), changes);
 }
 
 /** Runs a round in which router-8 forges its proof and the others are honest. */
@@ -122,15 +123,7 @@ describe('with honest routers', () => {
 
   it('adds the truncation of the noise to delta', () => {
     const { cost } = start({ privacy: noisy, minParticipantsPerGroup: 5 }).contribute().finish().audit();
-    expect((cost.delta - 1e-6) / ((1 + Math.exp(cost.epsilon)) * 9 * 2 ** -58)).toBeCloseTo(1, 4);
-  });
-
-  it('never finds a sum of valid contributions implausible', () => {
-    const { config, dimension } = start({ privacy: noisy, minParticipantsPerGroup: 5 });
-    const values = new Float64Array(dimension);
-    values[0] = -(computeProvenDeviation(config, 9) as number);
-    expect(implausibility(config, { group: 0, size: 9, values })).toBeUndefined();
-    expect(implausibility({ ...config, verified_inputs: undefined }, { group: 0, size: 9, values })).toBeDefined();
+    expect((cost.delta - 1e-6) / ((1 + Math.exp(cost.epsilon)) * 9 * 2 ** -56)).toBeCloseTo(1, 4);
   });
 });
 
@@ -148,7 +141,7 @@ describe('with a malicious router', () => {
 
   it('quarantines the router in later rounds if the policy has a quarantine', () => {
     const { scenario, attacker } = startAttacked('invalid-proof', { quarantine_rounds: 2 });
-    const next = new VerifiedScenario(scenario.finish().fleet, { fields });
+    const next = new VerifiedScenario(scenario.finish().fleet);
     expect(next.send(next.build(attacker))).toBe('quarantined');
     expect(next.send(next.build(scenario.fleet.routers[0]))).toBeUndefined();
   });
@@ -316,7 +309,8 @@ describe('forged evidence', () => {
     ['signals', { input: 'signals', fields: buildSignedFields(createSignedLayout({ input: 'signals' })) }],
     ['a count of latencies', { fields: defaultFields({ latencySamples: true }) }],
   ])('is invalid if it announces %s without signed pairs', (_name, change) => {
-    const layout = { ...scenario.config.layout, ...change, word_bits: 47 };
+    const withoutPairs = { ...scenario.config.layout, input: undefined, max_requests_per_pair: undefined };
+    const layout = { ...withoutPairs, ...change, word_bits: 47 };
     const config = { ...scenario.config, v: change.input ? (3 as const) : (1 as const), layout };
     const { id, secretKey } = scenario.fleet.routers[8].identity;
     const announcement = signDocument(roundConfigMessage, view.fleet, config, secretKey);
@@ -349,9 +343,9 @@ describe('an announcement', () => {
 
   it.each<[string, Partial<RoundConfig>]>([
     ['requires verified inputs', { verified_inputs: undefined }],
-    ['at most 100 requests', { layout: { ...layout, max_requests_per_router: 101, word_bits: 40 } }],
-    ['at most 10 scored requests', { verified_inputs: { max_scored_per_router: 11 } }],
-    ['needs a clip norm of', { privacy: { ...privacy, clip_norm: privacy.clip_norm - 1 } }],
+    ['limit per pair is 11', { layout: { ...layout, max_requests_per_pair: 11, word_bits: 40 } }],
+    ['no limit on scores', { verified_inputs: { max_scored_per_router: 10 } }],
+    ['clip norm', { privacy: { ...privacy, clip_norm: privacy.clip_norm - 1 } }],
   ])('is rejected with "%s" if the coordinator weakens it', (message, change) => {
     const signed = signDocument(
       roundConfigMessage,
@@ -363,12 +357,10 @@ describe('an announcement', () => {
   });
 
   it.each<[string, Partial<RoundPlan>]>([
-    ['up to 5000 elements, got 5005', { keys: Array.from({ length: 715 }, (_, i) => `m:t${1000 + i}`) }],
     ['with the privacy unit router', { privacy: { ...plan.privacy, unit: 'router', routerClipNorm: 1000 } }],
     ['cannot be combined with vectors', { keys: [], fields: [], vector: { length: 8, l2Bound: 1 } }],
     ['require the suite pad', { suite: 'rlwe-4096' }],
-    ['a transcript can store', { maxParticipants: 100_000 }],
   ])('cannot be planned if verified inputs fail with "%s"', (message, change) => {
-    expect(() => new VerifiedScenario(fleet, { fields, ...change })).toThrow(message);
+    expect(() => new VerifiedScenario(fleet, change)).toThrow(message);
   });
 });

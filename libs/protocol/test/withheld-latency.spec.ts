@@ -62,14 +62,10 @@ it('serves the upper end of a latency near zero in the classes', () => {
   });
 });
 
-const verified_inputs = { max_requests_per_router: 100, max_scored_per_router: 10 };
-it.each([
-  ['a sampled round', { policy: { protocol_versions: [1, 2] } }, { privacy: { ...privacy, samplingPpm: 25_000 } }],
-  [
-    'verified inputs',
-    { committee: { size: 4, threshold: 2 }, cluster: { verified_inputs, privacy_units: ['request'] } },
-    {},
-  ],
-])('omits the count for %s', (_, options, plan) => {
-  expect(countsLatencies(announce(options, plan).config.layout.fields)).toBe(false);
+it('omits the count for a sampled round', () => {
+  const { config } = announce(
+    { policy: { protocol_versions: [1, 2] } },
+    { privacy: { ...privacy, samplingPpm: 25_000 } },
+  );
+  expect(countsLatencies(config.layout.fields)).toBe(false);
 });

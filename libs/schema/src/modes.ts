@@ -9,7 +9,6 @@ export const MODE_NAMES = {
   pairs: 'signed pairs',
   proofs: 'proofs for signed pairs',
   sampled: 'sampled rounds',
-  verified: 'verified inputs with limits per router',
   vectors: 'vectors',
   otherUnit: 'the privacy unit router or example',
   watch: 'watched models',
@@ -38,23 +37,19 @@ const REJECTED: Reasons = {
   layout: {
     vectors: NO_REQUESTS,
     otherUnit: 'its fields are scaled for one request',
-    verified: 'these proofs cover only the fields of an unsigned layout',
   },
   pairs: { sampled: 'the analysis of sampling does not cover a limit per pair' },
   proofs: { lattice: NEEDS_PAD },
   sampled: {
     vectors: NO_REQUESTS,
     otherUnit: 'they require the privacy unit request',
-    verified: 'the analysis of sampling covers neither truncated noise nor a limit on scores',
   },
-  verified: { vectors: NO_REQUESTS, otherUnit: CLIPPED, lattice: NEEDS_PAD },
   watch: { sampled: 'comparisons are not sampled', vectors: NO_REQUESTS, otherUnit: CLIPPED },
 };
 
 const TOLERATED: Reasons = {
   signals: {
     sampled: 'such rounds contain only the requests that nodes draw',
-    verified: 'such rounds contain only individual requests',
   },
   xwing: { lattice: 'the lattice suites make no post-quantum claim' },
 };
@@ -94,16 +89,14 @@ interface ModeTerms {
 export function getModes(terms: ModeTerms): Modes {
   const { layout, privacy } = terms;
   const announcesPairs = layout?.max_requests_per_pair !== undefined;
-  const verifiesInputs = terms.verified_inputs !== undefined;
   const units = privacy?.unit === undefined ? terms.privacy_units : [privacy.unit];
   const suites = terms.suite === undefined ? terms.suites : [terms.suite];
   return {
     layout: layout?.input !== undefined,
     signals: layout?.input === 'signals',
     pairs: announcesPairs || layout?.pairs !== undefined,
-    proofs: announcesPairs ? verifiesInputs : layout?.pairs?.proofs,
+    proofs: announcesPairs ? terms.verified_inputs !== undefined : layout?.pairs?.proofs,
     sampled: terms.sampled === true || privacy?.sampling_ppm !== undefined,
-    verified: verifiesInputs && !announcesPairs,
     vectors: (terms.vector ?? layout?.vector) !== undefined,
     otherUnit: units?.some((unit) => unit !== 'request'),
     watch: terms.watch !== undefined,

@@ -1,7 +1,7 @@
 /** Parsers for option values. Each rejects invalid input with a description of what it expects. */
 import { parseServiceUrl } from '@secagg/coordinator-api';
 import { expandHome, InvalidValueError, plainText, splitList } from '@secagg/host';
-import { type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
 import { decodeHexKey } from '@secagg/schema/internal';
 import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
@@ -61,20 +61,6 @@ export const groupedCount = (text: string): number => positiveCount(text.trim().
 
 export const listenPort = (text: string): number =>
   /^\d{1,5}$/.test(text) && Number(text) > 0 && Number(text) <= 65_535 ? Number(text) : rejectValue('from 1 to 65535');
-
-/**
- * Parses the limits on requests and on scored requests that routers must prove. There is no default, because limits
- * protect routing only if they are close to the honest traffic.
- */
-export function inputLimits(text: string): NonNullable<ClusterPolicy['verified_inputs']> | 'on' | 'off' {
-  if (text === 'on' || text === 'off') return text;
-  const match = /^\s*(\d{1,10})\s*,\s*(0|[1-9]\d{0,9})\s*$/.exec(text);
-  const requests = Number(match?.[1]);
-  const scored = Number(match?.[2]);
-  return requests >= 1 && requests <= 2 ** 30 && scored <= requests
-    ? { max_requests_per_router: requests, max_scored_per_router: scored }
-    : rejectValue('on, off, or <requests>,<scored> such as 1000,100, with at most as many scored requests as requests');
-}
 
 /** Parses delta. It is at most 0.5, because the wire format encodes its reciprocal as an integer of at least 2. */
 export const delta = (text: string): number => {

@@ -102,9 +102,8 @@ export function planRoundNoise(
   targetUnits: number,
   colluders: number,
   samplingPpm: number | undefined,
-  sensitivity = planLayout(plan).clipNorm,
 ): RoundNoise {
-  const { dimension } = planLayout(plan);
+  const { dimension, clipNorm: sensitivity } = planLayout(plan);
   const { deltaInverse } = plan.privacy;
   return withPrivacyErrors(() => {
     const { shareVariance, worstCase } = planNoise({

@@ -38,13 +38,9 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
   const fleetPolicy = view.policy;
   const policy = clusterPolicy(view, requested.cluster);
 
-  // `withActiveFields` returns a copy of the plan with the policy's signed layout, if there is one. `planInputs` needs
-  // that copy, and returns the changes that proofs make to the fields, limits and suite. The second call builds the
-  // final plan from those changes.
-  const verifiedInputs = planInputs(fleetPolicy, policy, withActiveFields(view, requested));
-  const plan = withActiveFields(view, { ...requested, ...verifiedInputs?.changes });
-
-  const noise = predictNoise(view, plan, verifiedInputs?.clipNorm);
+  const plan = withActiveFields(view, requested);
+  const inputs = planInputs(fleetPolicy, policy, plan);
+  const noise = predictNoise(view, plan);
   const variance = noise?.shareVariance ?? ZERO_VARIANCE;
 
   // A word must be wide enough for the sum of all contributions and their noise.
@@ -53,18 +49,19 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
 
   const { size, threshold } = fleetPolicy.committee;
   const committee = { size, pieces: pieces(size, threshold) };
-  // The result is not needed, but the call throws if the round cannot have proofs with this noise and committee.
-  verifiedInputs?.wordBits(variance, committee);
+  // The result is not needed, but the call throws if the round cannot have proofs with this noise.
+  inputs?.wordBits(variance);
 
   // `fitParticipants` returns the plan's limit, or a lower one if a transcript cannot store that many proofs. The words
   // remain sized for the plan's limit, as they do in the announcement.
   let { maxParticipants } = plan;
-  if (policy.layout?.pairs?.proofs) {
+  if (inputs) {
     const provenTerms = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
     maxParticipants = fitParticipants(provenTerms, committee, countRouters(view, policy));
   }
 
-  const allowedSuites = plan.suite === undefined ? fleetPolicy.suites : [plan.suite];
+  const requiredSuite = inputs?.suite ?? plan.suite;
+  const allowedSuites = requiredSuite === undefined ? fleetPolicy.suites : [requiredSuite];
   const suite = chooseSuite(allowedSuites, {
     dimension,
     bits,
@@ -79,10 +76,9 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
 /**
  * Returns undefined if the plan has no noise, or if its cost depends on the remaining budget. Both are sized as rounds
  * without noise, because an allocated target is unknown until the round starts. The real round may need wider words.
- * @param clipNorm Replaces the sensitivity that follows from the plan's layout.
  */
-function predictNoise(view: FleetView, plan: ClusterPlan, clipNorm: number | undefined): RoundNoise | undefined {
+function predictNoise(view: FleetView, plan: ClusterPlan): RoundNoise | undefined {
   const targetUnits = getTargetUnits(view, plan);
   if (targetUnits === undefined) return undefined;
-  return planRoundNoise(plan, targetUnits, getAssumedColluders(view, plan), getSamplingPpm(view, plan), clipNorm);
+  return planRoundNoise(plan, targetUnits, getAssumedColluders(view, plan), getSamplingPpm(view, plan));
 }

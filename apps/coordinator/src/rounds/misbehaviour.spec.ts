@@ -1,7 +1,7 @@
 import { createTasks } from '@secagg/fixtures/tasks';
 import { buildContribution, LocalFleet, verifyEvidence } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
-import { defaultFields } from '@secagg/schema/internal';
+import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { pino } from 'pino';
 import { memoryJournal } from '../../test/support/memory-journal';
@@ -12,13 +12,14 @@ const start = Date.UTC(2026, 0, 1);
 
 /** Returns a coordinator's state in which a member has disputed the forged proof of router-0. */
 function disputeForgedProof() {
-  const verified_inputs = { max_requests_per_router: 10, max_scored_per_router: 10 };
+  const layout = createSignedLayout({ measures: ['success'], pairs: { models: ['m'], maxRequests: 10 } });
   const fleet = new LocalFleet({
     routers: 4,
     committee: { size: 4, threshold: 2 },
     random,
     nowMs: start,
-    cluster: { unsafe_no_noise: true, privacy_units: ['request'], verified_inputs },
+    cluster: { unsafe_no_noise: true, privacy_units: ['request'], layout },
+    policy: { protocol_versions: [1, 3, 4] },
     limits: { unsafeNoNoise: true },
   });
   fleet.startEpoch(start);
@@ -41,7 +42,7 @@ function disputeForgedProof() {
   const { bytes } = buildContribution(verified, routers[0].identity, vector, random, start, 'false-share');
   coordinator.contribute(key, bytes);
   // Members dispute a proof only if they have also confirmed one.
-  routers[1].send(coordinator, key, routers[1].contribution(coordinator, key, new Float64Array(3), start));
+  routers[1].send(coordinator, key, routers[1].contribution(coordinator, key, new Float64Array(2), start));
   coordinator.tick(start + 1000);
   for (const member of members) member.work(coordinator, start + 1000);
   // The local coordinator settles disputes itself, so remove its evidence.

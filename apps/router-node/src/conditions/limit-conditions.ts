@@ -90,18 +90,6 @@ export const quotaDepleted = defineCondition<{ pairs: number }>({
   ],
 });
 
-export const scoresDiscarded = defineCondition<{ discarded: number; limit: number }>({
-  reason: 'scores_discarded',
-  summary: "The round's [limit on scores](without-owners.md#choose-the-limits) excluded some of yours.",
-  severity: 'due',
-  detail: ({ discarded, limit }) =>
-    `the latest round accepted ${limit} scores from each node, so it left out ${discarded} of this node's scores`,
-  remedies: () => [
-    { actor: 'operator', text: 'raise the limit on scores' },
-    { actor: 'gateway_owner', text: 'or score fewer requests' },
-  ],
-});
-
 export const scoresLimited = defineCondition<{ omitted: number; limit: number }>({
   reason: 'scores_limited',
   summary: "The policy's [limit on scores per pair](fleet.md#the-limit-on-scores) excluded some of yours.",

@@ -10,9 +10,9 @@ import { type Bytes, type Contribution, type PartyId, type RoundConfig, type Sig
 import {
   contributionMessage,
   createSignedLayout,
-  defaultFields,
   headerMessage,
   reportMessage,
+  sumPairLimits,
 } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
@@ -145,13 +145,17 @@ type Weakening = (config: RoundConfig) => Partial<RoundConfig>;
 let offeredRound = 100;
 
 /** Offers the victim a valid round with weaker terms. */
-function expectRejection({ config, epoch }: VerifiedRound, weaken: Weakening): Promise<void> {
+function expectRejection(
+  { config, epoch }: VerifiedRound,
+  weaken: Weakening,
+  layers: Attack['layers'] = ['policy.verified_inputs'],
+): Promise<void> {
   const run = async () => {
     const round = (offeredRound += 1) as RoundConfig['round'];
     await harness.offer({ ...config, ...harness.createTimes(), round, ...weaken(config) }, epoch.certificate);
     return true;
   };
-  return expectLayers(harness, { layers: ['policy.verified_inputs'], run });
+  return expectLayers(harness, { layers, run });
 }
 
 /** A lattice suite has no proofs. */
@@ -169,6 +173,25 @@ withProofs('with signed pairs', () => {
   // The offers run last, because the victim rejects lower round numbers after it has joined one of their rounds.
   it('rejects a round without proofs', () =>
     expectRejection(harness.planRound(), () => ({ verified_inputs: undefined })));
+
+  it('rejects a limit on scores per router', () =>
+    expectRejection(harness.planRound(), () => ({ verified_inputs: { max_scored_per_router: 1 } })));
+
+  it('rejects a higher limit on requests', () =>
+    expectRejection(
+      harness.planRound(),
+      ({ layout }) => {
+        const limit = (layout.max_requests_per_pair as number) + 1;
+        const total = sumPairLimits(layout.keys, limit);
+        const limits = { max_requests_per_pair: limit, max_requests_per_router: total };
+        return {
+          layout: { ...layout, ...limits, word_bits: layout.word_bits + 1 },
+          verified_inputs: { max_scored_per_router: total },
+        };
+      },
+      // With quotas, the store also rejects a round whose limit differs from its own.
+      ['policy.layout', 'fleet.newest'],
+    ));
 });
 
 withProofs('with a minimum per pair', () => {
@@ -201,28 +224,4 @@ withProofs('with a minimum per pair', () => {
     expect(await revealPair(harness, first, () => first.transcript)).toBe(true);
     harness.switchOff([]);
   });
-});
-
-withProofs('with limits per router', () => {
-  const computeRequestNorm = ({ layout }: RoundConfig) =>
-    Math.hypot(...layout.fields.map((field) => Math.max(field.centre_units, field.bound_units - field.centre_units)));
-  let fair: VerifiedRound;
-
-  beforeAll(async () => {
-    const limits = { max_requests_per_router: 100, max_scored_per_router: 10 };
-    await harness.switchToUnsignedLayout({ privacy_units: ['request'], verified_inputs: limits });
-    fair = harness.planRound({ fields: defaultFields({ quality: true }) });
-  });
-
-  it.each<[string, Weakening]>([
-    [
-      'a higher limit on requests',
-      ({ layout }) => ({ layout: { ...layout, max_requests_per_router: 101, word_bits: 40 } }),
-    ],
-    ['a higher limit on scores', () => ({ verified_inputs: { max_scored_per_router: 11 } })],
-    [
-      'a clip norm that ignores the limit on scores',
-      (config) => ({ privacy: { ...config.privacy, clip_norm: Math.ceil(computeRequestNorm(config)) } }),
-    ],
-  ])('rejects %s', (_name, weaken) => expectRejection(fair, weaken));
 });

@@ -373,18 +373,6 @@ it("counts comparisons first towards a requester's limit", async () => {
   expect(await store.runRound()).toEqual({ [PAIR]: WIN });
 });
 
-it('reports only verdicts within the limit on scores as contributed', async () => {
-  await store.service.close();
-  store = new SharingStore(folder(), {
-    privacy_units: ['request'],
-    verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 2 },
-  });
-  await store.open();
-  await compare(createCalls(3));
-  expect(await store.runRound()).toMatchObject({ [PAIR]: { quality_samples: 2 } });
-  expect(await store.jobs.describe()).toMatchObject({ completed: 3, contributed: 2 });
-});
-
 describe('drawing stops', () => {
   it('at twice the daily traffic, across restarts, until the next day', async () => {
     const settings = { shareDailyRequests: 5, shareDailyComparisons: 1 };

@@ -96,10 +96,10 @@ export class ReplayedStore {
       jest.spyOn(Database, 'open').mockReturnValue(this.database),
       // Each replay opens new tables, which the shared database must not retain.
       jest.spyOn(this.database, 'trackMemory').mockReturnValue(),
-      jest.spyOn(RowSum.prototype, 'add').mockImplementation(function (this: RowSum, observations, scores) {
+      jest.spyOn(RowSum.prototype, 'add').mockImplementation(function (this: RowSum, observations) {
         const rows = [...observations];
         for (const { tokens } of rows) record(tokens);
-        add.call(this, rows, scores);
+        add.call(this, rows);
       }),
     );
   }

@@ -17,16 +17,17 @@ import { type Seeds } from '../replication/seeds';
 import { type KeystreamSum, type VectorCipher } from '../suites/vector-cipher';
 import { domainHash } from '../transcript/hashing';
 import { wipe } from '../wipe';
-import { findTermsProblem, hasSignedPairs, type InputTerms } from './bounds';
+import { type InputTerms } from './bounds';
 import { challengeSeed, digestPart, listParts, type ProofContext } from './challenges';
 import { createFieldCipher } from './cipher';
+import { type Circuit } from './circuit';
 import { Field, MODULUS, WORD, WORD_BYTES } from './field';
-import { buildPairStatement, type PairStatement } from './pair-statement';
+import { assignPairValues, isWithinAllowances, type PairStatement } from './pair-statement';
 import { proveMasked } from './prover';
 import { Query } from './query';
 import { buildShape, type Shape } from './shape';
-import { buildStatement, type Statement } from './statement';
-import { buildWitness, isNoiseWithinBounds, toDigits, assignValues } from './witness';
+import { findTermsProblem, selectStatement } from './terms';
+import { buildWitness, toDigits } from './witness';
 
 export interface ProofCommittee {
   readonly size: number;
@@ -74,13 +75,12 @@ export class InputProofs {
   static create(terms: InputTerms, committee: ProofCommittee, bits: number): InputProofs {
     const problem = findTermsProblem(terms);
     if (problem) throw new SecaggError('invalid', problem);
-    const statement = hasSignedPairs(terms) ? buildPairStatement(terms) : buildStatement(terms);
-    return new InputProofs(statement, committee, bits);
+    return new InputProofs(selectStatement(terms), committee, bits);
   }
 
   /** Use {@link InputProofs.create}. Tests pass a modified statement or a specific kernel. */
   constructor(
-    private readonly statement: Statement | PairStatement,
+    private readonly statement: PairStatement | Circuit,
     private readonly committee: ProofCommittee,
     bits: number,
     private readonly field = new Field(),
@@ -92,7 +92,7 @@ export class InputProofs {
 
   /** Returns whether a router may use this noise. If not, the router must draw the whole noise vector again. */
   acceptsNoise(noise: Float64Array): boolean {
-    return isNoiseWithinBounds(this.statement, noise);
+    return isWithinAllowances(this.getPairStatement(), noise);
   }
 
   /**
@@ -107,7 +107,7 @@ export class InputProofs {
     seeds: Seeds,
     random: RandomBytes,
   ): ProvenCiphertext {
-    const proven = this.unsafeProveDigits(context, buildWitness(this.statement, vector, noise), seeds, random);
+    const proven = this.unsafeProveDigits(context, this.buildWitness(vector, noise), seeds, random);
     if (!this.verify(context, proven)) throw new SecaggError('internal', 'the proof failed its own verification');
     return proven;
   }
@@ -120,7 +120,7 @@ export class InputProofs {
     random: RandomBytes,
   ): ProvenCiphertext {
     const { statement, field, shape } = this;
-    const digits = toDigits(statement, assignValues(statement, vector, new Float64Array(vector.length)));
+    const digits = toDigits(statement, this.assignValues(vector, new Float64Array(vector.length)));
     const reduced = digits.map((digit) => digit % MODULUS);
     const proven = this.unsafeProveDigits(context, reduced, seeds, random);
     if (forgery === 'invalid-proof') return proven;
@@ -181,6 +181,20 @@ export class InputProofs {
     const pieces = [...seeds.keys()];
     const shares = this.computeShares(context, proof, pieces, seeds);
     return pieces.filter((piece, i) => !isEqual(shares[i], this.readShare(ciphertext, piece)));
+  }
+
+  protected assignValues(vector: Float64Array, noise: Float64Array): Float64Array {
+    return assignPairValues(this.getPairStatement(), vector, noise);
+  }
+
+  protected buildWitness(vector: Float64Array, noise: Float64Array): Float64Array {
+    return buildWitness(this.getPairStatement(), vector, noise);
+  }
+
+  /** @throws SecaggError `policy` for the statement of a stored round, which has no prover. */
+  private getPairStatement(): PairStatement {
+    if ('ranges' in this.statement) return this.statement;
+    throw new SecaggError('policy', 'proofs require signed pairs; the operator must run secagg fleet upgrade');
   }
 
   private matchesDigests({ ciphertext, proof }: ProvenCiphertext): boolean {

@@ -23,7 +23,8 @@ import { Field, WORD_BYTES } from '../../src/verified-inputs/field';
 import { buildPairStatement, type PairStatement } from '../../src/verified-inputs/pair-statement';
 import { type ProofCommittee, type ProvenCiphertext } from '../../src/verified-inputs/proof-system';
 import { buildShape, type Shape } from '../../src/verified-inputs/shape';
-import { buildStatement, type Statement } from '../../src/verified-inputs/statement';
+import { buildStatement, type Statement } from '../../src/stored-rounds/router-statement';
+import { RouterLimitProofs } from '../support/router-limit-prover';
 import { seededRandom } from './fixture';
 import { keystream, packWords, readWords } from './oracle';
 
@@ -102,7 +103,11 @@ export class Coalition {
   ) {
     this.statement = hasSignedPairs(terms) ? buildPairStatement(terms) : buildStatement(terms);
     this.shape = buildShape(this.statement);
-    this.proofs = new InputProofs(this.statement, committee, verifiedWordBits(terms), this.field);
+    const bits = verifiedWordBits(terms);
+    this.proofs =
+      'ranges' in this.statement
+        ? new InputProofs(this.statement, committee, bits, this.field)
+        : new RouterLimitProofs(this.statement, committee, bits, this.field);
   }
 
   /** Creates a router whose missing words are the real keystream of its seed. */

@@ -2,21 +2,15 @@
 import * as fc from 'fast-check';
 import { type FieldOptions } from '@secagg/schema';
 import { defaultFields, fieldMagnitude, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
-import {
-  coarsenFields,
-  InputProofs,
-  type InputTerms,
-  unpack,
-  verifiedRequestNorm,
-  verifiedWordBits,
-} from '../../src/internal';
+import { InputProofs, type InputTerms, unpack, verifiedRequestNorm, verifiedWordBits } from '../../src/internal';
 import { noiseBounds } from '../../src/verified-inputs/bounds';
+import { coarsenFields, createProver } from '../support/router-limit-prover';
 import { committee, context, createTerms, createVector, seededRandom, seeds } from './fixture';
 
 const random = seededRandom('completeness');
 const createFields = (options: FieldOptions) => defaultFields({ unitsPerRequest: 32_768, ...options });
 
-/** Returns the terms that a coordinator plans, with each router's noise as a multiple of the sensitivity. */
+/** Returns the terms of a stored round, with each router's noise as a multiple of the sensitivity. */
 function planTerms(options: FieldOptions, requests: number, scored: number, noiseMultiplier: number): InputTerms {
   const base = createTerms({ pairs: 3, requests, scored });
   const layout = { ...base.layout, fields: coarsenFields(createFields(options)) };
@@ -27,7 +21,7 @@ function planTerms(options: FieldOptions, requests: number, scored: number, nois
 /** Proves a vector with the largest noise that a router may use, and checks that it opens exactly. */
 function expectAccepted(terms: InputTerms, vector: Float64Array): void {
   const bits = verifiedWordBits(terms);
-  const proofs = InputProofs.create(terms, committee, bits);
+  const proofs = createProver(terms, committee, bits);
   const { coordinate, norm } = noiseBounds(terms);
   const spread = Math.floor(norm / Math.sqrt(vector.length));
   const extremes = [vector.map((_, i) => (i === 2 ? coordinate : 0)), vector.map(() => spread)];
@@ -81,9 +75,9 @@ it.each([60, 170, 600, 3600])('preserves the weights of coarsened fields with a 
   expect(Math.max(...ratios) / Math.min(...ratios)).toBeLessThan(1.125);
 });
 
-it('names the latency bound if it makes the noise too large', () => {
+it('rejects a latency bound that makes the noise too large', () => {
   const create = (latencyBoundSeconds: number) =>
     InputProofs.create(planTerms({ ...QUALITY_FIELD_OPTIONS, latencyBoundSeconds }, 100, 10, 25), committee, 47);
   expect(() => create(60)).not.toThrow();
-  expect(() => create(3600)).toThrow('lower fields.latencyBoundSeconds');
+  expect(() => create(3600)).toThrow('the noise is too large');
 });

@@ -1,9 +1,8 @@
 import { createCipheriv } from 'node:crypto';
 import { Kernel } from '../../src/kernel';
-import { InputProofs } from '../../src/internal';
 import { Field, MODULUS } from '../../src/verified-inputs/field';
-import { buildStatement } from '../../src/verified-inputs/statement';
-import { buildWitness } from '../../src/verified-inputs/witness';
+import { buildStatement } from '../../src/stored-rounds/router-statement';
+import { buildRouterWitness, RouterLimitProofs } from '../support/router-limit-prover';
 import { committee, context, createTerms, createVector, seededRandom, seeds } from './fixture';
 import { add, type Element, keystream, multiply, Oracle, P, packWords, readWords } from './oracle';
 
@@ -66,11 +65,11 @@ describe.each(['simd', 'scalar'] as const)('the %s kernel', (kind) => {
       const noise = vector.map((_, i) => ((i * 37) % 61) - 30);
       const oracle = new Oracle(statement, context);
       const expected = oracle.prove(
-        Array.from(buildWitness(statement, vector, noise), BigInt),
+        Array.from(buildRouterWitness(statement, vector, noise), BigInt),
         readWords(seededRandom('blinds')(18 * oracle.blocks)),
         context.pad.streamKeys([...seeds.keys()], [...seeds.values()]),
       );
-      const proofs = new InputProofs(statement, committee, 47, field);
+      const proofs = new RouterLimitProofs(statement, committee, 47, field);
       const { ciphertext } = proofs.prove(context, { vector, noise }, seeds, seededRandom('blinds'));
       expect(Buffer.from(ciphertext).toString('hex')).toBe(expected.toString('hex'));
     },

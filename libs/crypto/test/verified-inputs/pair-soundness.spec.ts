@@ -2,8 +2,8 @@
 import { getKeyFields } from '@secagg/schema/internal';
 import { findTermsProblem, InputProofs, verifiedWordBits } from '../../src/internal';
 import { getPairTruncationProbability } from '../../src/verified-inputs/pair-ranges';
-import { buildPairStatement } from '../../src/verified-inputs/pair-statement';
-import { assignValues, buildWitness, toDigits } from '../../src/verified-inputs/witness';
+import { assignPairValues, buildPairStatement } from '../../src/verified-inputs/pair-statement';
+import { buildWitness, toDigits } from '../../src/verified-inputs/witness';
 import { committee, context, seededRandom, seeds } from './fixture';
 import { listViolations, Oracle, readValues, readWords } from './oracle';
 import { createPairTerms, type PairOptions } from './pair-fixture';
@@ -66,7 +66,7 @@ describe.each([
 
   it('rejects valid digits that misstate the slack of an inequality', () => {
     for (const [c, form] of inequalities.entries()) {
-      const values = assignValues(statement, moveToEdge(form, 1n), zeros);
+      const values = assignPairValues(statement, moveToEdge(form, 1n), zeros);
       values[forms.indexOf(form)] = 0;
       const digits = toDigits(statement, values);
       expect(listViolations(statement, Array.from(digits, BigInt))).toEqual([statement.constraints[c].name]);

@@ -1,7 +1,6 @@
 import { type MemberIndex } from '@secagg/schema';
 import { defaultFields, requestNorm } from '@secagg/schema/internal';
 import {
-  coarsenFields,
   findTermsProblem,
   InputProofs,
   offsetBounds,
@@ -12,14 +11,15 @@ import {
 } from '../../src/internal';
 import { noiseBounds } from '../../src/verified-inputs/bounds';
 import { buildShape } from '../../src/verified-inputs/shape';
-import { buildStatement, type Statement } from '../../src/verified-inputs/statement';
-import { assignValues, toDigits } from '../../src/verified-inputs/witness';
+import { buildStatement, type Statement } from '../../src/stored-rounds/router-statement';
+import { toDigits } from '../../src/verified-inputs/witness';
+import { assignValues, coarsenFields, createProver } from '../support/router-limit-prover';
 import { committee, context, createTerms, createVector, seededRandom, seeds } from './fixture';
 import { listViolations, mod } from './oracle';
 
 const terms = createTerms();
 const statement = buildStatement(terms);
-const proofs = InputProofs.create(terms, committee, verifiedWordBits(terms));
+const proofs = createProver(terms, committee, verifiedWordBits(terms));
 const zeros = new Float64Array(statement.dimension);
 const random = seededRandom('soundness');
 const honestValues = () => assignValues(statement, createVector(terms, 20, 6), zeros);
@@ -172,6 +172,12 @@ describe('a vector that violates only one condition', () => {
 describe('a valid proof', () => {
   const vector = createVector(terms, 20, 6);
   const proven = proofs.prove(context, { vector, noise: zeros }, seeds, random);
+
+  it('verifies in the product, which cannot create it', () => {
+    const product = InputProofs.create(terms, committee, verifiedWordBits(terms));
+    expect(product.verify(context, proven)).toBe(true);
+    expect(() => product.prove(context, { vector, noise: zeros }, seeds, random)).toThrow('require signed pairs');
+  });
 
   it('fails if any section of the ciphertext changes', () => {
     const { at, length } = buildShape(statement);

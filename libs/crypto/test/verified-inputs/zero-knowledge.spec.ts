@@ -25,6 +25,7 @@ import { Field, WORD_BYTES } from '../../src/verified-inputs/field';
 import { type ProvenCiphertext } from '../../src/verified-inputs/proof-system';
 import { Query } from '../../src/verified-inputs/query';
 import { buildWitness } from '../../src/verified-inputs/witness';
+import { buildRouterWitness } from '../support/router-limit-prover';
 import { Coalition, type Input, type Router } from './coalition';
 import { createTerms, seededRandom } from './fixture';
 import { add, type Element, mod, multiply, P, power, readWords, toElements } from './oracle';
@@ -52,8 +53,9 @@ function chooseBlinds(coalition: Coalition, router: Router, input: Input, target
       return toElements(readWords(field.pack(query.apply(words, 'keystream'), shape.shareLength)));
     });
 
-  const oldDigits = buildWitness(statement, router.input.vector, router.input.noise);
-  const newDigits = buildWitness(statement, input.vector, input.noise);
+  const [oldDigits, newDigits] = [router.input, input].map(({ vector, noise }) =>
+    'ranges' in statement ? buildWitness(statement, vector, noise) : buildRouterWitness(statement, vector, noise),
+  );
   const differences = applyLinearQuery(oldDigits.map((digit, i) => digit - newDigits[i]));
 
   // All blinds have the same weight. The extension field has p^3 elements, so the power p^3 - 2 is the inverse.

@@ -12,7 +12,7 @@ export interface Prio3Cost {
   readonly aggregatorMs: number;
 }
 
-/** Slightly less than a coordinate of the Secagg benchmark, which holds 1,000 requests of 128 units each. */
+/** This is less than a coordinate of the Secagg benchmark, which needs at least 24 bits for 1,000 requests. */
 const BITS = 16;
 const WARM_UP_LENGTH = 32;
 

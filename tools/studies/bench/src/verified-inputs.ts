@@ -6,8 +6,8 @@ import { simulated, timesFloor } from './benchmark';
 
 /** A piece's keystream has `proofWords` words to create or confirm a proof, and `answerWords` to compute the answer. */
 const SIZES = [
-  { dimension: 240, uploadBytes: 30_000, proofWords: 3193, answerWords: 1737 },
-  { dimension: 1025, uploadBytes: 80_000, proofWords: 9641, answerWords: 7390 },
+  { dimension: 240, uploadBytes: 30_000, proofWords: 3377, answerWords: 1921 },
+  { dimension: 1025, uploadBytes: 80_000, proofWords: 9587, answerWords: 7345 },
 ];
 
 export const verifiedInputBenchmarks = SIZES.flatMap(({ dimension, uploadBytes: upload, proofWords, answerWords }) => {

@@ -1,6 +1,13 @@
 /** Builds a catalogue of model–task pairs and fields for a requested vector dimension. */
 import { type FieldOptions, type FieldSpec } from '@secagg/schema';
-import { defaultFields, MAX_LAYOUT_KEYS, unitsPerRequest } from '@secagg/schema/internal';
+import {
+  buildSignedFields,
+  createSignedLayout,
+  defaultFields,
+  MAX_LAYOUT_KEYS,
+  type SignedLayout,
+  unitsPerRequest,
+} from '@secagg/schema/internal';
 
 export interface Catalogue {
   /** `model:task` strings in strictly increasing order. */
@@ -32,4 +39,23 @@ export function catalogueFor(dimension: number): Catalogue {
   const keys = Array.from({ length: best.count }, (_, i) => `model:task-${String(i).padStart(digits, '0')}`);
   const fields = defaultFields({ ...best.options, unitsPerRequest: unitsPerRequest(best.count) });
   return { keys, fields, dimension: best.dimension };
+}
+
+const MEASURE_CHOICES = [
+  ['success', 'latency', 'quality', 'cost'],
+  ['success', 'latency', 'quality'],
+  ['success', 'latency'],
+  ['success', 'cost'],
+];
+
+/** Returns signed pairs with proofs, with the measures whose vector exceeds `dimension` by the least. */
+export function createProvenLayout(dimension: number, maxRequests: number): SignedLayout {
+  const choices = MEASURE_CHOICES.map((measures) => {
+    const { length } = buildSignedFields(createSignedLayout({ measures }));
+    const count = Math.ceil(dimension / length);
+    return { measures, count, dimension: count * length };
+  });
+  const { measures, count } = choices.reduce((a, b) => (b.dimension < a.dimension ? b : a));
+  const models = Array.from({ length: count }, (_, i) => `model-${i}`);
+  return createSignedLayout({ measures, pairs: { models, maxRequests } });
 }

@@ -41,7 +41,11 @@ const command = () =>
       wholeNumber(1, 1_000_000),
     )
     .option('--requests <r>', 'requests per router (default: 50, or 1000 for routing)', wholeNumber(0, 1000))
-    .option('--check <what>', 'with "requests", routers prove that their inputs are valid', oneOf('none', 'requests'))
+    .option(
+      '--check <what>',
+      'with "requests", routers prove that they stay within a limit per pair',
+      oneOf('none', 'requests'),
+    )
     .option('--invalid <k>', 'participants that send an invalid input; requires --check requests', wholeNumber(0, 1000))
     .option('--rho <x>', 'privacy cost of a round', numberFrom(1e-6, 1e3), 0.1)
     .option('--unsafe-no-noise', 'disable differential privacy noise', false)

@@ -5,11 +5,16 @@
 import { type PublishedResult } from '@secagg/protocol';
 import { type LocalFleet, publishedResult, verifyEvidence } from '@secagg/protocol/internal';
 import { getMean } from '@secagg/sandbox/statistics';
-import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { contributionMessage, layoutDimension } from '@secagg/schema/internal';
+import { type RoundConfig } from '@secagg/schema';
+import {
+  contributionMessage,
+  layoutDimension,
+  PAIRS_ROUND_VERSION,
+  SIGNED_ROUND_VERSION,
+} from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/test-support/random';
-import { catalogueFor } from './catalogue';
+import { catalogueFor, createProvenLayout } from './catalogue';
 import { CheckedFleet, DELTA_INVERSE, type StudyRoundPlan, type RoundParts } from './checked-fleet';
 import { sendInvalid } from './invalid-inputs';
 import { CpuMeter, threadClock } from './meter';
@@ -97,12 +102,6 @@ export function simulate(options: SimulationOptions, script?: URL) {
   };
 }
 
-/** Returns a policy whose limit on scored requests admits all of a simulated router's requests. */
-const verifiedCluster = ({ requestsPerRouter }: SimulationOptions): Partial<ClusterPolicy> => ({
-  privacy_units: ['request'],
-  verified_inputs: { max_requests_per_router: MAX_REQUESTS, max_scored_per_router: Math.max(100, requestsPerRouter) },
-});
-
 class Simulation {
   readonly participants: number;
   private readonly next: () => number;
@@ -130,11 +129,15 @@ class Simulation {
       privacy: { unit: 'request', rho: unsafeNoNoise ? 'unsafe-none' : options.rho, deltaInverse: DELTA_INVERSE },
       ...(options.pairs && createRecommendedPlan(routers)),
     };
+    const layout = options.check === 'requests' ? createProvenLayout(options.dimension, MAX_REQUESTS) : undefined;
     const fleet = {
       routers,
       committee,
-      cluster: { unsafe_no_noise: unsafeNoNoise, ...(options.check === 'requests' && verifiedCluster(options)) },
-      policy: { suites: [options.suite] },
+      cluster: { unsafe_no_noise: unsafeNoNoise, ...(layout && { privacy_units: ['request' as const], layout }) },
+      policy: {
+        suites: [options.suite],
+        ...(layout && { protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION] }),
+      },
       limits: { unsafeNoNoise },
       ...(options.pairs && createRecommendedPolicy(routers, options.pairs)),
     };

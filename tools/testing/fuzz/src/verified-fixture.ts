@@ -39,14 +39,8 @@ function buildVector({ config }: VerifiedRound, requests: number): Float64Array 
 
 type Terms = Pick<Variant, 'cluster' | 'policy'>;
 
-/** The policy for each statement that routers can prove. Neither has periods, because the fixture's rounds overlap. */
+/** The policies with proofs. They have no periods, because the fixture's rounds overlap. */
 export const PROVEN_TERMS: Readonly<Record<string, Terms>> = {
-  'verified inputs': {
-    cluster: {
-      privacy_units: ['request'],
-      verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 },
-    },
-  },
   'signed pairs': {
     cluster: {
       privacy_units: ['request'],

@@ -184,7 +184,7 @@ describe('an announcement by a malicious coordinator', () => {
     ['a larger delta', change({ delta_inverse: 10_000 }), sampling, 'delta_inverse'],
     ['the unit router', change({ unit: 'router' }), sampling, 'unit request'],
     ['no noise', change({ noise_variance_numerator: 0 }), sampling, 'requires noise'],
-    ['verified inputs', { verified_inputs: { max_scored_per_router: 10 } }, sampling, 'verify inputs'],
+    ['verified inputs', { verified_inputs: { max_scored_per_router: 10 } }, { code: 'policy' }, 'verify inputs'],
     ['a rate in version 1', { v: 1 }, { code: 'invalid' }, 'announcement.v'],
     ['version 2 without a rate', { privacy: ordinary }, { code: 'invalid' }, 'announcement.v'],
     ['a rate below 1%', change({ sampling_ppm: 9999 }), { code: 'invalid' }, 'sampling_ppm'],

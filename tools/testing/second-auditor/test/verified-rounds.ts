@@ -15,6 +15,7 @@ import {
 import { type Bytes, type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { accumulate, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
+import { announceWithRouterLimits } from '../../../../libs/protocol/test/stored-rounds/router-limit-rounds';
 import { audit } from '../audit.mjs';
 import { announceGroups, type GroupedPlan } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
 
@@ -70,25 +71,24 @@ export function runRound(options: RoundOptions) {
     },
   });
   fleet.startEpoch(now);
-  const { key } = announceGroups(
-    fleet,
-    {
-      keys: Array.from({ length: keys }, (_, k) => `m:t${1000 + k}`),
-      fields: defaultFields({ quality: true, cost: true }),
-      maxRequestsPerRouter: 5000,
-      minParticipantsPerGroup: 3,
-      maxParticipants: 16,
-      suite: 'pad',
-      privacy: { unit: 'request', rho, deltaInverse: 1_000_000 },
-      sendDelayMs: 0,
-      durationMs: 1000,
-      ...options.plan,
-    },
-    now,
-  );
+  const plan: GroupedPlan = {
+    keys: Array.from({ length: keys }, (_, k) => `m:t${1000 + k}`),
+    fields: defaultFields({ quality: true, cost: true }),
+    maxRequestsPerRouter: 5000,
+    minParticipantsPerGroup: 3,
+    maxParticipants: 16,
+    suite: 'pad',
+    privacy: { unit: 'request', rho, deltaInverse: 1_000_000 },
+    sendDelayMs: 0,
+    durationMs: 1000,
+    ...options.plan,
+  };
   const { encode = buildVector } = options;
   const { coordinator } = fleet;
-  const round = roundOf(coordinator.state, key).verified;
+  const round = fleet.view.policy.clusters[0].verified_inputs
+    ? announceWithRouterLimits(fleet, plan, now)
+    : roundOf(coordinator.state, announceGroups(fleet, plan, now).key).verified;
+  const { key } = round;
   fleet.routers.slice(0, routers - dropped).forEach(({ identity }, r) => {
     if (r === 0 && options.forge) {
       const bytes = options.forge(round, identity);

@@ -1,5 +1,5 @@
 // Reads the values of the statement from a list of digits, and computes the linear constraints and the output map
-// (docs/design/verified-inputs.md, "The statement"). All three are affine, so they also apply to masked digits.
+// (docs/design/annex.md, "The statement with limits per router"). All three are affine, so they also apply to masked digits.
 import { ceilDivide, sum } from '../integers.mjs';
 import { getDimension } from '../messages.mjs';
 import { deriveBounds } from './parameters.mjs';

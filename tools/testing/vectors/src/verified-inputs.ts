@@ -4,7 +4,6 @@ import {
   commitmentList,
   domainHash,
   drawSeeds,
-  InputProofs,
   type InputTerms,
   offsetBounds,
   padContext,
@@ -14,6 +13,7 @@ import {
   verifiedWordBits,
 } from '@secagg/crypto/internal';
 import { type FieldSpec } from '@secagg/schema';
+import { createProver } from '../../../../libs/crypto/test/support/router-limit-prover';
 import { hex } from './bytes';
 import { type Hex } from './formats';
 
@@ -57,7 +57,7 @@ export interface ProofCase {
 
 export function proveCase(terms: InputTerms, name: CaseName, vector: Float64Array, noise: Float64Array): ProofCase {
   const bits = verifiedWordBits(terms);
-  const proofs = InputProofs.create(terms, committee, bits);
+  const proofs = createProver(terms, committee, bits);
   const seeds = drawSeeds(committee.pieces, expand(`${name}/seeds`));
   const commitments = commitmentList({ pieces: committee.pieces, configHash, routerId: router }, seeds);
   const commitmentsDigest = domainHash('commitments-digest', commitments);

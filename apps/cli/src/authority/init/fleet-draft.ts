@@ -120,8 +120,8 @@ function buildPolicyOptions(options: FleetDefinition, content: Content, isMainta
  * conflicts with one of them, and `--dev` omits only the periods.
  */
 function chooseSignedDefaults(options: FleetDefinition): SignedTermOptions {
-  const { unit = 'request', verifiedInputs, dev } = options;
-  const modes = { otherUnit: unit !== 'request', verified: typeof verifiedInputs === 'object' };
+  const { unit = 'request', dev } = options;
+  const modes = { otherUnit: unit !== 'request' };
   if (findConflict({ ...modes, layout: true }, 'layout')) return {};
   return dev ? { input: 'requests' } : { input: 'requests', periods: true };
 }

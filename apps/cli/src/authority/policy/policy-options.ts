@@ -6,7 +6,6 @@ import {
   wordList,
   count,
   delta,
-  inputLimits,
   membersOrAll,
   nonNegative,
   oneOf,
@@ -86,10 +85,9 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
     .option('--unsafe-no-noise', 'allow rounds without noise; use only for tests with data that needs no protection')
     .option('--require-noise', `forbid rounds without noise${clusterDefault('forbidden')}`)
     .option(
-      '--verified-inputs <limits>',
-      'require routers to prove that each contribution is within limits: on or off; <requests>,<scored> selects ' +
-        `limits per router instead of signed pairs${clusterDefault('on')}`,
-      inputLimits,
+      '--verified-inputs <state>',
+      `require routers to prove that each contribution is within the limits per pair: on or off${clusterDefault('on')}`,
+      oneOf('on', 'off'),
     )
     .option(
       '--quarantine-rounds <n>',

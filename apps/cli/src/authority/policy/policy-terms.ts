@@ -192,9 +192,8 @@ function toClusterChanges(options: PolicyOptions, before: ClusterPolicy | undefi
   if (budgetProtects !== undefined) changes.budget_protects = budgetProtects === 'event' ? 'event' : undefined;
   if (options.unsafeNoNoise) changes.unsafe_no_noise = true;
   if (options.requireNoise) changes.unsafe_no_noise = false;
-  // The values `on` and `off` both remove the limits per router. `applySignedTerms` applies them to signed pairs.
-  if (verifiedInputs !== undefined)
-    changes.verified_inputs = typeof verifiedInputs === 'string' ? undefined : verifiedInputs;
+  // `applySignedTerms` applies the option to signed pairs, which cannot have the limits per router of a stored policy.
+  if (verifiedInputs !== undefined) changes.verified_inputs = undefined;
   if (quarantineRounds !== undefined) changes.quarantine_rounds = quarantineRounds === 0 ? undefined : quarantineRounds;
   return changes;
 }

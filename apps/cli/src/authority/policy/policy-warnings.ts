@@ -5,9 +5,6 @@ import { pluralise } from '../../base/output';
 import { countOtherColluders } from './colluders';
 import { warnAboutConflicts } from './signed-terms/conflicts';
 
-/** With this many scores per round, one router outweighs a fleet whose gateways score a few dozen requests each. */
-const LOOSE_SCORE_LIMIT = 1000;
-
 /** Warns if training examples have a budget that refills. */
 export function warnAboutRefill({ privacy_units: privacyUnits, budget_window_days: days }: ClusterPolicy): string[] {
   if (!privacyUnits.includes('example') || days === 0) return [];
@@ -28,27 +25,11 @@ export function listPolicyWarnings(terms: PolicyTerms, cluster: ClusterPolicy): 
         "user sends; each owner must set their node's budgetProtects (SECAGG_BUDGET_PROTECTS) to event, or the node " +
         'can exhaust its budget and skip rounds for a whole window',
     );
-  warnings.push(...warnAboutVerifiedInputs(cluster));
   if (cluster.unsafe_no_noise) warnings.push('rounds without noise are allowed; they provide no differential privacy');
   if (countOtherColluders(terms.committee, cluster) === 0)
     warnings.push(
       'only corrupt committee members are assumed to collude; if any other router omits or subtracts its ' +
         'noise, every round costs the remaining routers more than their ledgers record',
-    );
-  return warnings;
-}
-
-function warnAboutVerifiedInputs({ verified_inputs: limits }: ClusterPolicy): string[] {
-  if (!limits) return [];
-  const warnings = [
-    'parties whose release does not support verified inputs reject this policy, including the maintainer; ' +
-      'upgrade them before you publish it',
-  ];
-  const scoreLimit = limits.max_scored_per_router;
-  if (scoreLimit >= LOOSE_SCORE_LIMIT)
-    warnings.push(
-      `a malicious router can still invent ${scoreLimit} quality scores per round; to protect routing, pass ` +
-        '--verified-inputs <requests>,<scored> with about twice the scores of a typical gateway',
     );
   return warnings;
 }

@@ -8,7 +8,6 @@ import { type VectorShape } from '@secagg/schema';
 import { MAX_EXAMPLES, MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND } from '@secagg/schema/internal';
 import { UsageError, type Command } from '../../base/output';
 import { positive, positiveCount } from '../../base/parse';
-import { rejectConflicts } from './signed-terms/conflicts';
 import { DAILY_TRIGGER, type WatchSettings } from './fleet-watch';
 import { checkCatalogue } from './catalogue-names';
 import {
@@ -104,7 +103,7 @@ type FirstContentOptions = VectorOptions & {
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
   readonly unit?: string;
-  readonly verifiedInputs?: unknown;
+  readonly verifiedInputs?: 'on' | 'off';
 };
 
 /** Returns what the first cluster of a new fleet aggregates: the signals of some models, or a vector. */
@@ -149,7 +148,8 @@ function createFirstVector(options: FirstContentOptions, models: readonly string
   const settings = createVectorSettings({ ...defaults, ...options });
   if (coordinator === undefined) throw new UsageError('--vector-length requires --coordinator');
   if (models.length > 0) throw new UsageError('--vector-length and --models are mutually exclusive');
-  rejectConflicts({ vectors: true, verified: verifiedInputs !== 'off' });
+  if (verifiedInputs === 'on')
+    throw new UsageError('--verified-inputs on cannot be combined with vectors, because a vector contains no requests');
   if (unit !== 'router' && unit !== 'example')
     throw new UsageError(`a vector cluster requires --unit router or --unit example, got ${unit}`);
   if (unit === 'router' && options.maxExamples !== undefined)

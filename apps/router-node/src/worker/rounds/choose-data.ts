@@ -29,7 +29,6 @@ import { findMaxTrialDraw } from '../../store/observations/sample/trial';
 import { countClaimedRows } from './count-claimed';
 import { PlaceReader, type Steps } from './read-places';
 import { type RowLimits, type Sample, samplePairs } from './sample-pairs';
-import { ScoreLimit } from './score-limit';
 import { RowSum } from './sum-rows';
 import { readUncountedScores } from './uncounted-scores';
 import { requesterLimitInSampledRounds } from '../../conditions/limit-conditions';
@@ -86,10 +85,8 @@ export function chooseData(
 ): ChosenData {
   const { layout, privacy } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
-  // A sampled round takes only requests that the node drew. Histograms need each request's own values, and so do the
-  // proofs of a layout without signed pairs.
-  const provesRows = config.verified_inputs !== undefined && layout.max_requests_per_pair === undefined;
-  const takesSignals = privacy.sampling_ppm === undefined && !provesRows && layout.input !== 'requests';
+  // A sampled round takes only requests that the node drew. Histograms need each request's own values.
+  const takesSignals = privacy.sampling_ppm === undefined && layout.input !== 'requests';
   if (config.start_ms !== undefined) return choosePeriod(tables, config, config.start_ms, takesSignals, rules);
   const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
   if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
@@ -196,10 +193,10 @@ function chooseFromReservoir(tables: Tables, reservoir: Reservoir, config: Round
   const sample = layout.max_requests_per_pair === undefined ? sampleUniformly : samplePairs;
   const selected = sample(tables, config, rules.keys, range.after, { ...rules, maxDraw, retainedRows });
   const { ids, counts, warning, claimed = layout.keys, leftovers = [], uncounted } = selected;
-  const { vector, warnings, rows, comparisons } = sumObservations(tables, config, selected);
+  const { vector, rows, comparisons } = sumObservations(tables, config, selected);
   if (uncounted)
     addExtraScores(layout, vector, readUncountedScores(tables.observations, uncounted), rules.scoresPerPair ?? 0);
-  if (warning) warnings.push(warning);
+  const warnings = warning ? [warning] : [];
   if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests)
     warnings.push(requesterLimitInSampledRounds());
   // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
@@ -284,18 +281,9 @@ function sampleUniformly(
   };
 }
 
-/** If the round limits scores, the sample's ids must be in increasing order of their draws. */
-function sumObservations(
-  { observations }: Tables,
-  config: RoundConfig,
-  { ids, names }: Sample,
-): { vector: Float64Array; warnings: Condition[]; rows: number; comparisons: number } {
-  const scores = new ScoreLimit(config, ids);
+function sumObservations({ observations }: Tables, config: RoundConfig, { ids, names }: Sample): RowSum {
   const sum = new RowSum(config);
-  sum.add(observations.read(ids, names), scores);
-  const { vector, rows } = sum;
-  limitPresence(config.layout, vector);
-  // Verdicts have the lowest draws, so only other verdicts can displace them.
-  const comparisons = Math.min(sum.comparisons, config.verified_inputs?.max_scored_per_router ?? Infinity);
-  return { vector, rows, comparisons, warnings: scores.removeExcess(vector) };
+  sum.add(observations.read(ids, names));
+  limitPresence(config.layout, sum.vector);
+  return sum;
 }

@@ -3,7 +3,6 @@ import { clipToL2Ball } from '@secagg/dp-noise';
 import { type RoundConfig } from '@secagg/schema';
 import { encodeObservation, isWatchKey } from '@secagg/schema/internal';
 import { type HeldObservation } from '../../store/observations/rows/row-body';
-import { type ScoreLimit } from './score-limit';
 
 /** The caller must apply `limitPresence` to the vector once it has added all rows. */
 export class RowSum {
@@ -17,7 +16,7 @@ export class RowSum {
     this.vector = new Float64Array(config.layout.keys.length * config.layout.fields.length);
   }
 
-  add(observations: Iterable<HeldObservation>, scores?: ScoreLimit): void {
+  add(observations: Iterable<HeldObservation>): void {
     const { vector } = this;
     const { layout, privacy } = this.config;
     const width = layout.fields.length;
@@ -33,7 +32,6 @@ export class RowSum {
       }
       if (privacy.unit === 'request') clipToL2Ball(encoded, privacy.clip_norm);
       for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
-      scores?.note(index, encoded);
     }
   }
 }

@@ -56,6 +56,14 @@ export const RETIRED: readonly RetiredRow[] = [
   { command: 'suspicion', advice: 'run `secagg status`, which names the routers that sent an invalid input' },
 
   // Proofs with limits per router
+  {
+    option: '--verified-inputs',
+    commands: ['fleet init', 'fleet up', 'fleet policy', 'fleet upgrade'],
+    matches: (value = '') => value.includes(','),
+    advice:
+      'proofs limit each model–task pair instead, so pass --requests-per-pair and --max-scores-per-pair, ' +
+      'and convert an existing cluster with secagg fleet upgrade',
+  },
 
   // Reward signals without signed pairs, and their unit `router`
 

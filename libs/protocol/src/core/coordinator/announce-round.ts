@@ -121,9 +121,8 @@ export function planRound(
   const fields = isSampled ? omitLatencyCount(requested.fields) : requested.fields;
   const signed = applySignedLayout(policy, { ...requested, fields }, isSampled);
   const inputs = planInputs(view.policy, policy, signed);
-  const plan = { ...signed, ...inputs?.changes };
-  const { shape, dimension, clipNorm: requestClipNorm } = planLayout(plan);
-  const clipNorm = inputs?.clipNorm ?? requestClipNorm;
+  const plan = { ...signed, suite: inputs?.suite ?? signed.suite };
+  const { shape, dimension, clipNorm } = planLayout(plan);
   const { unit, rho, samplingPpm, deltaInverse } = plan.privacy;
   const assumedColluders =
     plan.privacy.assumedColluders ??
@@ -137,13 +136,11 @@ export function planRound(
   const variance = rho === 'unsafe-none' ? { numerator: 0, denominator: 1 } : withPrivacyErrors(() => noiseFor(rho));
   const wordBits = Math.max(
     requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(plan.maxParticipants, variance) }),
-    inputs?.wordBits(variance, epoch) ?? 0,
+    inputs?.wordBits(variance) ?? 0,
   );
   // A new policy can enlarge the proofs, and must not stop the rounds of a fleet that still fits in a transcript.
   const proven = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
-  const maxParticipants = policy.layout?.pairs?.proofs
-    ? fitParticipants(proven, epoch, countRouters(view, policy))
-    : plan.maxParticipants;
+  const maxParticipants = inputs ? fitParticipants(proven, epoch, countRouters(view, policy)) : plan.maxParticipants;
   const suite = chooseSuite(plan.suite === undefined ? view.policy.suites : [plan.suite], {
     dimension,
     bits: wordBits,

@@ -3,17 +3,13 @@
  * router proves a statement about its encrypted vector. The terms are the values of the announcement that determine
  * this statement: the layout, the limit on requests with a quality score, and the variance of the noise.
  *
- * A cluster's policy can require one of two statements:
- *
- * - If the policy has `verified_inputs`, the statement limits the requests per router ("The statement").
- * - If the policy has `layout.pairs.proofs`, the statement limits the requests per model–task pair ("The statement for
- *   signed pairs").
+ * A policy with `layout.pairs.proofs` requires them. Stored rounds can instead have limits per router, which
+ * ../../stored-rounds/router-limits.ts checks.
  *
  * This directory connects the proof system in libs/crypto to the protocol. Rounds without `verified_inputs` do not
  * depend on it.
  */
 import {
-  coarsenFields,
   findTermsProblem,
   getPairTruncationProbability,
   InputProofs,
@@ -21,22 +17,13 @@ import {
   offsetBounds,
   type ProofCommittee,
   TRUNCATION_PROBABILITY,
-  verifiedRequestNorm,
   verifiedWordBits,
 } from '@secagg/crypto/internal';
 import { type ClusterPolicy, type FieldSpec, type FleetPolicy, type RoundConfig, SecaggError } from '@secagg/schema';
-import {
-  describeConflict,
-  getModes,
-  listConflicts,
-  type Mode,
-  omitLatencyCount,
-  type PrivacyUnit,
-  requestNorm,
-} from '@secagg/schema/internal';
+import { describeConflict, getModes, listConflicts, type Mode, type PrivacyUnit } from '@secagg/schema/internal';
+import { listRouterLimitChecks } from '../../stored-rounds/router-limits';
 import { ensure } from '../checks/check';
 import { checkModes } from '../round/modes';
-import { fitParticipants } from './capacity';
 
 /** Returns the terms of the round's statement, or undefined if the round does not verify inputs. */
 export const readInputTerms = ({ verified_inputs, layout, privacy }: RoundConfig): InputTerms | undefined =>
@@ -60,15 +47,13 @@ const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
 
 /**
  * Checks an announced round against the cluster's policy. The numbers of the checks refer to
- * docs/design/annex.md, "Checks with limits per router". Signed pairs have checks with the same numbers in
  * docs/design/verified-inputs.md, "Checks of an announcement".
  *
  * @throws SecaggError `policy` if the round omits the required proofs, adds proofs that the policy does not enable, or
  * exceeds a limit of the policy or of the proof system.
  */
 export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): void {
-  const routerLimits = policy.verified_inputs;
-  const { round, layout, privacy } = config;
+  const { round, layout } = config;
   // Both functions throw, unless an adversary test has disabled this check (see ../checks/check.ts).
   const rejectUnless = (isAllowed: boolean, problem: string): void =>
     ensure('policy.verified_inputs', isAllowed, 'policy', `round ${round}: ${problem}`, { round });
@@ -80,18 +65,15 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
     return rejectUnless(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
   if (!terms) return reject('the policy requires verified inputs, but the round does not verify them');
 
-  // Check 2: the privacy unit is `request`, and the suite is `pad`.
-  checkModes('policy.verified_inputs', config, 'verified', 'proofs');
-
-  // Check 3: the announced limits are within those of the policy. A policy for signed pairs has no limits per router.
-  const requests = layout.max_requests_per_router;
-  const scored = terms.maxScored;
-  if (routerLimits) {
-    const maxRequests = routerLimits.max_requests_per_router;
-    rejectUnless(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
-    const maxScored = Math.min(requests, routerLimits.max_scored_per_router);
-    rejectUnless(scored <= maxScored, `expected at most ${maxScored} scored requests per router, got ${scored}`);
+  if (policy.verified_inputs) {
+    for (const [isMet, problem] of listRouterLimitChecks(policy.verified_inputs, config, terms))
+      rejectUnless(isMet, problem);
   } else {
+    // Check 2: the suite is `pad`. The check of the signed layout has already required the privacy unit `request`.
+    checkModes('policy.verified_inputs', config, 'proofs');
+    // Check 3: the announcement adds no limit on a router's scores.
+    const requests = layout.max_requests_per_router;
+    const scored = terms.maxScored;
     rejectUnless(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
   }
 
@@ -100,12 +82,6 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
   if (problem) return reject(problem);
   const bits = verifiedWordBits(terms);
   rejectUnless(layout.word_bits >= bits, `valid contributions need words of ${bits} bits, got ${layout.word_bits}`);
-
-  // Check 7 applies only to limits per router. Removing one scored request can admit the score of another request, so
-  // the clip norm must cover both changes (docs/design/annex.md, "Selecting requests").
-  if (!routerLimits) return;
-  const norm = verifiedRequestNorm(terms);
-  rejectUnless(privacy.clip_norm >= norm, `the limit on scores needs a clip norm of ${norm}, got ${privacy.clip_norm}`);
 }
 
 /** The parts of the coordinator's plan for a round that proofs depend on. */
@@ -122,52 +98,21 @@ interface InputPlan {
 }
 
 export interface PlannedInputs {
-  /** The values that replace those of the plan. */
-  readonly changes: Pick<InputPlan, 'fields' | 'maxRequestsPerRouter' | 'suite'>;
-  // The sensitivity for which the round's noise is planned.
-  readonly clipNorm: number;
-  // The value of `verified_inputs` in the announcement.
+  /** The value of `verified_inputs` in the announcement. */
   readonly announced: NonNullable<RoundConfig['verified_inputs']>;
+  /** The only suite that supports proofs. */
+  readonly suite: 'pad';
   /**
    * Returns the smallest word size for the given noise.
-   * @throws SecaggError `invalid` if the round exceeds a limit of the proof system, or its transcript is too large.
+   * @throws SecaggError `invalid` if the round exceeds a limit of the proof system.
    */
-  wordBits(variance: InputTerms['variance'], committee: ProofCommittee): number;
+  wordBits(variance: InputTerms['variance']): number;
 }
 
 /**
- * Plans the proofs for signed pairs (docs/design/verified-inputs.md, "The statement for signed pairs"). The fields
- * retain their resolution, and scores have no separate limit.
- *
- * This function does not check that the contributions fit in a transcript. `planRound` does, because it knows the
- * number of routers on the roster.
- */
-function planPairInputs(plan: InputPlan): PlannedInputs {
-  const { fields, maxRequestsPerRouter } = plan;
-  const layout = {
-    keys: [...plan.keys],
-    fields: [...fields],
-    max_requests_per_router: maxRequestsPerRouter,
-    max_requests_per_pair: plan.maxRequestsPerPair,
-    pair_minimum: plan.pairMinimum,
-    max_participants: plan.maxParticipants,
-  };
-  return {
-    changes: { fields, maxRequestsPerRouter, suite: 'pad' },
-    clipNorm: requestNorm(layout),
-    announced: { max_scored_per_router: maxRequestsPerRouter },
-    wordBits(variance) {
-      const terms = { layout, maxScored: maxRequestsPerRouter, variance };
-      const problem = findTermsProblem(terms);
-      if (problem) throw new SecaggError('invalid', problem);
-      return verifiedWordBits(terms);
-    },
-  };
-}
-
-/**
- * Adapts a plan to a policy that requires verified inputs, or returns undefined if the policy does not.
- * @param plan If the policy signs pairs, the plan must already have the signed keys, fields and limits.
+ * Plans a round's proofs, or returns undefined unless the policy signs pairs with proofs. This function does not check
+ * that the contributions fit in a transcript. `planRound` does, because it knows the number of routers on the roster.
+ * @param plan The plan must already have the signed keys, fields and limits.
  * @throws SecaggError `invalid` if the plan is for vectors, or its privacy unit or suite does not support proofs.
  */
 export function planInputs(
@@ -175,32 +120,29 @@ export function planInputs(
   policy: ClusterPolicy,
   plan: InputPlan,
 ): PlannedInputs | undefined {
-  if (!requiresProofs(policy)) return undefined;
+  if (!policy.layout?.pairs?.proofs) return undefined;
 
   // Reject a plan that selects a mode which the policy excludes (docs/reference/rounds.md, "Conflicting modes").
   const { vectors, otherUnit, lattice } = getModes({ ...plan, suites });
-  const { layout: hasLayout, verified, proofs } = getModes(policy);
-  const conflict = listConflicts({ layout: hasLayout, verified, proofs, vectors, otherUnit, lattice }).at(0);
+  const conflict = listConflicts({ layout: true, proofs: true, vectors, otherUnit, lattice }).at(0);
   if (conflict) throw new SecaggError('invalid', describeConflict(conflict), { path: PLAN_FIELDS[conflict.excluded] });
 
-  const routerLimits = policy.verified_inputs;
-  if (!routerLimits) return planPairInputs(plan);
-
-  // The statement with limits per router does not support `latency_samples`. Coarser fields make its proof shorter
-  // (docs/design/annex.md, "Resolution").
-  const fields = coarsenFields(omitLatencyCount(plan.fields));
-  const maxRequests = Math.min(plan.maxRequestsPerRouter, routerLimits.max_requests_per_router);
-  const maxScored = Math.min(maxRequests, routerLimits.max_scored_per_router);
-  const { keys, maxParticipants } = plan;
-  const layout = { keys: [...keys], fields, max_requests_per_router: maxRequests, max_participants: maxParticipants };
+  const { maxRequestsPerRouter } = plan;
+  const layout = {
+    keys: [...plan.keys],
+    fields: [...plan.fields],
+    max_requests_per_router: maxRequestsPerRouter,
+    max_requests_per_pair: plan.maxRequestsPerPair,
+    pair_minimum: plan.pairMinimum,
+    max_participants: plan.maxParticipants,
+  };
   return {
-    changes: { fields, maxRequestsPerRouter: maxRequests, suite: 'pad' },
-    clipNorm: verifiedRequestNorm({ layout, maxScored }),
-    announced: { max_scored_per_router: maxScored },
-    wordBits(variance, committee) {
-      const terms = { layout, maxScored, variance };
-      // Every planned participant is required, so this call throws instead of lowering their number.
-      fitParticipants(terms, committee, maxParticipants);
+    announced: { max_scored_per_router: maxRequestsPerRouter },
+    suite: 'pad',
+    wordBits(variance) {
+      const terms = { layout, maxScored: maxRequestsPerRouter, variance };
+      const problem = findTermsProblem(terms);
+      if (problem) throw new SecaggError('invalid', problem);
       return verifiedWordBits(terms);
     },
   };
@@ -219,8 +161,8 @@ export function computeTruncationDelta(config: RoundConfig, epsilon: number, con
 }
 
 /**
- * Returns how far a sum of this many valid contributions can be from a sum of requests, in the Euclidean norm. Returns
- * undefined if the round does not verify inputs. The auditor allows this deviation when it checks that a sum is
+ * Returns how far the sum of a stored round with limits per router can be from a sum of requests, in the Euclidean norm.
+ * Returns undefined if the round does not verify inputs. The auditor allows this deviation when it checks that a sum is
  * plausible (docs/design/verified-inputs.md, "Auditing").
  */
 export function computeProvenDeviation(config: RoundConfig, contributions: number): number | undefined {

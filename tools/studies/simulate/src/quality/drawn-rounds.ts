@@ -1,5 +1,4 @@
 /** Sums the routers' requests as a round does, but draws the noise directly instead of running the protocol. */
-import { coarsenFields, verifiedRequestNorm } from '@secagg/crypto/internal';
 import { epsilonToRho, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { unamplifiedRho } from '@secagg/dp-noise/internal';
 import { type RoundLayout } from '@secagg/schema';
@@ -36,13 +35,6 @@ export interface NoisePlan {
   readonly firstHonestRouters?: number;
   /** True if epsilon counts the secret sampling of the trial, as after `secagg fleet init --sampled`. */
   readonly isSampled?: boolean;
-  /** The limits of a policy with verified inputs, which change the fields and the noise. Batches must respect them. */
-  readonly limits?: InputLimits | undefined;
-}
-
-export interface InputLimits {
-  readonly requests: number;
-  readonly scores: number;
 }
 
 const DELTA = 1e-6;
@@ -55,17 +47,17 @@ export const getDefaultFields = (keys: number): RoundLayout['fields'] =>
   defaultFields({ unitsPerRequest: unitsPerRequest(keys), ...DEFAULT_ROUND_PLAN.fields });
 
 export function createDrawnRounds(plan: NoisePlan, random: Uniform): RunRound {
-  const { epsilon, honestRouters, firstHonestRouters = honestRouters, isSampled, limits } = plan;
+  const { epsilon, honestRouters, firstHonestRouters = honestRouters, isSampled } = plan;
   const rho = isSampled ? unamplifiedRho(getRho(epsilon), { rate: SAMPLING_RATE, delta: DELTA }) : getRho(epsilon);
   let rounds = 0;
   const gaussian = gaussianFrom(random);
   return (keys, byRouter) => {
-    const fields = limits ? coarsenFields(getDefaultFields(keys.length)) : getDefaultFields(keys.length);
-    const layout = { keys: [...keys], fields, max_requests_per_router: limits?.requests ?? Infinity } as RoundLayout;
+    const fields = getDefaultFields(keys.length);
+    const layout = { keys: [...keys], fields, max_requests_per_router: Infinity } as RoundLayout;
     const dimension = layoutDimension(layout);
     const { shareVariance: variance } = planNoise({
       units: rhoToBudgetUnits(rho),
-      sensitivity: limits ? verifiedRequestNorm({ layout, maxScored: limits.scores }) : requestNorm(layout),
+      sensitivity: requestNorm(layout),
       honestQuorum: rounds++ === 0 ? firstHonestRouters : honestRouters,
       dimension,
     });

@@ -3,9 +3,7 @@ import { MIN_PARTICIPANTS } from '@secagg/fixtures/noisy-round';
 import { INITIAL_MAX_COST_RATIO, SCORED_SHARE } from '@secagg/routing/internal';
 import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema/internal';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
-import { type InputLimits } from './drawn-rounds';
 import { FORGERY_KINDS } from './forged-scores';
-import { InvalidArgumentError } from 'commander';
 import { FOLDS } from './read-workload';
 
 const POLICIES = ['local', 'fleet', 'pooled'] as const;
@@ -13,12 +11,6 @@ export type PolicyName = (typeof POLICIES)[number];
 
 const parsePolicies = (text: string): readonly PolicyName[] =>
   text.split(',').map((name) => oneOf(...POLICIES)(name.trim()));
-
-function parseLimits(text: string): InputLimits {
-  const [requests, scores] = /^\s*(\d{1,9})\s*,\s*(\d{1,9})\s*$/.exec(text)?.slice(1).map(Number) ?? [];
-  if (scores <= requests) return { requests, scores };
-  throw new InvalidArgumentError('Expected <requests>,<scores> such as 2000,200, with no more scores than requests.');
-}
 
 const parseCeiling = (text: string): number | 'none' => (text === 'none' ? text : numberFrom(0.001, 1000)(text));
 
@@ -52,7 +44,6 @@ const command = () =>
     .option('--new-model <name>', 'a model that is available only in the last 8 periods')
     .option('--prefer <name>', 'the dial of /v1/rank (default: balanced)', oneOf('quality', 'balanced', 'cost'))
     .option('--answer-usd <x>', 'value of a correct answer in the net result', numberFrom(1e-6, 1e6), 0.1)
-    .option('--verified-inputs <r,s>', 'limits on the requests and scores in a round; implies --unsampled', parseLimits)
     .option('--malicious <k>', 'routers that send as many false scores as they can', wholeNumber(0, 999), 0)
     .option('--false-failures', 'malicious routers also report their remaining requests as failures')
     .option('--forge <kind>', `replace the scores of every round: ${FORGERY_KINDS}`)
@@ -74,19 +65,12 @@ export function parseQualityOptions(args: readonly string[]) {
   const { scenario: _scenario, without, ...options } = program.opts();
   const { routers, minParticipants = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers)) } = options;
   if (minParticipants > routers) program.error(`error: --min-participants must not exceed --routers (${routers})`);
-  if (options.forge !== undefined && (options.malicious > 0 || options.verifiedInputs))
-    program.error('error: --forge cannot be combined with --malicious or --verified-inputs');
+  if (options.forge !== undefined && options.malicious > 0)
+    program.error('error: --forge cannot be combined with --malicious');
   const others = Math.max(options.malicious, Number(options.forge !== undefined));
   const { tracked = Math.max(1, Math.min(6, routers - others)) } = options;
   if (others > 0 && others + tracked > routers)
     program.error(`error: --malicious plus --tracked (${tracked}) must not exceed --routers (${routers})`);
-  // The study does not simulate a node that discards requests or scores, so the limits must be out of its reach.
-  const { requests, scored, verifiedInputs: limits } = options;
-  const scores = Math.ceil(requests * scored + 5 * Math.sqrt(requests * scored * (1 - scored)));
-  if (limits && (limits.requests < requests || limits.scores < Math.min(requests, scores)))
-    program.error(
-      `error: --verified-inputs must allow the honest traffic of ${requests},${Math.min(requests, scores)}`,
-    );
   return {
     ...options,
     maxCostRatio: options.maxCostRatio === 'none' ? undefined : options.maxCostRatio,

@@ -120,20 +120,7 @@ it('reports the mean gain over seeds with its standard error', () => {
   ]);
 });
 
-describe('with verified inputs', () => {
-  const getCountNoise = (limits?: { requests: number; scores: number }): number => {
-    const { layout, noiseVariance } = createDrawnRounds({ epsilon, honestRouters: 4, limits }, uniform(1))(
-      ['m:t'],
-      [[]],
-    );
-    return Math.sqrt(noiseVariance) / layout.fields[0].scale;
-  };
-
-  it('adds noise only for a separate limit on scores', () => {
-    expect(getCountNoise({ requests: 1000, scores: 100 }) / getCountNoise()).toBeCloseTo(1.49, 1);
-    expect(getCountNoise({ requests: 1000, scores: 1000 }) / getCountNoise()).toBeCloseTo(1, 1);
-  });
-
+describe('a malicious router', () => {
   it('keeps false reports within the limits', () => {
     const reports = createFalseReports(workload, { scores: 100, failures: 900 }, 0.1);
     const count = (isScored: boolean) =>

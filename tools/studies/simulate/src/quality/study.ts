@@ -37,28 +37,26 @@ export function runStudy(workload: Workload, options: QualityOptions) {
     defaultModel,
     prefer: options.prefer,
     trackedRouters: options.tracked,
-    sampled: !options.unsampled && !options.verifiedInputs,
+    sampled: !options.unsampled,
     fleetAdvice: options.fleetAdvice,
     maxCostRatio: options.maxCostRatio,
     scoredShare: options.scored,
     wrongScores: options.wrongScores,
     newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: rounds - NEW_MODEL_ROUNDS },
   };
-  const { verifiedInputs: limits, falseFailures = false, forge } = options;
+  const { falseFailures = false, forge } = options;
   const noise = {
     epsilon,
-    limits,
     isSampled: settings.sampled,
     honestRouters: minParticipants - ASSUMED_COLLUDERS,
     firstHonestRouters: options.firstMinParticipants - ASSUMED_COLLUDERS,
   };
-  const claimed = limits ?? UNVERIFIED_LIMITS;
-  const failures = falseFailures ? (limits ? claimed.requests - claimed.scores : claimed.requests) : 0;
+  const failures = falseFailures ? UNVERIFIED_LIMITS.requests : 0;
   const malicious =
     forge === undefined
       ? {
           routers: options.malicious,
-          reports: createFalseReports(workload, { scores: claimed.scores, failures }, answerUsd),
+          reports: createFalseReports(workload, { scores: UNVERIFIED_LIMITS.scores, failures }, answerUsd),
         }
       : { routers: 1, reports: createForgedScores(workload, forge, answerUsd) };
   const seeds = listSeeds(seed, options.seeds);
@@ -85,7 +83,6 @@ export function runStudy(workload: Workload, options: QualityOptions) {
       epsilon,
       seed,
       seeds: seeds.length,
-      limits,
       malicious: malicious.routers,
       falseFailures,
       forge,

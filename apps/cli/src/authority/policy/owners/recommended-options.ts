@@ -13,8 +13,8 @@ export const DEFAULT_OWNERS: Owners = 'several';
 
 /** Returns true if an option selects a mode that signed pairs exclude. */
 export function excludesSignedPairs(options: NextPolicyOptions): boolean {
-  const { sampled = false, verifiedInputs, unit = 'request' } = options;
-  return sampled || typeof verifiedInputs === 'object' || unit !== 'request';
+  const { sampled = false, unit = 'request' } = options;
+  return sampled || unit !== 'request';
 }
 
 /**

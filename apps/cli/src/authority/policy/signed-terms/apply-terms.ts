@@ -84,8 +84,7 @@ function rejectPairOptions(options: SignedTermOptions): void {
   if (minRoutersPerPair > 1) throw new UsageError(`--min-routers-per-pair ${remedy}`);
   if (typeof options.maxScoresPerPair === 'number') throw new UsageError(`--max-scores-per-pair ${remedy}`);
   if (quotas === 'on') throw new UsageError(`--quotas on ${remedy}`);
-  if (verifiedInputs === 'on')
-    throw new UsageError(`--verified-inputs on ${remedy}; other fleets need the limits <requests>,<scored>`);
+  if (verifiedInputs === 'on') throw new UsageError(`--verified-inputs on ${remedy}`);
 }
 
 function updateLayout(before: SignedLayout | undefined, options: SignedTermOptions, terms: PolicyTerms): SignedLayout {

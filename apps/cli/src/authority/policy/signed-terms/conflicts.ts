@@ -24,7 +24,6 @@ const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   signals: '--input signals',
   pairs: '--owners',
   proofs: 'the proofs of --owners',
-  verified: '--verified-inputs <requests>,<scored>',
   watch: '--watch',
   xwing: '--sealing xwing',
 };
@@ -32,7 +31,6 @@ const OPTION_NAMES: Readonly<Record<Mode, string>> = {
 /** How to resolve a conflict, by the mode that it excludes. */
 const REMEDIES: Readonly<Partial<Record<Mode, string>>> = {
   sampled: 'omit --sampled, or run secagg fleet sampling off',
-  verified: 'with --owners, pass --verified-inputs on or off',
   otherUnit: 'it requires --unit request',
   lattice: 'add pad to --suites, or pass --verified-inputs off',
 };

@@ -69,13 +69,6 @@ describe('an ordinary round', () => {
     expect([observations, sumsIn(tables)['a:t'].requests]).toEqual([2, 4]);
     expect(tables.own.readPart(key)).toEqual(vector);
   });
-
-  it('warns if the limit on scores discards some', () => {
-    add(...[1, 2, 3].map(() => report({ quality: 1 })));
-    expect(prepare(undefined, {}, { verified_inputs: { max_scored_per_router: 1 } }).warnings).toMatchObject([
-      { reason: 'scores_discarded', detail: expect.stringContaining('left out 2 ') as string },
-    ]);
-  });
 });
 
 describe('a sampled round', () => {

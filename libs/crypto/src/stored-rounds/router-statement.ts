@@ -1,12 +1,22 @@
 /**
- * The statement that a router proves (docs/design/verified-inputs.md, "The statement"). The router's secret is a list
- * of values, each written in base-16 digits: one offset for each coordinate, the request counters, and a slack value.
- * The statement consists of linear constraints on the counters and a bound on the norm of the offsets.
+ * The statement of a stored round with limits per router (docs/design/annex.md, "The statement with limits per router").
+ * The router's secret is a list of values, each written in base-16 digits: one offset for each coordinate, the request
+ * counters, and a slack value. The statement consists of linear constraints on the counters and a bound on the norm of
+ * the offsets.
  */
 import { type FieldSpec } from '@secagg/schema';
 import { DENOMINATOR } from '@secagg/schema/internal';
-import { type InputTerms, offsetBounds } from './bounds';
-import { type Circuit, type Constraint, countDigits, plainRun, type Run, type Terms, tightRun } from './circuit';
+import { type InputTerms } from '../verified-inputs/bounds';
+import {
+  type Circuit,
+  type Constraint,
+  countDigits,
+  plainRun,
+  type Run,
+  type Terms,
+  tightRun,
+} from '../verified-inputs/circuit';
+import { offsetBounds } from './router-bounds';
 
 /** The indices of the counters of one averaged field of one model–task pair. */
 export interface Counters {
