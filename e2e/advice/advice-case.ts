@@ -16,6 +16,8 @@ export interface AdviceCase {
   readonly node?: string;
   /** Returns the arguments of `secagg doctor`, if the condition is one of its own findings. */
   readonly doctor?: (fleet: Fleet) => readonly string[];
+  /** True if `secagg status` adds the condition in the fleet directory. */
+  readonly isLocal?: true;
   /** The commands to run, in this order. Each is named by its words before the first option or value. */
   readonly commands: readonly string[];
   /** Brings the fleet into the condition, unless an earlier step has done so. */
@@ -56,7 +58,8 @@ export async function listDue(fleet: Fleet, node?: string): Promise<readonly Due
 type Advice = Pick<Due, 'reason' | 'remedies'>;
 
 /** Returns the service's problems, or the doctor's own findings in the directory of the node or the fleet. */
-async function listAdvice(fleet: Fleet, { node, doctor }: AdviceCase): Promise<readonly Advice[]> {
+async function listAdvice(fleet: Fleet, { node, doctor, isLocal }: AdviceCase): Promise<readonly Advice[]> {
+  if (isLocal) return (JSON.parse((await fleet.run('status --json')).out) as { due: Due[] }).due;
   if (!doctor) return listDue(fleet, node);
   process.chdir(node === undefined ? fleet.root : fleet.at(node));
   const { findings } = JSON.parse((await secagg('doctor', '--json', ...doctor(fleet))).out) as { findings: Finding[] };

@@ -3,6 +3,7 @@ import { type Fleet } from '../support/fleet';
 import { followAdvice, type Scenario } from './advice-case';
 import { EARLIER_FLEET_SCENARIOS } from './coordinator-earlier-scenarios';
 import { COORDINATOR_SCENARIOS } from './coordinator-scenarios';
+import { CONVERSION_SCENARIOS } from './conversion-scenarios';
 import { type DeclaredCommand, findCommands, listDeclaredCommands } from './declared-commands';
 import { DOCTOR_SCENARIOS } from './doctor-scenarios';
 import { NODE_SCENARIOS } from './node-scenarios';
@@ -12,6 +13,7 @@ const SCENARIOS: readonly Scenario[] = [
   ...COORDINATOR_SCENARIOS,
   ...EARLIER_FLEET_SCENARIOS,
   ...NODE_SCENARIOS,
+  ...CONVERSION_SCENARIOS,
   ...RECOVERY_SCENARIOS,
   ...DOCTOR_SCENARIOS,
 ];
@@ -20,11 +22,11 @@ jest.setTimeout(300_000);
 
 function hasCase({ file, reason, name }: DeclaredCommand): boolean {
   const isCoordinator = file.startsWith('apps/coordinator/');
-  const isDoctor = file.startsWith('apps/cli/');
+  const isCommandLine = file.startsWith('apps/cli/');
   return SCENARIOS.flatMap(({ cases }) => cases).some(
     (advice) =>
-      (advice.doctor !== undefined) === isDoctor &&
-      (isDoctor || (advice.node === undefined) === isCoordinator) &&
+      ((advice.doctor ?? advice.isLocal) !== undefined) === isCommandLine &&
+      (isCommandLine || (advice.node === undefined) === isCoordinator) &&
       (reason === undefined || advice.reason === reason) &&
       advice.commands.includes(name),
   );

@@ -55,7 +55,12 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
         },
         isFix: true,
       },
-      { reason: 'no_periods', commands: ['fleet upgrade'], isFix: true },
+      {
+        reason: 'no_periods',
+        commands: ['fleet upgrade'],
+        addOptions: () => ['--min-routers-per-pair', '1', '--readers', 'anyone'],
+        isFix: true,
+      },
       {
         reason: 'schedule',
         commands: ['privacy plan'],

@@ -102,16 +102,16 @@ it('maintains a coordinator that was restored from before a hand-over', async ()
   expect((await fetchPublished(fleet)).roster.hand_overs).toHaveLength(1);
 });
 
-it('changes the readers only with --readers, after checking the nodes', async () => {
+it('changes the readers after checking the nodes', async () => {
   expect((await start('--periods', initFleetWithoutOwners)).readers).toContain('anyone');
-  await fleet.json('fleet upgrade --owners several');
+  await fleet.operate('fleet upgrade --readers anyone');
   await admit(fleet, 'a');
   expect((await fleet.run('fleet upgrade --readers members')).err).toContain('started: a;');
   expect(await readAsStranger()).toBe(200);
-  await fleet.json('fleet upgrade --readers members --force');
+  await fleet.operate('fleet upgrade --readers members --force');
   await fleet.json('cluster add-model n');
   expect(await readAsStranger()).toBe(401);
-  await fleet.json('fleet upgrade --readers anyone');
+  await fleet.operate('fleet upgrade --readers anyone --force');
   expect(await readAsStranger()).toBe(200);
 });
 

@@ -92,7 +92,7 @@ describe('a replaced node', () => {
     await deployCoordinator(fleet);
     await admit(fleet, 'f');
     await fleet.json('routers revoke f');
-    await fleet.json('fleet upgrade --owners several');
+    await fleet.operate('fleet upgrade');
     expect(await invite()).toBeUndefined();
     shiftClock(20 * DAY);
     expect((await invite())?.unbounded_until_ms).toBeGreaterThan(readRealClock() + 14 * DAY);

@@ -281,25 +281,25 @@ describe('with an unused copy of the configuration', () => {
   });
 });
 
-describe('fleet upgrade --owners', () => {
+describe('fleet upgrade', () => {
   it.each(['--periods', '--dev'])('signs the running plan of a fleet with %s', async (options) => {
     await startWithoutOwners(options);
     await fleet.json(`cluster add-model n --config ${fleet.at('server/coordinator.json')}`);
     const before = fleet.directory.policy();
-    const { out, err } = await fleet.run('fleet upgrade --owners several --json');
+    const { out, err } = await fleet.run('fleet upgrade --json');
     const { changes, warnings } = JSON.parse(out) as Record<string, unknown>;
     for (const text of [err, String(warnings)]) expect(text).toContain("directory's: it adds the models n; if");
     expect(changes).toContain('maximum epsilon: 0.5 (was: 1)');
     expect(String(warnings)).toContain('routers invite a b c d e f --preapprove');
     const { committee, clusters } = (await fetchPublished(fleet)).policy;
-    expect(clusters[0].layout?.pairs).toEqual({
+    expect(clusters[0].layout?.pairs).toMatchObject({
       models: ['m', 'n'],
       tasks: ['chat', 'general'],
       max_requests: 2500,
       proofs: true,
     });
-    expect(clusters[0].layout?.measures).not.toContain('speed');
-    expect([committee, clusters[0].periods]).toEqual([before.committee, before.clusters[0].periods]);
+    expect(committee).toEqual(before.committee);
+    expect(clusters[0].periods === undefined).toBe(options === '--dev');
     expect(await applyPlan({ models: ['m', 'n'] })).toMatchObject({ status: 0 });
     expect((await fleet.json('routers invite a --preapprove')).file).toBe(locateFile('a'));
   });
@@ -316,7 +316,7 @@ describe('fleet upgrade --owners', () => {
   });
 
   it.each([
-    ['--sampled', 'fleet sampling off'],
+    ['--sampled', '--unit request'],
     ['--suites rlwe-2048', 'a lower --requests-per-pair'],
   ])('rejects a fleet with %s', async (options, remedy) => {
     await startWithoutOwners(options);
@@ -329,8 +329,8 @@ it('adds speed with --measures only after it has named the old nodes', async () 
   await start('--owners one --measures success');
   await admit(fleet, 'a');
   const command = 'fleet upgrade --measures success,speed';
-  expect((await fleet.run(command)).err).toMatch(/older than 0\.8\.0.*: a;/);
-  await fleet.json(`${command} --force`);
+  expect((await fleet.run(command)).err).toMatch(/older than 0\.18\.0.*: a;/);
+  await fleet.operate(`${command} --force`);
   expect((await fetchPublished(fleet)).policy.clusters[0].layout).toMatchObject({
     version: 2,
     measures: ['success', 'speed'],
@@ -378,14 +378,14 @@ describe('a later command', () => {
     await start(`--owners one --models ${listNames(20)}`);
     // The upgrade of another cluster, or an interrupted one, leaves this record.
     fleet.directory.writeRecord({ ...fleet.directory.record(), owners: 'several' });
-    await fleet.json('fleet upgrade --owners several');
+    await fleet.operate('fleet upgrade --owners several');
     expect(readCluster().layout?.pairs?.max_requests).toBe(2500);
   });
 
-  it('only recommends a minimum per pair if --owners is repeated', async () => {
+  it('adds no declined minimum per pair if --owners is repeated', async () => {
     await start('--owners several --min-routers-per-pair 1');
-    const { changes, recommendation } = await fleet.json('fleet upgrade --owners several');
-    expect([changes, recommendation]).toEqual([[], expect.stringContaining('--min-routers-per-pair')]);
+    const { changes } = await fleet.operate('fleet upgrade --owners several');
+    expect(changes).toEqual([]);
     const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('a')}`, 'a');
     expect(String(privacy)).toContain('no minimum of routers per pair');
   });
@@ -394,14 +394,14 @@ describe('a later command', () => {
     await start('--owners several --min-routers-per-pair 1');
     await fleet.json(`join ${fleet.url} @${locateFile('a')}`, 'a');
     await maintain(fleet);
-    expect((await fleet.run('fleet upgrade --min-routers-per-pair 3')).err).toMatch(/older than 0\.8\.0.*: a;/);
-    await fleet.json('fleet upgrade --min-routers-per-pair 3 --force');
+    expect((await fleet.run('fleet upgrade --min-routers-per-pair 3')).err).toMatch(/older than 0\.18\.0.*: a;/);
+    await fleet.operate('fleet upgrade --min-routers-per-pair 3 --force');
     expect(readCluster().layout?.pairs?.minimum?.routers).toBe(3);
   });
 
   it('retains a chosen limit, and lists changed readers', async () => {
     await start('--owners several --requests-per-pair 900');
-    const { changes } = await fleet.json('fleet upgrade --owners several --readers anyone');
+    const { changes } = await fleet.operate('fleet upgrade --owners several --readers anyone');
     expect(changes).toEqual(['readers: anyone (was: members)']);
   });
 
@@ -410,8 +410,7 @@ describe('a later command', () => {
     await fleet.json('fleet policy --cluster default --tasks chat');
     const { err } = await fleet.run('fleet upgrade --owners one');
     expect(readCluster().periods?.tasks).toEqual(['chat']);
-    await fleet.json(String(/secagg (fleet policy .*) first/.exec(err)?.[1]));
-    await fleet.json('fleet upgrade --owners one');
+    await fleet.operate(`fleet upgrade --owners one ${/--tasks [\w,-]+/.exec(err)?.[0]}`);
   });
 
   it.each([['share invitations.txt', '--owners several', 'upgrade --owners one']])(

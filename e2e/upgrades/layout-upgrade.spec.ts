@@ -11,6 +11,8 @@ import { Fleet, type Program } from '../support/fleet';
 
 const IDS = ['router-0', 'router-1', 'router-2'];
 const PAIR = 'gpt-4:chat';
+/** Quotas would delete the waiting requests, and periods would make each round wait for six hours. */
+const TERMS = '--owners one --quotas off --dev --readers anyone';
 const fleet = new Fleet(IDS);
 const released = extractRelease('d4c6b0b7');
 const publishedRounds: number[] = [];
@@ -76,7 +78,7 @@ afterAll(() => fleet.close());
 
 it('publishes the waiting requests as histograms in the next round', async () => {
   for (const id of ['coordinator', ...IDS]) await start(id);
-  await runEventually('fleet upgrade --input requests');
+  await runEventually(`fleet upgrade ${TERMS}`);
   const { signal, details } = await publishRound();
   expect(signal.reward_signals[PAIR].total_samples / 9000).toBeCloseTo(1, 1);
   expect(signal.reward_signals[PAIR].avg_latency / 400).toBeCloseTo(1, 0.5);

@@ -9,6 +9,7 @@
  * - invitations.txt: the preapproved invitations, with mode 0600. With several owners, invitations/<id>.txt instead.
  * - policy.cbor, roster.cbor: the latest signed documents
  * - spending-history.json, deferred-admissions.json: see spending-history.ts and ../authority/maintainer/deferrals.ts
+ * - cluster-choices.json: each cluster's owners and declined protections; see cluster-choices.ts
  * - revocation-history.json: the revocations by name; see revocation-history.ts
  * - own-record.json: what this copy has itself issued and revoked; see own-record.ts
  * - .lock: an empty file that a command locks while it changes the directory

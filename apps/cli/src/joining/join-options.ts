@@ -24,8 +24,9 @@ export const addJoinOptions = <Result, Arguments extends unknown[], Options, Tar
       )
       .option(
         '--unit <unit>',
-        "pass 'example' to accept a fleet whose privacy relies on your trainer's clipping",
-        oneOf('example'),
+        "pass 'example' to accept a fleet whose privacy relies on your trainer's clipping, or 'request' to accept a " +
+          'converted cluster, which counts all your requests and protects each on its own',
+        oneOf('example', 'request'),
       )
       .option(...assumeSpentOption)
       .option(...maxDrawnEpsilonOption)

@@ -26,7 +26,7 @@ export interface MemberOptions extends SignalDeclarations {
   readonly settings?: NodeChanges;
   readonly maxDrawnEpsilon?: number;
   readonly assumeSpentRho?: number;
-  readonly unit?: 'example';
+  readonly unit?: 'example' | 'request';
   readonly signalMeasures?: readonly string[];
 }
 
@@ -92,10 +92,10 @@ function checkSameFleet(directory: string, view: FleetView): void {
 }
 
 /** Returns the node's setting for the privacy unit. The unit `example` needs the operator's consent. */
-function chooseUnit(policy: ClusterPolicy | undefined, accepted: 'example' | undefined): { privacyUnit?: string } {
+function chooseUnit(policy: ClusterPolicy | undefined, accepted: MemberOptions['unit']): { privacyUnit?: string } {
   const units = policy?.privacy_units ?? ['request'];
   if (accepted && !units.includes(accepted))
-    throw new CommandError(`the fleet's policy does not allow the privacy unit example; omit --unit`);
+    throw new CommandError(`the fleet's policy does not allow the privacy unit ${accepted}; omit --unit`);
   if (accepted) return { privacyUnit: accepted };
   if (units.includes('request')) return {};
   if (units.includes('router')) return { privacyUnit: 'router' };

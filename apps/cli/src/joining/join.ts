@@ -157,7 +157,7 @@ export async function joinToStart(
 const needsFleet = (directory: string, options: JoinOptions): boolean =>
   (options.signalMeasures !== undefined &&
     !isDeepStrictEqual(options.signalMeasures, readNodeSettings(directory)?.signalMeasures)) ||
-  options.unit !== undefined ||
+  options.unit === 'example' ||
   listSharingOptions(options).length > 0;
 
 /** Lists the options that would change a setting, and that have to be checked against the fleet first. */
@@ -165,7 +165,7 @@ export const listOptionsForFleet = (settings: NodeSettings | undefined, options:
   ...(options.signalMeasures === undefined || isDeepStrictEqual(options.signalMeasures, settings?.signalMeasures)
     ? []
     : ['signalMeasures']),
-  ...(options.unit === undefined || options.unit === settings?.privacyUnit ? [] : ['unit']),
+  ...(options.unit !== 'example' || options.unit === settings?.privacyUnit ? [] : ['unit']),
   ...listChangedSharingOptions(options, settings),
 ];
 
@@ -177,7 +177,7 @@ function updateMember(url: string, directory: string, options: JoinOptions): Joi
   updateGatewayLines(directory, settings);
   const config = getConfigPath(directory);
   const warning =
-    '--signal-measures, --unit, --watch and its options need the invitation and the coordinator, so their settings are unchanged';
+    '--signal-measures, --unit example, --watch and its options need the invitation and the coordinator, so their settings are unchanged';
   return {
     id: String(settings.id),
     folder: directory,

@@ -51,3 +51,25 @@ export const maintainerFailing = defineCondition({
     },
   ],
 });
+
+interface MissingProtections {
+  readonly cluster: string;
+  readonly missing: readonly { readonly name: string; readonly declinedBy: string }[];
+}
+
+export const protectionsMissing = defineCondition({
+  reason: 'protections_missing',
+  summary:
+    'A cluster lacks a protection of the recommended fleet, and you have not declined it. ' +
+    '[Convert the cluster](upgrading.md#convert-a-cluster).',
+  severity: 'due',
+  detail: ({ cluster, missing }: MissingProtections) =>
+    `the cluster ${cluster} lacks these recommended protections: ${missing.map(({ name }) => name).join(', ')}`,
+  remedies: ({ cluster, missing }) => [
+    {
+      actor: 'authority',
+      text: `add them, or decline one by also passing ${missing.map(({ declinedBy }) => declinedBy).join(' or ')}`,
+      command: ['fleet', 'upgrade', '--cluster', cluster],
+    },
+  ],
+});

@@ -19,6 +19,7 @@ const NODE_COMMANDS = ['names', 'budget show', 'status'];
 /** Maps the commands that run a service in a terminal to those that install and start it. */
 const SERVICE_COMMANDS: Readonly<Record<string, readonly string[] | undefined>> = {
   'join URL @FILE --start': ['service', 'install', 'node', 'URL', '@FILE'],
+  'join URL @FILE --dir DIRECTORY --unit request': ['service', 'install', 'node', 'URL', '@FILE', '--unit', 'request'],
   'fleet maintain': ['service', 'install', 'maintainer'],
 };
 

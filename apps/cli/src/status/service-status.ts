@@ -6,6 +6,7 @@ import { type CommandOutput, type CommandResult, ExitWithStatus } from '../base/
 import { listSelection, readToken, withClient } from '../requests/clients';
 import { type Target } from '../target/target';
 import { addConditions, checkLocalUnits } from './local-units';
+import { checkProtections } from './missing-protections';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
 import { reportFleet, reportParent } from './fleet-report';
 import { fetchOverviewWithTls } from './tls-problems';
@@ -26,7 +27,10 @@ const fetchReport = (
   token?: string,
 ): Promise<CommandResult<ServiceStatus>> =>
   fetchOverviewWithTls(target, url, file)
-    .then((overview) => reportFleet(target, addConditions(overview, conditions)))
+    .then(async (overview) => {
+      const protections = await checkProtections(target.fleet, url, overview);
+      return reportFleet(target, addConditions(overview, [...conditions, ...protections]));
+    })
     .catch(
       ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.status()).then(reportParent)),
     )

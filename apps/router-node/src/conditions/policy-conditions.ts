@@ -1,6 +1,7 @@
 /** The conditions of a policy that reveals more than the node's owner has accepted. */
 import { defineCondition } from '@secagg/conditions';
 import { type WeakerTerm } from '@secagg/host';
+import { named } from '../config';
 
 export const speedAdded = defineCondition({
   reason: 'speed_added',
@@ -63,4 +64,28 @@ export const candidatesChanged = defineCondition<{ readonly change: string }>({
   severity: 'note',
   detail: ({ change }) => change,
   remedies: () => [{ actor: 'node_owner', text: 'check that you trust the candidates not to collude' }],
+});
+
+export type EarlierMode = 'sampled' | 'router';
+
+const FURTHER_SHARING: Readonly<Record<EarlierMode, string>> = {
+  sampled: 'count all your requests, and no longer only a secret sample of the routed ones',
+  router: "protect each of your requests, and not your router's whole traffic",
+};
+
+export const consentNeeded = defineCondition<{ readonly mode: EarlierMode }>({
+  reason: 'consent_needed',
+  summary:
+    'The cluster has been converted, and shares more than you have accepted. The node declines every round ' +
+    '[until you consent](upgrading.md#consent-of-the-owners).',
+  severity: 'broken',
+  supersedes: ['own_limits', 'round_skipped'],
+  detail: ({ mode }) => `this node declines the rounds of its cluster, because they ${FURTHER_SHARING[mode]}`,
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text: `if you accept this, run this command or set ${named('privacyUnit')} to request, and restart the node`,
+      command: ['join', 'URL', '@FILE', '--dir', 'DIRECTORY', '--unit', 'request'],
+    },
+  ],
 });

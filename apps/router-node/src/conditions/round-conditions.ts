@@ -163,7 +163,7 @@ export const certificateEnds = defineCondition<{ id: string; ends: string }>({
 
 export const noPeriods = defineCondition<{ detail: string }>({
   reason: 'no_periods',
-  summary: "A round can publish one router's totals. [Enable periods](upgrading.md#switching-a-cluster).",
+  summary: "A round can publish one router's totals. [Enable periods](upgrading.md#convert-a-cluster).",
   severity: 'note',
   detail: ({ detail }) => detail,
   remedies: () => [

@@ -71,6 +71,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     ...[...features].reverse().flatMap((feature) => feature.listAlarms?.(status) ?? []),
     // A wrong clock can make the fleet's documents appear to be expired, so show it first.
     ...(state ? checkClock(router, state.view.policy.clock_tolerance_ms) : []),
+    ...router.consent.listConditions(state?.view),
     ...findings.notReady,
     ...(held.failedWrites ? [writesFailing(held.failedWrites)] : []),
     ...router.tasks.listConditions('node_owner'),

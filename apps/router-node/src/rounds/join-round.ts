@@ -69,6 +69,7 @@ function verifyRound(router: RouterParts, open: OpenRound, nowMs: number): Verif
   const state = getRouterState(router);
   const round = checkRound(state, context, open, nowMs);
   checkSingleSum(round.config);
+  router.consent.check(round);
   router.periods.check(round.config, nowMs);
   const { cluster, round: number } = round.config;
   // The result may have arrived by another route while a slow clock makes the round still appear open.

@@ -12,6 +12,7 @@ import { type SignalService } from '../ingest/signal-service';
 import { type ClaimSettler } from '../store/router/claim-outcomes';
 import { type RouterStore } from '../store/router/router-store';
 import { type ResultSchedule } from './result-schedule';
+import { type ConversionConsent } from './conversion-consent';
 import { type Exposure } from './exposure';
 import { type PeriodService } from './period-service';
 import { type RoundFeed } from './round-feed';
@@ -39,6 +40,7 @@ export interface RouterParts extends Node, IngestParts {
   /** The waits for an attested outcome that have a long poll in progress. */
   readonly outcomePolls: Set<object>;
   readonly exposure: Exposure;
+  readonly consent: ConversionConsent;
   readonly periods: PeriodService;
   readonly schedule: ResultSchedule;
   readonly budgetForecast: BudgetForecast;

@@ -10,6 +10,7 @@ import { ValueLog } from '../ingest/values';
 import { checkExposure, checkValues } from '../monitoring/setup-warnings';
 import { type Node } from '../node';
 import { type Stores } from '../recovery/open-stores';
+import { ConversionConsent } from '../rounds/conversion-consent';
 import { Exposure } from '../rounds/exposure';
 import { PeriodService } from '../rounds/period-service';
 import { ResultSchedule } from '../rounds/result-schedule';
@@ -55,6 +56,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     observations,
     reports,
     rejectedBatches: new RejectedBatches(node.now),
+    consent: trackConsent(node, stores),
     periods,
     trial,
     roundFeed,
@@ -73,6 +75,13 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
       features.notifyReports(summaries);
     },
   };
+}
+
+function trackConsent({ config, fleet }: Node, { store }: Stores): ConversionConsent {
+  const consent = new ConversionConsent(config, store.sampledClusters);
+  consent.observe(store.journal.hasBegun ? store.journal.state.view : undefined);
+  fleet.onAccepted.push((view) => consent.observe(view));
+  return consent;
 }
 
 /** Stores the evidence of misbehaviour that rejected fleet documents contain. */

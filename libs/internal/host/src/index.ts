@@ -85,6 +85,7 @@ export {
   readAcceptedTerms,
   type Terms,
 } from './accepted-terms';
+export { hadSampledRounds } from './sampled-clusters';
 export { describeChangedCandidates, getReliedTerms, listWeakerTerms, type WeakerTerm } from './weaker-terms';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
 export { createLoginCode, LOGIN_CODE_BYTES, verifyLoginCode } from './login-code';

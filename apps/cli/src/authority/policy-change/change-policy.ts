@@ -40,6 +40,7 @@ import {
 import { warnAboutNewTerms, warnAboutReleases } from '../policy/signed-terms/describe';
 import { needsSignedLayout } from '../policy/signed-terms/options';
 import { addClusterDefaults } from './new-cluster';
+import { dropRemovedModes } from './removed-modes';
 
 export type PolicyChangeOptions = NextPolicyOptions & {
   readonly dir: FleetDirectory;
@@ -75,7 +76,9 @@ export function applyPolicyOptions(given: PolicyChangeOptions): PolicyChange {
   const completed = withPlanDefaults(options, current.cluster, plan);
 
   const fleet = describeKnownFleet(directory, current.record, plan);
-  const next = preparePolicy(directory.authority(), fleet, current.policy, completed);
+  const converts = options.owners !== undefined && current.cluster !== undefined && !hasPairs(current.cluster);
+  const before = converts && current.policy ? dropRemovedModes(current.policy, current.hash) : current.policy;
+  const next = preparePolicy(directory.authority(), fleet, before, completed);
 
   const changed = next.terms.clusters.find(({ cluster }) => cluster === current.hash);
   if (changed) checkPlanFits(changed, plan);

@@ -1,23 +1,29 @@
 /**
- * Implements `secagg fleet upgrade`, which adds newer terms to the policy of a running fleet.
+ * Implements `secagg fleet upgrade`, which gives a cluster of reward signals every recommended term that its operator
+ * has not declined (docs/reference/upgrading.md, "Convert a cluster").
  *
- * A party rejects a policy with terms that its release does not know. The command therefore first requests the nodes'
- * releases from the coordinator, and stops if any may be too old. With `--owners`, it also requests the coordinator's
- * plan, whose models, tasks and cost it signs. It then signs and publishes the policy.
+ * The command requests the cluster's plan and the nodes' releases from the coordinator, prints the effects, and then
+ * signs and publishes the policy. On a machine that cannot reach the coordinator, it only signs.
  */
-import { SIGNED_MEASURES } from '@secagg/schema/internal';
+import { existsSync } from 'node:fs';
+import { shellQuote } from '@secagg/host';
+import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
-import { withCoordinator } from '../../requests/clients';
+import { CHOICES_FILE } from '../../fleet-directory/cluster-choices';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, coordinatorUrl, onlyCluster } from '../../fleet-directory/fleet-lookup';
+import { withCoordinator } from '../../requests/clients';
+import { formatRoundEpsilon } from '../policy/owners/describe';
+import { hasPairs } from '../policy/owners/pair-cluster';
+import { findSignedCluster, haveSameNames } from '../policy/signed-terms/configured-terms';
 import { signAndPublish } from '../publishing/publish';
+import { adoptPlan, fetchRunningPlan, type RunningPlan } from './adopted-plan';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
-import { describeOldNodes, type RequiredRelease } from './old-nodes';
-import { MINIMUM_HINT, OWNERS_HINT } from '../policy/owners/options';
-import { hasQuotas, recommendQuotas } from '../policy/owners/quotas';
-import { recommendScoreLimit } from '../policy/owners/score-limit';
+import { describeOldNodes } from './old-nodes';
+import { describeFurtherSharing, listRemovedModes } from './removed-modes';
 import { warnAboutSharedInvitations } from './shared-invitations';
-import { chooseUpgradeOptions, fetchRunningPlan, type RunningPlan } from './owner-upgrade';
-import { findSignedCluster } from '../policy/signed-terms/configured-terms';
+import { listUpgradeEffects } from './upgrade-effects';
+import { recommendUpgrade } from './upgrade-terms';
 
 type UpgradeOptions = PolicyChangeOptions & {
   readonly coordinator?: string;
@@ -28,103 +34,118 @@ type UpgradeOptions = PolicyChangeOptions & {
 /** The facts that the command collects before it signs. */
 interface Upgrade {
   readonly clusterId: string;
-  readonly hash: string;
-  /** Present with `--owners`. */
+  /** Undefined if the coordinator is unreachable. */
   readonly plan: RunningPlan | undefined;
-  readonly warnings: string[];
-}
-
-interface UpgradedPolicy extends PolicyChange {
-  /** The next upgrade to consider. */
-  readonly recommendation?: string;
+  readonly warnings: readonly string[];
 }
 
 export async function upgradeFleet(
-  { coordinator, force, ...options }: UpgradeOptions,
+  given: UpgradeOptions,
   output: CommandOutput,
-): Promise<UpgradedPolicy | CommandResult<UpgradedPolicy>> {
-  const { dir: directory, owners } = options;
+): Promise<PolicyChange | CommandResult<PolicyChange>> {
+  const { coordinator, force: _force, ...options } = given;
+  const { dir: directory } = options;
   // A coordinator's advice names the cluster by its hash.
   const clusterId = clusterName(options.cluster ?? onlyCluster(directory), directory);
-  if (!changesRounds(options) && !options.readers)
-    throw new UsageError(
-      'pass --owners one|several or --readers members|anyone; or pass --input requests, or --input signals if any router sends precomputed signals',
-    );
   if (!Object.hasOwn(directory.record().clusters, clusterId))
     throw new UsageError(`${directory.path} has no cluster named ${clusterId}; see secagg fleet show`);
-  const url = coordinatorUrl(coordinator, directory);
-  const { hash } = directory.record().clusters[clusterId];
-
-  const warnings: string[] = [];
-  const release = findRequiredRelease(options);
-  if (release) {
-    const oldNodes = await withCoordinator(url, { directory }, (client) => describeOldNodes(client, release));
-    if (oldNodes && !force && !options.dryRun)
-      throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
-    if (oldNodes) warnings.push(oldNodes);
-  }
-
-  let plan: RunningPlan | undefined;
-  if (owners) {
-    plan = await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash));
-    warnings.push(...warnAboutSharedInvitations(directory, owners));
-  }
+  const upgrade = await consultCoordinator(given, clusterId);
+  if (!existsSync(directory.at('authority.key'))) throw explainOnlineCopy(options, upgrade);
+  if (options.dryRun) return signUpgrade(options, upgrade);
 
   // `signAndPublish` calls this again if another operator has published a policy in the meantime.
-  const sign = (): UpgradedPolicy => signUpgrade(options, { clusterId, hash, plan, warnings }, output);
-  return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);
+  const sign = (): PolicyChange => {
+    const { changes = [], warnings = [] } = signUpgrade({ ...options, dryRun: true }, upgrade);
+    for (const change of changes) output.err(`Change: ${change}`);
+    for (const warning of warnings) output.err(`Warning: ${warning}`);
+    const result = signUpgrade(options, upgrade);
+    // A reader has already seen the effects, but a program that parses the result has not.
+    return output.isReadable ? { ...result, changes: undefined, warnings: undefined } : result;
+  };
+  return upgrade.plan ? signAndPublish(directory, coordinator, sign) : directory.withLock(sign);
 }
 
-function changesRounds(options: PolicyChangeOptions): boolean {
-  const { owners, input, measures, periods, minRoutersPerPair, verifiedInputs, quotas, maxScoresPerPair } = options;
-  const terms = [owners, input, measures, periods, minRoutersPerPair, verifiedInputs, quotas, maxScoresPerPair];
-  return terms.some((value) => value !== undefined);
+function requireCluster(directory: FleetDirectory, clusterId: string): ClusterPolicy {
+  const cluster = findSignedCluster(directory, directory.record().clusters[clusterId].hash);
+  if (!cluster) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
+  return cluster;
 }
 
-/** Returns the oldest release that knows the requested terms, or undefined if every release does. */
-function findRequiredRelease(options: PolicyChangeOptions): RequiredRelease | undefined {
-  if (typeof options.maxScoresPerPair === 'number') return '0.18.0';
-  if (options.quotas === 'on') return '0.13.0';
-  const needsLayoutVersion2 = (options.minRoutersPerPair ?? 1) > 1 || options.measures?.includes('speed');
-  if (needsLayoutVersion2) return '0.8.0';
-  // Signed pairs and signed reads came with the same release.
-  if (options.owners !== undefined || options.readers === 'members') return '0.7.0';
-  return changesRounds(options) ? '0.6.0' : undefined;
+/** @throws CommandError if a party may be too old, unless the options contain `--force` or `--dry-run` */
+async function consultCoordinator(options: UpgradeOptions, clusterId: string): Promise<Upgrade> {
+  const { dir: directory, coordinator, force, dryRun } = options;
+  const record = directory.record();
+  const signOffline = (cause: string): Upgrade => ({ clusterId, plan: undefined, warnings: [describeOffline(cause)] });
+  if ((coordinator ?? record.coordinator) === undefined) return signOffline('this directory does not record its URL');
+  try {
+    return await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, async (client) => {
+      // The later requests would retry for a long time on a machine without a network.
+      await client.overview({ attempts: 1 });
+      const plan = await fetchRunningPlan(client, record.clusters[clusterId].hash);
+      const oldNodes = await describeOldNodes(client, '0.18.0');
+      if (oldNodes && !force && !dryRun)
+        throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
+      return { clusterId, plan, warnings: oldNodes ? [oldNodes] : [] };
+    });
+  } catch (error) {
+    // An operator who passes a URL expects to reach it.
+    if (!(error instanceof SecaggError) || !error.details.unreachable || coordinator !== undefined) throw error;
+    return signOffline(error.message);
+  }
 }
 
-function signUpgrade(options: PolicyChangeOptions, upgrade: Upgrade, output: CommandOutput): UpgradedPolicy {
-  const { dir: directory, owners, dryRun } = options;
-  const { clusterId, hash, plan, warnings } = upgrade;
-  const ownerTerms = owners && plan && chooseUpgradeOptions(directory, hash, owners, plan);
-  const differences = ownerTerms?.differences ?? [];
-  // Print the differences now, because the result appears only after the policy is signed and published.
-  if (!dryRun) for (const difference of differences) output.err(`Warning: ${difference}`);
+const describeOffline = (cause: string): string =>
+  `the command cannot reach the coordinator (${cause}), so it neither checks the parties' releases nor publishes the ` +
+  'policy; run secagg fleet publish afterwards. If the authority is offline, first copy policy.cbor, freshness.cbor ' +
+  `and ${CHOICES_FILE} to the online copy of this directory, as far as they exist`;
 
-  const recommendation = chooseRecommendation(options, upgrade);
-  const result = applyPolicyOptions({ ...ownerTerms?.implied, ...options, cluster: clusterId });
-  // A reader has already seen the differences, but a program that parses the result has not.
-  const hasSeenDifferences = output.isReadable && !dryRun;
-  return addWarnings(
-    { ...result, ...(recommendation && { recommendation }) },
-    hasSeenDifferences ? warnings : [...differences, ...warnings],
+/** Returns an error that states the command for the authority's machine, with the values of the coordinator's plan. */
+function explainOnlineCopy(options: PolicyChangeOptions, { clusterId, plan }: Upgrade): CommandError {
+  const cluster = requireCluster(options.dir, clusterId);
+  const terms = plan && !hasPairs(cluster) ? adoptPlan(options, cluster, plan).terms : undefined;
+  const planned = terms
+    ? [
+        '--models',
+        terms.models.join(),
+        '--tasks',
+        terms.tasks.join(),
+        '--epsilon',
+        formatRoundEpsilon(terms.maxRoundUnits),
+      ]
+    : [];
+  const words = ['--cluster', clusterId, ...planned].map((word) => shellQuote(word)).join(' ');
+  return new CommandError(
+    `${options.dir.path} has no authority.key; on the authority's machine, add any options of your own to this ` +
+      `command: secagg fleet upgrade ${words}`,
   );
 }
 
-/** Recommends the next upgrade, if there is one. Call it before the new policy is saved. */
-function chooseRecommendation(options: PolicyChangeOptions, { clusterId, hash }: Upgrade): string | undefined {
-  const { dir: directory, owners } = options;
-  const cluster = findSignedCluster(directory, hash);
-  const minimumPerPair = options.minRoutersPerPair ?? cluster?.layout?.pairs?.minimum;
-  if (owners === 'several' && minimumPerPair === undefined) return MINIMUM_HINT;
-  if (owners && !options.quotas && !hasQuotas(cluster)) return recommendQuotas(clusterId);
-  const recorded = owners ?? directory.record().owners;
-  if (!recorded) return OWNERS_HINT;
-  const layout = cluster?.layout;
-  if (options.maxScoresPerPair !== undefined || options.quotas === 'off') return undefined;
-  // If the cluster starts to count scores only now, the new policy has the limit by default.
-  if (recorded !== 'several' || !layout?.pairs || !recommendScoreLimit(clusterId, layout)) return undefined;
-  const { input = layout.input, requestsPerPair = layout.pairs.max_requests } = options;
-  const measures = SIGNED_MEASURES.filter((measure) => (options.measures ?? layout.measures).includes(measure));
-  const pairs = { ...layout.pairs, max_requests: requestsPerPair };
-  return recommendScoreLimit(clusterId, { ...layout, input, measures, pairs });
+function signUpgrade(options: PolicyChangeOptions, { clusterId, plan, warnings }: Upgrade): PolicyChange {
+  const { dir: directory } = options;
+  const policy = directory.policy();
+  const cluster = requireCluster(directory, clusterId);
+  const signedModels = cluster.layout?.pairs?.models;
+  if (signedModels && options.models && !haveSameNames(options.models, signedModels))
+    throw new UsageError(
+      'the policy already signs the models; change them with secagg cluster add-model or remove-model',
+    );
+  const adopted = signedModels ? undefined : adoptPlan(options, cluster, plan);
+
+  const furtherSharing = describeFurtherSharing(policy, cluster);
+  if (furtherSharing && options.unit !== 'request')
+    throw new UsageError(
+      `the members of this cluster would share more after the conversion, because ${furtherSharing}; each node then ` +
+        'declines rounds until its owner consents. To convert the cluster, repeat the command with --unit request',
+    );
+
+  const terms = { ...recommendUpgrade(options, cluster), ...options, ...adopted?.terms };
+  const sharedInvitations = terms.owners ? warnAboutSharedInvitations(directory, terms.owners) : [];
+  const result = applyPolicyOptions({ ...terms, cluster: clusterId, plannedKeys: plan?.plannedKeys });
+  const changes = [...listRemovedModes(policy, cluster), ...(result.changes ?? [])];
+  return addWarnings({ ...result, changes }, [
+    ...listUpgradeEffects(policy, cluster, terms),
+    ...(adopted?.warnings ?? []),
+    ...sharedInvitations,
+    ...warnings,
+  ]);
 }

@@ -1,4 +1,4 @@
-/** Compares the terms that `fleet upgrade --owners` gets from the coordinator with the fleet directory's plan. */
+/** Compares the terms that `fleet upgrade` gets from the coordinator with the fleet directory's plan. */
 import { splitSignalKey } from '@secagg/schema';
 import { DEFAULT_TASKS } from '@secagg/schema/internal';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';
@@ -10,7 +10,7 @@ interface ServedTerms extends CatalogueNames {
   readonly maxRoundUnits: number;
 }
 
-function listPlannedNames({ keys, models, tasks }: ConfiguredPlan): CatalogueNames {
+export function listPlannedNames({ keys, models, tasks }: ConfiguredPlan): CatalogueNames {
   if (!keys) return { models: models ?? [], tasks: tasks ?? DEFAULT_TASKS };
   const pairs = keys.map(splitSignalKey);
   return { models: pairs.map(({ model }) => model), tasks: pairs.map(({ task }) => task) };

@@ -13,6 +13,7 @@ import { lookAlike } from '@secagg/host';
 import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, createClusterHash, type Signed } from '@secagg/schema';
 import { CommandError, UsageError, type WithWarnings } from '../../base/output';
+import { addChoices } from '../../fleet-directory/cluster-choices';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 import { refreshStatement, type SavedStatement } from '../signing/documents';
@@ -20,6 +21,7 @@ import { applyMinimums, type ChosenMinimums } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
 import { describeCommittee } from './committee';
 import { describePairs } from './owners/describe';
+import { listDeclined, type Protection, PROTECTIONS } from './owners/protections';
 import { warnAboutLowScoreLimit } from './owners/score-limit';
 import {
   derivePairMinimum,
@@ -42,6 +44,8 @@ export type NextPolicyOptions = PolicyOptions &
     /** Adds the cluster even if its name may refer to an existing one. */
     readonly new?: true;
     readonly readers?: Readers;
+    /** Declines periods. */
+    readonly dev?: true;
   };
 
 /** The authority's knowledge of its fleet, apart from the policy. */
@@ -69,6 +73,8 @@ export interface NextPolicy {
   /** The rounds that are expected in the selected cluster. */
   readonly expected: ExpectedRounds;
   readonly owners: SignedTermOptions['owners'];
+  /** The protections that the options decline. */
+  readonly declined: readonly Protection[];
 }
 
 /** A policy in a command's output. Each text explains one of its terms to the operator. */
@@ -127,7 +133,15 @@ export function preparePolicy(
   if (readers === 'members') terms = { ...terms, readers };
   if (options.sampled) terms = { ...terms, protocol_versions: chooseVersions(terms, true) };
   const policy = signPolicy(authority, terms);
-  return { policy, terms, cluster: selected, minimums, expected, owners: options.owners };
+  return {
+    policy,
+    terms,
+    cluster: selected,
+    minimums,
+    expected,
+    owners: options.owners,
+    declined: listDeclined(options),
+  };
 }
 
 const findCluster = (terms: PolicyTerms | undefined, hash: ClusterHash | undefined): ClusterPolicy | undefined =>
@@ -270,6 +284,19 @@ export function savePolicy(directory: FleetDirectory, next: NextPolicy): SavedPo
       clusters: { ...record.clusters, [cluster.id]: { hash: cluster.hash, salt: cluster.salt } },
     });
   }
+  saveChoices(directory, next);
   const file = directory.writeDocument('policy', policy);
   return { file, ...describePolicy(next), statement: refreshStatement(directory) };
+}
+
+function saveChoices(directory: FleetDirectory, { terms, cluster: selected, owners, declined }: NextPolicy): void {
+  for (const { cluster } of terms.clusters) {
+    const isSelected = cluster === selected?.hash;
+    addChoices(directory, cluster, {
+      // The record shows the owners of a new fleet, and every copy of the directory has them.
+      owners: isSelected && terms.version > 1 ? owners : undefined,
+      // Only the readers apply to the whole fleet.
+      declined: declined.filter((name) => isSelected || name === 'readers').map((name) => PROTECTIONS[name].declinedBy),
+    });
+  }
 }

@@ -202,4 +202,8 @@ export const routerMigrations: readonly Migration[] = [
       -- The limits that applied to a charged round, as JSON. NULL in other entries, and if the node did not record them.
       ALTER TABLE ledger_entry ADD COLUMN limits TEXT;
     `,
+  `
+      -- The clusters that had sampled rounds, and whose conversion therefore needs the owner's consent.
+      CREATE TABLE sampled_cluster (cluster TEXT NOT NULL PRIMARY KEY);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -10,6 +10,7 @@ import { DecidedRoundTable } from './decided-rounds';
 import { EvidenceTable, MisbehaviourTable } from './evidence';
 import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';
+import { SampledClusterTable } from './sampled-clusters';
 import { SigningKeyTable } from './signing-keys';
 import { VectorResultTable } from './vector-results';
 
@@ -45,6 +46,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   decided: new DecidedRoundTable(database),
   acceptedTokens: new AcceptedTokenTable(database),
   signingKeys: new SigningKeyTable(database),
+  sampledClusters: new SampledClusterTable(database),
   budgetHistory: journal.history,
   /** Set if this store was restored from a backup. Handle it before doing anything else. */
   restoreFlag: readRestoreFlag(database),

@@ -63,10 +63,6 @@ export const minRoutersPerPairOption = [
   parseRoutersPerPair,
 ] as const;
 
-export const MINIMUM_HINT =
-  'this fleet has no minimum of routers per pair, so every member can read the totals of a router that alone uses a ' +
-  'model; add one with secagg fleet upgrade --min-routers-per-pair N, where N is at least 3 and above the threshold';
-
 export const OWNERS_HINT =
   'we recommend --owners one|several, which limits each model–task pair and excludes routers with invalid ' +
   'contributions; secagg fleet upgrade accepts it for an existing fleet';

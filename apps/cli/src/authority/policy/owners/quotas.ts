@@ -1,5 +1,4 @@
 /** Checks and describes a cluster's quotas (docs/reference/fleet.md, "Quotas"). */
-import { shellQuote } from '@secagg/host';
 import { type Owners } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import {
@@ -50,10 +49,6 @@ export function explainOversizedQuotas(
   if (highestLimit >= MIN_QUOTA) return `${problem}; list fewer models or tasks, or ${option} ${highestLimit} or less`;
   return `${problem}; no --requests-per-pair is low enough, so list at most ${MAX_STORED_REQUESTS / MIN_QUOTA} pairs`;
 }
-
-export const recommendQuotas = (clusterId: string): string =>
-  'this fleet has no quotas, so a busy router has a higher epsilon than its ledger shows; add them with ' +
-  `secagg fleet policy --cluster ${shellQuote(clusterId)} --quotas on`;
 
 /** States what the members lose and must do if an existing cluster gains or loses its quotas. */
 export function warnAboutQuotaSwitch(before: ClusterPolicy, after: ClusterPolicy): string[] {

@@ -1,5 +1,4 @@
 /** Checks and describes a cluster's limit on scores (docs/reference/fleet.md, "The limit on scores"). */
-import { shellQuote } from '@secagg/host';
 import { planPairVariance } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import {
@@ -16,6 +15,8 @@ export interface ScoreOptions {
   readonly maxScoresPerPair?: number | 'off';
   /** The recommended limit for the fleet's owners, if they need one. */
   readonly defaultMaxScores?: number | undefined;
+  /** Applies that limit even if the cluster has so far allowed more scores. */
+  readonly addsScoreLimit?: true;
 }
 
 const getSignedScoreLimit = (cluster: ClusterPolicy | undefined): number | undefined =>
@@ -41,9 +42,10 @@ const exceedsLimit = (layout: SignedLayout | undefined, limit: number): boolean 
 export function chooseScoreLimit(
   before: SignedLayout | undefined,
   after: SignedLayout,
-  { maxScoresPerPair, defaultMaxScores: recommended }: ScoreOptions,
+  { maxScoresPerPair, defaultMaxScores: recommended, addsScoreLimit }: ScoreOptions,
 ): number | undefined {
-  const needsDefault = recommended && exceedsLimit(after, recommended) && !exceedsLimit(before, recommended);
+  const needsDefault =
+    recommended && exceedsLimit(after, recommended) && (addsScoreLimit ?? !exceedsLimit(before, recommended));
   const limit = maxScoresPerPair ?? before?.pairs?.max_scores ?? (needsDefault ? recommended : 'off');
   if (limit === 'off') return undefined;
   const missing = findMissingTerm(after, limit);
@@ -53,14 +55,8 @@ export function chooseScoreLimit(
   );
 }
 
-/** Returns undefined if the layout has a limit, or cannot have the recommended one. */
-export function recommendScoreLimit(clusterId: string, layout: SignedLayout): string | undefined {
-  if (layout.pairs?.max_scores || findMissingTerm(layout, SCORES_PER_PAIR)) return undefined;
-  return (
-    "this fleet has no limit on scores, so one member that scores every request can decide a model's quality; add one " +
-    `with secagg fleet policy --cluster ${shellQuote(clusterId)} --max-scores-per-pair ${SCORES_PER_PAIR}`
-  );
-}
+/** Returns true if the recommended limit would restrict the scores that a router can count under this layout. */
+export const needsScoreLimit = (layout: SignedLayout | undefined): boolean => exceedsLimit(layout, SCORES_PER_PAIR);
 
 /** Warns if a round withholds quality although every router reaches the limit. */
 export function warnAboutLowScoreLimit(cluster: ClusterPolicy, routers: number): string[] {

@@ -198,7 +198,7 @@ function checkCombination(cluster: ClusterPolicy, { clusters, suites }: PolicyTe
   const admitsEveryRouter = cluster.members.length === 0;
   if (cluster.periods && admitsEveryRouter && clusters.length > 1)
     throw new UsageError(
-      'in a fleet with several clusters, a cluster with periods must list its routers; run secagg fleet policy --cluster <id> --members <ids> first',
+      'in a fleet with several clusters, a cluster with periods must list its routers; pass --members <ids> for that cluster',
     );
 }
 

@@ -22,6 +22,7 @@ export interface ConfiguredPlan extends LocalPlan {
   readonly tasks?: readonly string[];
   readonly fields?: FieldOptions;
   readonly watch?: WatchSettings;
+  readonly vector?: object;
   readonly sampled?: boolean;
   readonly maxParticipants?: number;
   readonly maxRequestsPerRouter?: number;

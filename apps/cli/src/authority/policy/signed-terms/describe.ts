@@ -144,10 +144,11 @@ function warnAboutUpgrades(before: ClusterPolicy['layout'], after: ClusterPolicy
   if (!after) return [];
   const warnings: string[] = [];
   if (after.pairs && !before?.pairs) {
-    warnings.push(
-      warnAboutReleases('whose release has no --owners'),
-      `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
-    );
+    warnings.push(warnAboutReleases('whose release has no --owners'));
+    if (!after.pairs.quota)
+      warnings.push(
+        `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
+      );
   } else if (!before) {
     warnings.push(warnAboutReleases('before 0.6.0'));
   }

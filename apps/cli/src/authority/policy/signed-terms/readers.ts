@@ -12,4 +12,4 @@ export const readersOption = [
 export const describeReaders = ({ readers }: { readonly readers?: string | undefined }): string =>
   readers === 'members'
     ? 'only members and logins can read results, transcripts and the roster'
-    : 'anyone who reaches the coordinator can read results, transcripts and the roster (see fleet upgrade --readers)';
+    : 'anyone who reaches the coordinator can read results, transcripts and the roster (see fleet policy --readers)';

@@ -1,0 +1,30 @@
+/** States the effects of `secagg fleet upgrade`, apart from those that any change of the policy reports. */
+import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
+import { type NextPolicyOptions } from '../policy/next-policy';
+import { hasPairs } from '../policy/owners/pair-cluster';
+import { describeFurtherSharing } from './removed-modes';
+
+/** @param cluster the cluster's terms in `policy`, which precedes the upgrade */
+export function listUpgradeEffects(policy: FleetPolicy, cluster: ClusterPolicy, terms: NextPolicyOptions): string[] {
+  const effects: string[] = [];
+  const furtherSharing = describeFurtherSharing(policy, cluster);
+  if (furtherSharing)
+    effects.push(
+      `members must consent, because ${furtherSharing}: a node declines rounds until its owner repeats secagg join ` +
+        'with --unit request, or sets privacyUnit to request, and restarts the node',
+    );
+  if (!hasPairs(cluster))
+    effects.push('a parent adds only rounds with equal terms, so convert all cohorts together, with the same options');
+  if (!cluster.layout && terms.input === 'requests')
+    effects.push('nodes now reject precomputed signals; if any router sends them, the cluster needs --input signals');
+  if (policy.readers !== 'members' && terms.readers === 'members')
+    effects.push(
+      'only members and logins can now read the results of every cluster; create a login for each dashboard user, ' +
+        'script, auditor and parent with secagg login add',
+    );
+  if (!cluster.layout?.pairs?.minimum && (terms.minRoutersPerPair ?? 1) > 1)
+    effects.push(
+      `a model–task pair now stays encrypted unless about ${terms.minRoutersPerPair} routers use it often enough`,
+    );
+  return effects;
+}

@@ -1,0 +1,39 @@
+/**
+ * Stores the operator's choices that a policy does not show: a cluster's owners, and the protections that the operator
+ * has declined. They have a file of their own, because a running maintainer of 0.18.0 rejects new fields in fleet.json.
+ */
+import { existsSync } from 'node:fs';
+import * as z from 'zod';
+import { jsonText, readJson, replaceFile } from '../base/files';
+import { type FleetDirectory } from './fleet-directory';
+
+export const CHOICES_FILE = 'cluster-choices.json';
+
+const choicesSchema = z.object({
+  owners: z.enum(['one', 'several']).optional(),
+  /** The options with which the operator has declined protections, such as `--quotas off`. */
+  declined: z.array(z.string()),
+});
+export type ClusterChoices = z.infer<typeof choicesSchema>;
+
+/** Maps each cluster's hash to its choices. */
+const fileSchema = z.record(z.string(), choicesSchema);
+
+function readFile(directory: FleetDirectory): z.infer<typeof fileSchema> {
+  const path = directory.at(CHOICES_FILE);
+  return existsSync(path) ? fileSchema.parse(readJson(path)) : {};
+}
+
+export const readChoices = (directory: FleetDirectory, hash: string): ClusterChoices =>
+  readFile(directory)[hash] ?? { declined: [] };
+
+/** Adds to the cluster's earlier choices. The caller must hold the directory's lock. */
+export function addChoices(directory: FleetDirectory, hash: string, added: ClusterChoices): void {
+  if (!added.owners && added.declined.length === 0) return;
+  const before = readChoices(directory, hash);
+  const choices = {
+    owners: added.owners ?? before.owners,
+    declined: [...new Set([...before.declined, ...added.declined])],
+  };
+  replaceFile(directory.at(CHOICES_FILE), jsonText({ ...readFile(directory), [hash]: choices }));
+}
