@@ -37,16 +37,6 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
     },
     cases: [
       {
-        reason: 'too_small_for_routing',
-        commands: ['cluster watch'],
-        cause: async (fleet) => {
-          for (const id of fleet.ids) await fleet.observe(id, 1000);
-          await fleet.runRound();
-        },
-        fillIn: () => ({ MODELS: 'm,n' }),
-        isFix: true,
-      },
-      {
         reason: 'members_idle',
         commands: ['epoch start'],
         cause: async (fleet) => {

@@ -37,18 +37,13 @@ it('covers every option of fleet init', async () => {
   // --dry-run and --help create no fleet, and other specs cover the rest.
   const others = [
     '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds',
-    '--sampled --decay --watch --judge --routers --owners --requests-per-pair --min-routers-per-pair',
+    '--decay --watch --judge --routers --owners --requests-per-pair --min-routers-per-pair',
     '--input --measures --max-latency-s --max-usd-per-million-tokens --periods --nodes --dev --quotas',
     '--max-scores-per-pair --allow-http',
     // members-only.spec.ts tests this option.
     '--readers',
   ].flatMap((line) => line.split(' '));
   expect(options.filter((option) => !used.includes(option) && !others.includes(option))).toEqual([]);
-});
-
-it('rejects --sampled with a delta at which its epsilon is not valid', async () => {
-  const { err } = await secagg('fleet', 'init', 'x', '--cluster', 'eu', '--sampled', '--delta', '1e-9', '--dry-run');
-  expect(err).toContain('valid at delta 1e-6');
 });
 
 it('explains that a fleet of five needs all of its nodes', async () => {

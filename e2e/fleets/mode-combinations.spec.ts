@@ -28,7 +28,6 @@ it('retains the combinations of fleet init', async () => {
     requests: '--input requests',
     signals: '--input signals',
     periods: '--periods',
-    sampled: '--sampled',
     vectors: '--vector-length 8 --l2-bound 1',
     router: '--unit router',
     both: '--unit both',
@@ -45,13 +44,13 @@ it('retains the combinations of fleet init', async () => {
   expect(verdicts).toMatchSnapshot();
 }, 120_000);
 
-it.each([
-  ['--input signals --sampled', '--input signals should not be combined with sampled rounds'],
-  ['--sealing xwing --suites rlwe-4096 --owners one --verified-inputs off', 'no post-quantum claim'],
-])('warns about %s', async (options, warning) => {
-  const { out } = await secagg(...`fleet init acme --nodes a,b,c,d,e,f --models m --dry-run ${options}`.split(' '));
-  expect(out).toContain(warning);
-});
+it.each([['--sealing xwing --suites rlwe-4096 --owners one --verified-inputs off', 'no post-quantum claim']])(
+  'warns about %s',
+  async (options, warning) => {
+    const { out } = await secagg(...`fleet init acme --nodes a,b,c,d,e,f --models m --dry-run ${options}`.split(' '));
+    expect(out).toContain(warning);
+  },
+);
 
 interface RoundMode {
   readonly policy?: Partial<ClusterPolicy>;
@@ -84,7 +83,6 @@ it('retains the combinations of a policy and its announcements', async () => {
     signals: { policy: { layout: createSignedLayout({ input: 'signals' }) } },
     pairs: { policy: { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 100, proofs: false } }) } },
     proofs: { policy: { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 100 } }) } },
-    sampled: { privacy: { samplingPpm: 25_000 } },
     vectors: {
       policy: { privacy_units: ['router'] },
       plan: { keys: [], fields: [], vector: { length: 8, l2Bound: 1 } },

@@ -102,13 +102,10 @@ describe('fleet init --owners', () => {
   });
 
   it.each([
-    ['sampled rounds', '--owners one --sampled'],
     ['with vectors', '--owners one --vector-length 4 --l2-bound 1'],
     ['--unit request', '--owners one --unit router'],
     ['--verified-inputs off', '--owners one --suites rlwe-4096'],
     ['512', `--owners one --models ${listNames(512)}`],
-    ['--requests-per-pair requires --owners', '--sampled --requests-per-pair 5'],
-    ['--verified-inputs on requires --owners', '--sampled --verified-inputs on'],
   ])('fails with "%s" before it writes anything', async (message, options) => {
     expect(await fleet.run(`fleet init acme --models m ${NODES} ${options}`)).toMatchObject({
       status: 2,
@@ -123,7 +120,6 @@ describe('fleet init --owners', () => {
     [20, '--owners one --committee 4', '2-of-4'],
     [20, '--owners one --threshold 2', '2-of-4'],
     [20, '--periods', '3-of-7'],
-    [20, '--sampled', '2-of-4'],
   ])('gives %i nodes with %s a %s committee', async (count, options, expected) => {
     expect((await initFleet(fleet, `--nodes ${listNames(count)} ${options} --dry-run`)).committee).toContain(expected);
   });
@@ -241,7 +237,6 @@ describe('with several owners', () => {
     expect((await fleet.run(`cluster add-model ${listNames(256)}`)).err).toMatch(
       /--requests-per-pair 2490 .*--verified-inputs off/,
     );
-    expect((await fleet.run('fleet sampling on')).err).toContain('signed pairs');
     expect((await applyPlan({ models: ['n'] })).err).toContain('the policy signs the models');
     expect(fleet.directory.policy().version).toBe(version);
   });

@@ -30,9 +30,3 @@ it('records the current cost bound when cost is first declared', async () => {
   await joinFleet(fleet, 'a', '--signal-measures', 'all');
   expect(readNodeSettings(fleet.at('a'))).toMatchObject({ signalMaxCostUsdPerToken: 0.005 });
 });
-
-it('changes the latency bound of a fleet with sampled rounds', async () => {
-  await initFleet(fleet, '--nodes a,b,c,d --sampled');
-  await fleet.json('fleet policy --cluster default --max-latency-s 200');
-  expect(readLayout()?.max_latency_ms).toBe(200_000);
-});

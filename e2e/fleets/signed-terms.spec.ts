@@ -106,10 +106,6 @@ describe('join with --input signals', () => {
   });
 });
 
-it.each(['requests', 'signals'])('creates a fleet for %s without a note about routing', async (input) => {
-  expect(await initFleet(fleet, `--nodes a,b,c --input ${input}`)).not.toHaveProperty('routing');
-});
-
 it('warns if promoting a router leaves one honest participant', async () => {
   await initFleet(fleet, '--nodes a,b,c,d --candidates w,x,y,z');
   expect(String((await fleet.json('fleet policy --candidates x,y,z,a')).warnings)).toContain('only one honest router');

@@ -1,9 +1,9 @@
 /**
- * Six gateways learn from sampled rounds, and then one of them sends false scores. The coordinator and the nodes
- * have the settings of `secagg fleet init --sampled`, including the noise and the secret coins. The test
- * acts as the gateways, and starts the rounds instead of waiting a day. The tests must run in order.
+ * Six gateways learn from the trial's requests, and then one of them sends false scores. The fleet has one owner, so no
+ * minimum per pair applies, and a high epsilon, so that a short test has enough requests. The test acts as the
+ * gateways, and starts the rounds instead of waiting. The tests must run in order.
  */
-import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
+import { type RouterNodeClient } from '@secagg/client';
 import { type ServiceHandle } from '@secagg/host';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
@@ -15,6 +15,7 @@ const TRUE_SCORES: Record<string, number> = { small: 0.3, medium: 0.9, large: 0.
 const FALSE_SCORES: Record<string, number> = { small: 0, medium: 0, large: 1 };
 const REQUEST = { task: 'writing', candidates: Object.keys(TRUE_SCORES), default_model: 'small' };
 const ROUTERS = [0, 1, 2, 3, 4, 5].map((i) => `router-${i}`);
+const TERMS = '--owners one --dev --measures success,quality --epsilon 2';
 const BATCH = 50;
 const CALL = { timeoutMs: 120_000 };
 
@@ -39,11 +40,10 @@ async function sendTraffic(id: string, count: number, scores: Record<string, num
 }
 
 /** Runs a round and waits until every node ranks with its result. */
-async function publishRound(): Promise<PublishedSignal> {
+async function publishRound(): Promise<void> {
   const round = await fleet.runRound(ROUTERS, `--min-participants ${ROUTERS.length}`);
   for (const node of nodes)
     await eventually('the new priors', async () => (await node.priors())?.pack.rounds.at(0)?.round === round);
-  return (await nodes[0].signal()) as PublishedSignal;
 }
 
 const listChoices = (some: readonly RouterNodeClient[]): Promise<string[]> =>
@@ -56,7 +56,9 @@ async function findPublishedLeader(node: RouterNodeClient): Promise<string | und
 }
 
 beforeAll(async () => {
-  await fleet.initialise({ policy: `--cluster eu --sampled --models ${REQUEST.candidates.join()}` });
+  await fleet.initialise({
+    policy: `--cluster eu ${TERMS} --tasks ${REQUEST.task} --models ${REQUEST.candidates.join()}`,
+  });
   await fleet.startCoordinator();
   await fleet.enrol();
   // The first gateway has no scores of its own, so it can learn only from the others.
@@ -68,24 +70,17 @@ beforeAll(async () => {
 
 afterAll(() => fleet.close());
 
-describe('after a sampled round in an honest fleet', () => {
-  let result: PublishedSignal;
-
+describe('after a round in an honest fleet', () => {
   beforeAll(async () => {
-    await Promise.all(ROUTERS.slice(1).map((id) => sendTraffic(id, 1200, TRUE_SCORES)));
+    await Promise.all(ROUTERS.slice(1).map((id) => sendTraffic(id, 2400, TRUE_SCORES)));
     expect(await listChoices(nodes.slice(0, 1))).toEqual(['small']);
-    result = await publishRound();
+    await publishRound();
   });
 
-  it('has used the default epsilon', () => {
-    expect(result.privacy).toMatchObject({ unit: 'request', sampling: { rate: 0.025 } });
-    expect(result.privacy.epsilon).toBeLessThanOrEqual(0.5);
-  });
-
-  it('has taken only about 2.5% of the 6,000 requests', async () => {
+  it('has taken only about 2.5% of the 12,000 requests', async () => {
     const statuses = await Promise.all(nodes.map((node) => node.status()));
     const taken = statuses.reduce((sum, { participations }) => sum + participations[0].observations, 0);
-    expect(Math.abs(taken - 150)).toBeLessThan(70);
+    expect(Math.abs(taken - 300)).toBeLessThan(100);
   });
 
   it('publishes the best model', async () => {
@@ -107,7 +102,7 @@ describe('after a sampled round in an honest fleet', () => {
 describe('after the first gateway has sent false scores', () => {
   beforeAll(async () => {
     await Promise.all(
-      ROUTERS.map((id, i) => sendTraffic(id, i === 0 ? 10_000 : 200, i === 0 ? FALSE_SCORES : TRUE_SCORES)),
+      ROUTERS.map((id, i) => sendTraffic(id, i === 0 ? 20_000 : 200, i === 0 ? FALSE_SCORES : TRUE_SCORES)),
     );
     await publishRound();
   });

@@ -82,7 +82,7 @@ beforeAll(async () => {
   rmSync(join(cwd, 'data'), { recursive: true });
   client = new RouterNodeClient({ url: `http://127.0.0.1:${port}`, token: findNodeToken(directory) });
   coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
-  const init = `fleet init f --cluster eu --coordinator ${coordinatorUrl} --models good,poor --sampled --every-s 7200 --readers anyone`;
+  const init = `fleet init f --cluster eu --coordinator ${coordinatorUrl} --models good,poor --every-s 7200 --readers anyone`;
   const { coordinator } = await json(...init.split(' '), ...fleet);
   await startService(['coordinator'], { SECAGG_CONFIG: coordinator });
 });
@@ -282,7 +282,7 @@ it('writes the interval of --every-s into the plan', () => {
   const { clusters } = JSON.parse(readFileSync(join(fleet[1], 'parties/coordinator/coordinator.json'), 'utf8')) as {
     clusters: { trigger: object }[];
   };
-  expect(clusters[0].trigger).toEqual({ kind: 'interval', everyMs: 7_200_000, sampledEveryMs: 7_200_000 });
+  expect(clusters[0].trigger).toEqual({ kind: 'interval', everyMs: 7_200_000 });
 });
 
 it.each([

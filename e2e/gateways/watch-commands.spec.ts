@@ -124,7 +124,6 @@ describe('fleet init --watch', () => {
     ['--watch a,A', 'differ only in case'],
     ['--watch a,b --judge j,k', 'one model'],
     ['--watch a,b --routers 5000', 'at most 1000'],
-    ['--watch a,b --sampled', 'omit --sampled'],
     ['--watch a,b --unit router', 'requires --unit request'],
     ['--models a --judge j', 'requires --watch'],
     ['--models a --tasks secagg.watch', 'reserved'],

@@ -18,7 +18,8 @@ const formatItem = ({ name, labels, kind, help }) =>
   `- \`${name}${labels.length > 0 ? `{${labels.join(',')}}` : ''}\`${kind === 'histogram' ? ' (histogram)' : ''}: ${help}`;
 
 async function text() {
-  const { createMetrics, createParentMetrics } = await importSource('libs/metrics/src/index.ts');
+  const { createMetrics } = await importSource('libs/metrics/src/index.ts');
+  const { createParentMetrics } = await importSource('libs/metrics/src/internal.ts');
   const found = new Map();
   const services = {
     coordinator: createMetrics({ app: 'coordinator', processMetrics: false }),

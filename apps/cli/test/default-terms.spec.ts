@@ -81,7 +81,7 @@ describe('a new fleet of reward signals', () => {
   });
 });
 
-it.each(['--vector-length 4 --l2-bound 1', '--models m --sampled', '--models m --unit router'])(
+it.each(['--vector-length 4 --l2-bound 1', '--models m --unit router'])(
   'gives a fleet with %s no pairs, and private results',
   async (options) => {
     const { readers, layout } = (await create(`${URL} ${options}`)).readTerms();

@@ -45,7 +45,7 @@ describe('a new fleet', () => {
 
   it('rejects quotas in a mode without signed pairs', async () => {
     const { init, readError } = await prepare();
-    expect(await readError(`${init} --models m --sampled --quotas on`)).toContain('--quotas on requires --owners');
+    expect(await readError(`${init} --models m --unit router --quotas on`)).toContain('--quotas on requires --owners');
   });
 });
 

@@ -24,7 +24,6 @@ it.each([
   ['--owners several --input signals', false],
   ['--owners one --measures success,cost', false],
   ['--input requests', true],
-  ['--sampled', false],
 ])('a new fleet with %s has speed: %s', async (options, expected) => {
   const name = options.replaceAll(' ', '');
   await json(...toArguments(name, `${INIT} ${options}`));
@@ -66,7 +65,7 @@ describe('an existing fleet without speed', () => {
   });
 });
 
-it.each([' --sampled', ' --owners one --input signals'])('rejects speed with the options "%s"', async (options) => {
+it.each([' --owners one --input signals'])('rejects speed with the options "%s"', async (options) => {
   const { status, err } = await secagg(
     ...toArguments('rejected', `${INIT} --measures success,speed --dry-run${options}`),
   );

@@ -10,7 +10,6 @@ const BASE = {
   maxParticipants: 100,
 };
 const MODES = Object.entries<object>({
-  sampled: { sampled: true },
   vectors: { models: undefined, vector: { length: 8, l2Bound: 1 } },
   router: { privacy: { epsilon: 1, unit: 'router', routerClipNorm: 1000 } },
   watch: { watch: { models: ['m', 'n'] } },
@@ -23,5 +22,5 @@ it('rejects only the combinations that earlier releases reject', () => {
       return error ? `${name} + ${otherName}: ${error.issues[0].path.join('.')}` : [];
     }),
   );
-  expect(rejected).toEqual(['sampled + watch: watch', 'vectors + watch: watch', 'router + watch: watch']);
+  expect(rejected).toEqual(['vectors + watch: watch', 'router + watch: watch']);
 });

@@ -242,7 +242,6 @@ describe('configuration', () => {
 });
 
 it.each([
-  ['not sampled', { sampled: true }],
   ['got 1', { watch: { models: ['a'] } }],
   ['reserved', { keys: ['a:secagg.watch'] }],
 ])('rejects a watching cluster with "%s"', (message, changes) => {

@@ -91,7 +91,6 @@ describe('configuration', () => {
     expect(readConfig(needed)).toMatchObject({
       host: '127.0.0.1',
       port: 8500,
-      sampledRounds: true,
       unsafeNoNoise: false,
       privacyUnit: 'request',
       budgetRho: 1.06,

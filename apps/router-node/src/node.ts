@@ -14,7 +14,6 @@ import {
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext, signRead } from '@secagg/protocol/internal';
 import { type RandomBytes } from '@secagg/schema';
-import { TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type Config } from './config';
 import { CoordinatorContact } from './connection/coordinator-contact';
@@ -22,7 +21,6 @@ import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './secrets/key-files';
 import { logUnreadableTerms, logWeakerPolicy } from './conditions/weaker-policy';
-import { checkSamplingConsent } from './conditions/sampling-consent';
 import { Warnings } from './conditions/warning-list';
 
 export interface Node {
@@ -81,7 +79,6 @@ export function createNode(
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);
   logUnreadableTerms(config, log);
   fleet.onAccepted.push((view) => logWeakerPolicy(view, config, log));
-  warnings.addDetector(() => checkSamplingConsent(config, fleet.view));
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
   metrics.clustersKnown(config.standalone ? [] : [config.cluster]);
   return {
@@ -119,9 +116,6 @@ function createContext(config: Config, identity: Identity): RouterContext {
       budgetProtects: config.budgetProtects,
       minHonestPerGroup: config.minHonestPerGroup,
       unsafeNoNoise: config.unsafeNoNoise,
-      ...(config.sampledRounds && {
-        sampling: { ppm: TRIAL_SAMPLING_PPM, delta: config.budgetDelta, maxDrawnEpsilon: config.maxDrawnEpsilon },
-      }),
     },
   };
 }

@@ -1,14 +1,7 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { DEFAULT_DELTA, DEFAULT_DELTA_INVERSE } from './accountant/default-delta';
 export { costOfRound, costOfSum, type Release, unitsToRho } from './accountant/round-cost';
-export {
-  amplifiedUnits,
-  coversSampledRounds,
-  sampledEpsilon,
-  sampledWindowEpsilon,
-  type Sampling,
-  unamplifiedRho,
-} from './accountant/sampling';
+export { amplifiedUnits, coversSampledRounds, sampledWindowEpsilon, type Sampling } from './stored-rounds/sampling';
 export { privacyOfSum } from './accountant/sum-of-gaussians';
 
 export {

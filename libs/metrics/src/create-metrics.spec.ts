@@ -29,7 +29,6 @@ const COMMON = {
   secure_agg_privacy_budget_spent_epsilon: 'gauge',
   secure_agg_privacy_budget_remaining_epsilon: 'gauge',
   secure_agg_privacy_request_epsilon: 'gauge',
-  secure_agg_privacy_drawn_request_epsilon: 'gauge',
   secure_agg_privacy_budget_used_ratio: 'gauge',
   secure_agg_privacy_budget_ends_in_seconds: 'gauge',
   secure_agg_privacy_protects: 'gauge',
@@ -296,14 +295,12 @@ describe('events', () => {
   });
 
   it.each([
-    [{ protects: 'window' }, 0.5, 0.25],
-    [{ protects: 'window', drawn: 3 }, 3, 0.25],
-    [{ protects: 'event', drawn: 0.125 }, 0.5, undefined],
-  ] as const)('derives the drawn epsilon and the used ratio from %j', async (budget, drawn, ratio) => {
+    [{ protects: 'window' }, 0.25],
+    [{ protects: 'event' }, undefined],
+  ] as const)('derives the used ratio from %j', async (budget, ratio) => {
     const metrics = router();
     metrics.privacyBudget(new Map([['ab', { spent: 1.5, remaining: 6.5, request: 0.5, usedRatio: 0.25, ...budget }]]));
     const text = await metrics.exposition();
-    expect(sample(text, 'secure_agg_privacy_drawn_request_epsilon{cluster="ab"}')).toBe(drawn);
     expect(sample(text, 'secure_agg_privacy_budget_used_ratio{cluster="ab"}')).toBe(ratio);
   });
 

@@ -126,8 +126,6 @@ export interface BudgetFigures {
   readonly remaining: number;
   /** The highest total charged to a single request. */
   readonly request: number;
-  /** The highest epsilon of a sampled round for a request that is known to be drawn. */
-  readonly drawn?: number;
   /** The spent rho divided by the budget's rho. */
   readonly usedRatio?: number;
   /** The time until the first UTC day on which the budget is expected to block a round, if there is one. */
@@ -155,12 +153,6 @@ export function budgetMetric(instruments: Instruments): (budgets: BudgetsByClust
     'Highest epsilon charged to a single request in the window',
     ['cluster'],
   );
-  const drawnEpsilon = instruments.gauge(
-    'secure_agg_privacy_drawn_request_epsilon',
-    'Highest epsilon of a single request against a party that knows whether it was drawn for a sampled round. ' +
-      'Without sampled rounds, it equals secure_agg_privacy_request_epsilon',
-    ['cluster'],
-  );
   const used = instruments.gauge(
     'secure_agg_privacy_budget_used_ratio',
     'Share of the window budget that is spent, measured in rho; rounds stop at 1. Absent if the budget limits single requests',
@@ -177,13 +169,11 @@ export function budgetMetric(instruments: Instruments): (budgets: BudgetsByClust
     ['cluster', 'protection'],
   );
   return (budgets) => {
-    for (const metric of [spentEpsilon, remainingEpsilon, requestEpsilon, drawnEpsilon, used, endsIn, protection])
-      metric.reset();
-    for (const [cluster, { spent, remaining, request, drawn = 0, usedRatio, endsInSeconds, protects }] of budgets) {
+    for (const metric of [spentEpsilon, remainingEpsilon, requestEpsilon, used, endsIn, protection]) metric.reset();
+    for (const [cluster, { spent, remaining, request, usedRatio, endsInSeconds, protects }] of budgets) {
       spentEpsilon.set({ cluster }, spent);
       remainingEpsilon.set({ cluster }, remaining);
       requestEpsilon.set({ cluster }, request);
-      drawnEpsilon.set({ cluster }, Math.max(request, drawn));
       if (protects === 'window' && usedRatio !== undefined) used.set({ cluster }, usedRatio);
       if (endsInSeconds !== undefined) endsIn.set({ cluster }, endsInSeconds);
       for (const name of ['window', 'event']) protection.set({ cluster, protection: name }, name === protects ? 1 : 0);

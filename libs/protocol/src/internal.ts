@@ -280,24 +280,14 @@ export {
 export { planLayout } from './core/round/planned-layout';
 export { findQuotaRowsMs, PREPARATION_MS } from './core/round/preparation-time';
 export {
-  getSampling,
   noiseStdDevUnits,
   noiseVariance,
-  PPM,
   roundCost,
   withNoise,
   withPrivacyErrors,
   worstCaseRho,
   worstCaseUnits,
 } from './core/round/privacy';
-export {
-  allowsSampledRounds,
-  describeSampling,
-  findSamplingObstacle,
-  getDrawnEpsilonLimit,
-  getNoiseUnits,
-  windowEpsilon,
-} from './core/round/sampling';
 export { findScheduleProblem, scheduleAdvice } from './core/round/schedule-advice';
 export { applySignedLayout } from './core/round/signed-layout';
 export { checkSingleSum } from './core/round/single-sum';
@@ -369,3 +359,5 @@ export { LocalFleet, type LocalFleetOptions } from './local/local-fleet';
 export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-member';
 export { LocalRouter } from './local/local-router';
 export { screenResult } from './local/screen-result';
+export { describeSampling, windowEpsilon } from './stored-rounds/sampled-ledger';
+export { allowsSampledRounds } from './stored-rounds/sampled-terms';

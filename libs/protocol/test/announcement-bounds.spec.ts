@@ -1,6 +1,5 @@
 /** Tests that a router bounds every value that a coordinator chooses in an announcement. */
 import { clipToL2Ball } from '@secagg/dp-noise';
-import { amplifiedUnits } from '@secagg/dp-noise/internal';
 import {
   type ClusterPolicy,
   createClusterHash,
@@ -82,11 +81,6 @@ const signedPairs: Setting = {
 
 const MODES: Record<string, Setting> = {
   'signed pairs': signedPairs,
-  'sampled rounds': {
-    highest: ROUTERS,
-    limits: { sampling: { ppm: 100_000, delta: 1e-6 } },
-    plan: { privacy: { ...privacy, samplingPpm: 100_000 } },
-  },
   'the unit router': {
     highest: ROUTERS,
     limits: { privacyUnit: 'router' },
@@ -196,9 +190,7 @@ function computeUnits(config: RoundConfig, routers: number): number {
   const { privacy: terms } = config;
   const shares = routers - terms.assumed_colluders;
   const variance = (shares * terms.noise_variance_numerator) / terms.noise_variance_denominator;
-  const units = shares > 0 ? Math.floor((2 ** 40 * measureSensitivity(config) ** 2) / (2 * variance)) : Infinity;
-  if (terms.sampling_ppm === undefined || units === 0 || units === Infinity) return units;
-  return amplifiedUnits(units, { rate: terms.sampling_ppm / 1e6, delta: 1 / terms.delta_inverse });
+  return shares > 0 ? Math.floor((2 ** 40 * measureSensitivity(config) ** 2) / (2 * variance)) : Infinity;
 }
 
 describe.each(Object.entries({ ...ROSTERS, ...MODES }))(

@@ -56,7 +56,7 @@ describe('every party', () => {
     [
       'sampled routers',
       { privacy: { unit: 'router', sampling_ppm: 10_000 }, policy: { protocol_versions: [2] } },
-      'sampled rounds cannot',
+      'require the privacy unit request',
     ],
     ['unrequested proofs', { round: { verified_inputs: { max_scored_per_router: 1 } } }, 'does not enable'],
     ['an unsigned period', { round: { start_ms: 0 } }, 'it has a period'],

@@ -3,7 +3,6 @@
  * could otherwise be wrong only for a layout with presence or quotas, for example.
  */
 import { type InputTerms, verifiedWordBits } from '@secagg/crypto/internal';
-import { rhoToEpsilon } from '@secagg/dp-noise';
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
 import {
   buildWatchKeys,
@@ -13,7 +12,6 @@ import {
   wordBitsFor,
 } from '@secagg/schema/internal';
 import { worstCaseUnits } from '../src/internal';
-import { unamplifiedUnits } from '../src/core/round/privacy';
 import { readInputTerms } from '../src/core/verified-inputs/terms';
 import { type Changes, createRound } from './support/altered-announcement';
 import { now } from './support/scenario';
@@ -26,7 +24,6 @@ const PERIOD_MS = 60_000;
 const pairs = { models: ['a'], maxRequests: 100 };
 const minimum = { routers: 3, requests: 40 };
 const vectors = { keys: [], fields: [], vector: { length: 4, l2Bound: 1 } };
-const sampling = { ppm: 100_000, delta: 1e-6 };
 /** This much noise widens the words beyond the minimum of the layout's schema. */
 const privacy = { rho: 1e-5 };
 const unsigned = { maxRequestsPerRouter: 10, privacy };
@@ -39,11 +36,6 @@ const createSigned = (layout: SignedLayout, keys = ['a:general']): Round =>
 
 const ROUNDS: Record<string, Round> = {
   'an unsigned layout': createRound({}, unsigned),
-  sampling: createRound(
-    {},
-    { maxRequestsPerRouter: 1, privacy: { rho: 0.001, samplingPpm: sampling.ppm } },
-    { sampling },
-  ),
   vectors: createRound({}, { ...vectors, privacy: { ...privacy, unit: 'router' } }),
   'vectors of examples': createRound(
     { privacy_units: ['example'] },
@@ -128,43 +120,20 @@ function listRouterBounds({ config, view }: Round): Bound[] {
   ];
 }
 
-function listSamplingBounds(config: Round['config']): Bound[] {
-  // With a smaller budget, the best Rényi order is above 12, which the charge of a sampled round does not cover.
-  const minUnits = Math.ceil((-Math.log(12 * sampling.delta) / 11 ** 2) * 2 ** 40);
-  const getDrawnEpsilon = (excess: number) =>
-    rhoToEpsilon((unamplifiedUnits(config) - excess) / 2 ** 40, sampling.delta);
-  return [
-    ['sampling rate', (excess) => ({ privacy: { sampling_ppm: sampling.ppm - excess } })],
-    ['delta of at most', (excess) => ({ privacy: { delta_inverse: 1e6 - excess }, cluster: { min_delta_inverse: 2 } })],
-    ["this router's delta", (excess) => ({ limits: { sampling: { ...sampling, delta: 1 / (1e6 + excess) } } })],
-    [
-      'maxDrawnEpsilon',
-      (excess) => ({ limits: { sampling: { ...sampling, maxDrawnEpsilon: getDrawnEpsilon(excess) } } }),
-    ],
-    ['window is too small', (excess) => ({ cluster: { budget_rho_units: minUnits - excess } })],
-    [
-      'analysis of sampled rounds',
-      (excess) => ({ limits: { budget: { units: minUnits - excess, window: 'lifetime' } } }),
-    ],
-  ];
-}
-
 function listModeBounds({ config, policy }: Round): Bound[] {
   const bounds: Bound[] = [];
-  if (config.privacy.sampling_ppm) bounds.push(...listSamplingBounds(config));
-  else
-    bounds.push(
-      [
-        'privacy budget',
-        (excess) => ({ limits: { budget: { units: worstCaseUnits(config) - excess, window: 'lifetime' } } }),
-      ],
-      ['remaining privacy budget', (excess) => ({ cluster: { budget_rho_units: worstCaseUnits(config) - excess } })],
-      ['no noise', (excess) => ({ privacy: { noise_variance_numerator: 0 }, cluster: { unsafe_no_noise: !excess } })],
-      [
-        'this party does not',
-        (excess) => ({ privacy: { noise_variance_numerator: 0 }, limits: { unsafeNoNoise: !excess } }),
-      ],
-    );
+  bounds.push(
+    [
+      'privacy budget',
+      (excess) => ({ limits: { budget: { units: worstCaseUnits(config) - excess, window: 'lifetime' } } }),
+    ],
+    ['remaining privacy budget', (excess) => ({ cluster: { budget_rho_units: worstCaseUnits(config) - excess } })],
+    ['no noise', (excess) => ({ privacy: { noise_variance_numerator: 0 }, cluster: { unsafe_no_noise: !excess } })],
+    [
+      'this party does not',
+      (excess) => ({ privacy: { noise_variance_numerator: 0 }, limits: { unsafeNoNoise: !excess } }),
+    ],
+  );
   if (policy.periods)
     bounds.push(
       ['a period of at least', (excess) => ({ round: { start_ms: now - PERIOD_MS + excess } })],

@@ -182,12 +182,6 @@ describe('when the coordinator changes the announcement', () => {
   ])('rejects %s', (_, changes, problem) => {
     expect(() => scenario.verifyChanged(changes)).toThrow(problem);
   });
-
-  it('rejects sampling', () => {
-    expect(() => start({ proofs: false, privacy: { ...noisy.privacy, samplingPpm: 100_000 } })).toThrow(
-      /sampled rounds/,
-    );
-  });
 });
 
 describe('with many pairs', () => {

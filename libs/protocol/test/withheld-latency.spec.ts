@@ -1,6 +1,6 @@
 /** Checks the kinds of round in which `latency_samples` needs special treatment. */
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { countsLatencies, defaultFields, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
+import { defaultFields, encodeAndReport, sumRequestSignal } from '@secagg/schema/internal';
 import {
   auditTranscript,
   createSecureAggregationKeys,
@@ -60,12 +60,4 @@ it('serves the upper end of a latency near zero in the classes', () => {
     bounds: { latency_s: 60 },
     noisy: { 'm:t': {} },
   });
-});
-
-it('omits the count for a sampled round', () => {
-  const { config } = announce(
-    { policy: { protocol_versions: [1, 2] } },
-    { privacy: { ...privacy, samplingPpm: 25_000 } },
-  );
-  expect(countsLatencies(config.layout.fields)).toBe(false);
 });

@@ -5,10 +5,8 @@
 
 export const MODE_NAMES = {
   layout: 'a signed layout',
-  signals: 'precomputed signals',
   pairs: 'signed pairs',
   proofs: 'proofs for signed pairs',
-  sampled: 'sampled rounds',
   vectors: 'vectors',
   otherUnit: 'the privacy unit router or example',
   watch: 'watched models',
@@ -38,19 +36,11 @@ const REJECTED: Reasons = {
     vectors: NO_REQUESTS,
     otherUnit: 'its fields are scaled for one request',
   },
-  pairs: { sampled: 'the analysis of sampling does not cover a limit per pair' },
   proofs: { lattice: NEEDS_PAD },
-  sampled: {
-    vectors: NO_REQUESTS,
-    otherUnit: 'they require the privacy unit request',
-  },
-  watch: { sampled: 'comparisons are not sampled', vectors: NO_REQUESTS, otherUnit: CLIPPED },
+  watch: { vectors: NO_REQUESTS, otherUnit: CLIPPED },
 };
 
 const TOLERATED: Reasons = {
-  signals: {
-    sampled: 'such rounds contain only the requests that nodes draw',
-  },
   xwing: { lattice: 'the lattice suites make no post-quantum claim' },
 };
 
@@ -76,8 +66,7 @@ interface ModeTerms {
   };
   readonly verified_inputs?: object;
   readonly privacy_units?: readonly string[];
-  readonly privacy?: { readonly unit?: string; readonly sampling_ppm?: number };
-  readonly sampled?: boolean;
+  readonly privacy?: { readonly unit?: string };
   readonly vector?: object;
   readonly watch?: object;
   readonly suite?: string;
@@ -93,10 +82,8 @@ export function getModes(terms: ModeTerms): Modes {
   const suites = terms.suite === undefined ? terms.suites : [terms.suite];
   return {
     layout: layout?.input !== undefined,
-    signals: layout?.input === 'signals',
     pairs: announcesPairs || layout?.pairs !== undefined,
     proofs: announcesPairs ? terms.verified_inputs !== undefined : layout?.pairs?.proofs,
-    sampled: terms.sampled === true || privacy?.sampling_ppm !== undefined,
     vectors: (terms.vector ?? layout?.vector) !== undefined,
     otherUnit: units?.some((unit) => unit !== 'request'),
     watch: terms.watch !== undefined,

@@ -30,7 +30,6 @@ function formatOverview(shown: Overview): string[] {
     ...shown.clusters.flatMap(({ id, cluster, pairs }) =>
       pairs ? `pairs        ${id ?? cluster}: ${describePairs(pairs)}` : [],
     ),
-    ...(shown.sampled_rounds ? ['sampling     the policy allows sampled rounds'] : []),
     roster ? line('roster', `version ${roster.version}`, roster) : 'roster       not signed yet',
     ...shown.certificates.map(formatCertificate),
     freshness ? line('statement', `by ${freshness.signed_by}`, freshness) : 'statement    not signed yet',

@@ -18,7 +18,6 @@ import { fleetHandOverCommand } from './fleet-hand-over';
 import { fleetInitCommand } from './fleet-init';
 import { fleetMaintainCommand } from './fleet-maintain';
 import { fleetPolicyCommand } from './fleet-policy';
-import { fleetSamplingCommand } from './fleet-sampling';
 import { fleetShowCommand } from './fleet-show';
 import { fleetUpCommand } from './fleet-up';
 import { fleetUpgradeCommand } from './fleet-upgrade';
@@ -129,7 +128,6 @@ export const fleetCommand = () =>
         return publish ? signAndPublish(directory, coordinator, sign) : directory.withLock(sign);
       }),
     fleetUpgradeCommand(),
-    fleetSamplingCommand(),
     fleetHandOverCommand(),
     fleetShowCommand(),
     freshnessCommand(),

@@ -55,8 +55,6 @@ function listMemberSteps(node: SetUp): string[] {
     ...listVariables(node),
     'The hook then reports every call, and reroutes none. To check that the calls count:',
     `  ${getExecutable()} names`,
-    '',
-    'A fleet with sampled rounds counts only the calls that the node routes; see docs/features/route-requests.md.',
   ];
 }
 

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
-import { sampledEpsilon, unamplifiedRho } from '@secagg/dp-noise/internal';
 import { type RoundLayout } from '@secagg/schema';
 import {
   accumulate,
@@ -9,7 +8,6 @@ import {
   DEFAULT_ROUND_PLAN,
   defaultFields,
   getChangedRequestFactor,
-  TRIAL_SAMPLING_PPM,
 } from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
@@ -28,24 +26,12 @@ describe('the documented bounds for a changed request', () => {
   const roundUp = (value: number): string => (Math.ceil(100 * value) / 100).toFixed(2);
   const delta = 1e-6;
 
-  /** Returns the epsilons of an ordinary round, of a sampled round, and of a request that is known to be drawn. */
-  function computeBounds(factor: number): string[] {
-    const sampling = { rate: TRIAL_SAMPLING_PPM / 1e6, delta };
-    const rho = epsilonToRho(DEFAULT_ROUND_PLAN.epsilon, delta);
-    const drawnRho = factor * unamplifiedRho(rho, sampling);
-    return [rhoToEpsilon(factor * rho, delta), sampledEpsilon(drawnRho, sampling), rhoToEpsilon(drawnRho, delta)].map(
-      roundUp,
-    );
-  }
-
   it('match the command for linear fields', async () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
     const factor = epsilonToRho(Number(figures.changed_request_epsilon), delta) / Number(figures.rho);
-    const bounds = computeBounds(factor);
-    const rows = readPage('docs/reference/without-owners.md').matchAll(
-      /^\| \[?(?:Ordinary|Sampled)[^|]*\| [\d.]+ \| ([\d.]+) \|$/gm,
+    expect(readPage('docs/reference/without-owners.md')).toContain(
+      `is ${roundUp(Number(figures.changed_request_epsilon))}`,
     );
-    expect([...rows].map(([, bound]) => bound)).toEqual(bounds);
     expect(readPage('docs/design/privacy-analysis.md')).toContain(`costs ${roundUp(factor)} times the rho`);
   });
 
@@ -96,10 +82,8 @@ describe('the documented bounds for a changed request', () => {
 
   it('cover a fleet without a latency count', () => {
     const factor = getChangedRequestFactor(defaultFields(DEFAULT_ROUND_PLAN.fields), 100);
-    const stated = /the last column is ([\d.]+), ([\d.]+) and ([\d.]+)\./.exec(
-      readPage('docs/reference/without-owners.md'),
-    );
-    expect(stated?.slice(1)).toEqual(computeBounds(factor));
+    const bound = roundUp(rhoToEpsilon(factor * epsilonToRho(0.5, delta), delta));
+    expect(readPage('docs/reference/without-owners.md')).toContain(`or ${bound} without`);
   });
 });
 

@@ -59,7 +59,6 @@ const SCOPES: Readonly<Record<OptionName, Scope>> = {
   port: JOIN,
   unit: JOIN,
   assumeSpentRho: JOIN,
-  maxDrawnEpsilon: JOIN,
   signalMeasures: JOIN,
   signalClusterHash: JOIN,
   signalPeriodsDisjoint: JOIN,

@@ -3,7 +3,6 @@ import { addSharingOptions } from '../features/sharing/opt-in';
 import { type Command } from '../base/output';
 import { collect, listenPort, nameList, oneOf } from '../base/parse';
 import { assumeSpentOption } from './lost-ledger';
-import { maxDrawnEpsilonOption } from './privacy-consent';
 import {
   clusterHashOption,
   disjointPeriodsOption,
@@ -29,7 +28,6 @@ export const addJoinOptions = <Result, Arguments extends unknown[], Options, Tar
         oneOf('example', 'request'),
       )
       .option(...assumeSpentOption)
-      .option(...maxDrawnEpsilonOption)
       .option(...signalMeasuresOption)
       .option(...clusterHashOption)
       .option(...disjointPeriodsOption)

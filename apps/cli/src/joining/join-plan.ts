@@ -24,7 +24,6 @@ export interface MemberOptions extends SignalDeclarations {
   readonly port?: number;
   /** Overrides the settings that joining would choose. */
   readonly settings?: NodeChanges;
-  readonly maxDrawnEpsilon?: number;
   readonly assumeSpentRho?: number;
   readonly unit?: 'example' | 'request';
   readonly signalMeasures?: readonly string[];

@@ -14,7 +14,7 @@ function record(roundRho: number, budgetRho: number, days: number, settings: Nod
   };
   const committee = { size: 1, threshold: 1 };
   const { view } = new LocalFleet({ routers: 1, committee, cluster, random: randomBytes, nowMs: Date.UTC(2026, 0) });
-  return recordConsent(view, view.policy.clusters[0], settings);
+  return recordConsent(view.policy.clusters[0], settings);
 }
 
 it.each([0, 30, 365])('records the limits of a policy with a window of %i days', (days) => {
@@ -26,7 +26,7 @@ it('does not let a policy relax the defaults', () => {
 });
 
 it("retains the owner's settings", () => {
-  const own = { maxRoundRho: 1, budgetRho: 2, budgetWindowDays: 7, maxDrawnEpsilon: 3 };
+  const own = { maxRoundRho: 1, budgetRho: 2, budgetWindowDays: 7 };
   expect(record(1 / 64, 1 / 4, 0, own)).toEqual(own);
 });
 

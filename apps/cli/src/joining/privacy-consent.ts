@@ -1,17 +1,10 @@
 /** States the privacy guarantee of the fleet that a node joins, and records what the node's owner accepts. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
-import {
-  clusterBudget,
-  DEFAULT_NODE_LIMITS,
-  type FleetView,
-  getDrawnEpsilonLimit,
-  protectionStatement,
-} from '@secagg/protocol/internal';
+import { clusterBudget, DEFAULT_NODE_LIMITS, type FleetView, protectionStatement } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getLimitFactor, MAX_CHANGED_FACTOR, type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';
-import { positive } from '../base/parse';
 import { describeExposure, hasSpeed } from '../authority/policy/signed-terms/describe';
 import { type NodeSettings } from '../node/node-directory';
 import { pluralise } from '../base/output';
@@ -29,20 +22,13 @@ const SPEED_STATEMENT = 'The fleet measures speed, so the output tokens per seco
 
 const describeSpeed = (policy: ClusterPolicy): string[] => (hasSpeed(policy) ? [SPEED_STATEMENT] : []);
 
-export const maxDrawnEpsilonOption = [
-  '--max-drawn-epsilon <e>',
-  "highest epsilon to accept in sampled rounds for a request that is known to be drawn (default: the current policy's limit)",
-  positive,
-] as const;
-
 const roundUp = (epsilon: number): number => Math.ceil(100 * epsilon) / 100;
 
-function readTerms(view: FleetView, policy: ClusterPolicy, settings: NodeSettings) {
+function readTerms(settings: NodeSettings) {
   const delta = Number(settings.budgetDelta ?? DEFAULT_DELTA);
   return {
     delta,
     unit: (settings.privacyUnit ?? 'request') as PrivacyUnit,
-    drawn: getDrawnEpsilonLimit(view, policy, delta),
     toEpsilon: (units: number): number => roundUp(rhoToEpsilon(unitsToRho(units), delta)),
   };
 }
@@ -51,8 +37,7 @@ function readTerms(view: FleetView, policy: ClusterPolicy, settings: NodeSetting
  * Adds the current policy's limits to a new member's settings, so that a later policy cannot exceed them unnoticed. It
  * never relaxes a default, and retains the owner's own settings.
  */
-export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): NodeSettings {
-  const { unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+export function recordConsent(policy: ClusterPolicy, settings: NodeSettings): NodeSettings {
   const { max_round_rho_units: round, budget_rho_units: budget, budget_window_days: days } = policy;
   // The settings must be positive, but a policy for rounds without noise may have limits of zero.
   const toRho = (units: number, max: number): number => Math.min(unitsToRho(Math.max(1, units)), max);
@@ -60,7 +45,6 @@ export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: 
     maxRoundRho: toRho(round, DEFAULT_NODE_LIMITS.maxRoundRho),
     budgetRho: toRho(budget, DEFAULT_NODE_LIMITS.budgetRho),
     budgetWindowDays: days === 0 ? 0 : Math.max(days, DEFAULT_NODE_LIMITS.budgetWindowDays),
-    ...(unit === 'request' && ({ maxDrawnEpsilon: drawn ?? toEpsilon(round) } satisfies NodeChanges)),
   };
   const missing = Object.entries(limits).filter(([name]) => settings[name as NodeSettingName] === undefined);
   return { ...settings, ...Object.fromEntries(missing) };
@@ -123,7 +107,7 @@ function describeLimitsWithoutQuotas(policy: ClusterPolicy, { delta, unit, toEps
   const { layout, max_round_rho_units: round } = policy;
   const displacedUnits = Math.ceil(getLimitFactor(layout) * round);
   const changed =
-    `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
+    `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, a ` +
     `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`;
   const pairLimit =
     `These values of epsilon apply below the limits. A request that is added at a pair's limit displaces another, and ` +
@@ -132,7 +116,7 @@ function describeLimitsWithoutQuotas(policy: ClusterPolicy, { delta, unit, toEps
     'with a limit per requester or a full store; see docs/reference/privacy.md.';
   const busyRouter =
     'The fleet has no quotas. A busy router usually reaches a limit on its requests, and the ledger does not charge ' +
-    `the higher cost. In ordinary rounds, its requests then have an epsilon of ${describeLimitCost(policy, delta)}. ` +
+    `the higher cost. Its requests then have an epsilon of ${describeLimitCost(policy, delta)}. ` +
     'Rarer cases, such as a full store or a request that counts twice, are higher still.';
   return [changed, ...(layout?.pairs ? [pairLimit] : []), ...(unit === 'request' ? [busyRouter] : [])];
 }
@@ -142,7 +126,7 @@ function summariseLimits(policy: ClusterPolicy, { delta, unit }: Terms): string 
     return 'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.';
   return hasQuotas(policy)
     ? 'The fleet has quotas, so these values hold at any traffic. Other cases, such as retries or filling a batch, are higher.'
-    : `For a known request's outcome, or at a limit that busy routers usually reach, ordinary rounds have ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`;
+    : `For a known request's outcome, or at a limit that busy routers usually reach, rounds have ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`;
 }
 
 /** States whom the member must trust. */
@@ -158,8 +142,8 @@ function describeCommittee({ policy: { committee } }: FleetView, policy: Cluster
 }
 
 export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
-  const terms = readTerms(view, policy, settings);
-  const { delta, unit, drawn, toEpsilon } = terms;
+  const terms = readTerms(settings);
+  const { delta, unit, toEpsilon } = terms;
   const pairs = policy.layout?.pairs;
   const budget = clusterBudget(policy);
   const round = policy.max_round_rho_units;
@@ -176,18 +160,13 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
   if (unit !== 'request') return lines;
-  const sampling =
-    drawn === undefined
-      ? 'The policy does not allow sampled rounds, which have a higher epsilon for a request that is known to be drawn.'
-      : `The policy allows sampled rounds, with an epsilon of up to ${drawn} against a caller, provider or judge that ` +
-        'knows that a request was drawn. The budget does not limit this value.';
-  return [...lines, `${sampling} ${describeOwnLimit(settings)}`, describeExposure(policy)];
+  return [...lines, describeExposure(policy)];
 }
 
 /** Shortens {@link describeGuarantee} for a terminal. */
 export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
-  const terms = readTerms(view, policy, settings);
-  const { delta, unit, drawn, toEpsilon } = terms;
+  const terms = readTerms(settings);
+  const { delta, unit, toEpsilon } = terms;
   const { units } = clusterBudget(policy);
   const round = policy.max_round_rho_units;
   const lines = [
@@ -203,10 +182,6 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
   if (unit !== 'request') return lines;
-  if (drawn !== undefined)
-    lines.push(
-      `In sampled rounds, a request that is known to be drawn has an epsilon of up to ${drawn}, which the budget does not limit.`,
-    );
   const minimum = policy.layout?.pairs?.minimum;
   return [
     ...lines,
@@ -219,11 +194,4 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
     ...(policy.periods ? [] : ["The fleet has no periods, so an extra round can publish your router's own totals."]),
     'Precomputed signals are covered only if they omit the requests that your router routes by its own results.',
   ];
-}
-
-function describeOwnLimit({ sampledRounds, maxDrawnEpsilon }: NodeSettings): string {
-  if (String(sampledRounds) === 'false') return 'Your node declines them, because sampledRounds is false.';
-  return maxDrawnEpsilon === undefined
-    ? 'Your node has no limit for it; set one with --max-drawn-epsilon.'
-    : `Your node accepts up to ${Number(maxDrawnEpsilon)}, which is recorded as maxDrawnEpsilon in its configuration.`;
 }

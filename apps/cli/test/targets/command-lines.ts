@@ -15,7 +15,6 @@ const ARGUMENTS: Readonly<Record<string, string | readonly string[]>> = {
   'fleet sign': '/srv/requests.json --all',
   'fleet coordinator': 'https://given.invalid',
   'fleet upgrade': '--readers members',
-  'fleet sampling': 'off',
   'fleet freshness renew': ['', '--every'],
   join: `https://given.invalid @/srv/other/invitations/a.txt`,
   'login add': 'alice --file logins',

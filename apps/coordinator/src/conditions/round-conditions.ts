@@ -1,6 +1,5 @@
 /** The conditions of a cluster's last round, and of the terms under which its rounds run. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
 import { CHECK_NODE_STATUS, DIAGNOSE_NODE } from './router-conditions';
 
 export const insufficientParticipants = defineCondition({
@@ -112,21 +111,6 @@ export const noNoise = defineCondition({
   detail: ({ round }: { round: number }) =>
     `round ${round} published exact values without noise, so there is no privacy guarantee`,
   remedies: () => [{ actor: 'operator', text: 'set an epsilon in the plan, unless this fleet is only for evaluation' }],
-});
-
-export const tooSmallForRouting = defineCondition({
-  reason: 'too_small_for_routing',
-  summary: 'The fleet is too small for its ordinary rounds to improve routing.',
-  severity: 'note',
-  detail: () =>
-    `with ordinary rounds and fewer than ${MIN_ROUTERS_WITHOUT_SAMPLING} routers, gateways route no better than alone`,
-  remedies: ({ cluster }: { cluster: string }) => [
-    {
-      actor: 'operator',
-      text: 'with LiteLLM, watch models for regressions instead; if the gateways only report, set `sampled` to false for the cluster',
-      command: ['cluster', 'watch', 'MODELS', '--cluster', cluster],
-    },
-  ],
 });
 
 interface MissingPeriods {

@@ -175,15 +175,6 @@ export const scheduleExceedsBudget = defineCondition({
   supersedes: ['budget_ends'],
 });
 
-export const notSampled = defineCondition({
-  reason: 'schedule',
-  summary: 'The policy enables sampled rounds, but the plan rules them out.',
-  severity: 'due',
-  detail: ({ obstacle }: { obstacle: string }) => `rounds are not sampled: ${obstacle}`,
-  remedies: () => [{ actor: 'operator', text: 'set `sampled` to false' }],
-  supersedes: ['budget_ends'],
-});
-
 export const periodCutShort = defineCondition({
   reason: 'pairs_closed',
   summary: 'Every model stays encrypted, because nodes retain less than the lengthened period.',

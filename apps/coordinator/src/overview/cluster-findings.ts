@@ -4,13 +4,7 @@ import { type ListedRound } from '@secagg/coordinator-api';
 import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { formatOmitted } from '@secagg/schema/internal';
-import {
-  type Excuse,
-  insufficientParticipants,
-  noNoise,
-  noPeriods,
-  tooSmallForRouting,
-} from '../conditions/round-conditions';
+import { type Excuse, insufficientParticipants, noNoise, noPeriods } from '../conditions/round-conditions';
 import { invalidInputs, routersDecline } from '../conditions/router-conditions';
 import { type NextFacts } from '../schedule/obstacles';
 import { explainRound } from '../results/round-advice';
@@ -22,8 +16,6 @@ export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   readonly invalidSenders?: readonly string[];
   /** The names of the local limits that cause active nodes to decline rounds. */
   readonly declined?: ReadonlySet<string>;
-  /** True if the rounds have too much noise to improve routing. */
-  readonly isTooNoisy?: boolean;
   readonly excuse?: Excuse | undefined;
   /** A round that is being aborted, because too few routers contributed. */
   readonly failingRound?: number | undefined;
@@ -34,8 +26,6 @@ export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
 /** Maps the name of each limit check to an explanation that names the node's setting. */
 const LIMITS: Readonly<Record<string, string>> = {
   'limits.round_cost': 'its cost exceeds `maxRoundRho`',
-  'limits.sampling':
-    'it is sampled, which their `maxDrawnEpsilon`, `sampledRounds`, `budgetDelta` or `budgetRho` does not allow',
   'limits.honest_quorum': 'it has fewer honest routers than `minHonestPerGroup`',
   'limits.noise': 'it has no noise, and `unsafeNoNoise` is not set',
   'limits.privacy_unit': 'its privacy unit differs from `privacyUnit`',
@@ -64,11 +54,10 @@ function checkLastRound(facts: ClusterFacts): Condition[] {
 }
 
 export function listClusterFindings(facts: ClusterFacts): Condition[] {
-  const { cluster, budget, invalidSenders = [] } = facts;
+  const { budget, invalidSenders = [] } = facts;
   const found = checkLastRound(facts);
   if (invalidSenders.length > 0) found.push(invalidInputs({ names: invalidSenders }));
   if (typeof budget?.without_noise === 'number') found.push(noNoise({ round: budget.without_noise }));
-  if (facts.isTooNoisy) found.push(tooSmallForRouting({ cluster }));
   return found;
 }
 

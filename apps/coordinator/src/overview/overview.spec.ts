@@ -237,10 +237,6 @@ it('warns when manual rounds will exhaust the budget', () => {
   expect(cluster({ budget: outlook(null) })).toEqual([]);
 });
 
-it('reports rounds that are too noisy for routing', () => {
-  expect(cluster({ isTooNoisy: true })).toEqual(['too_small_for_routing']);
-});
-
 it('reports routers that sent an invalid input', () => {
   expect(cluster({ invalidSenders: ['oslo-3'] })).toEqual(['invalid_inputs']);
 });

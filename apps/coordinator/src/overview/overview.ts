@@ -10,7 +10,6 @@ import { type Excuse } from '../conditions/round-conditions';
 import { describeRegressions } from './regression-overview';
 import { type RuntimeState } from '../state/runtime-state';
 import { withPeriodMinimum } from '../planning/periods';
-import { isTooSmallForRouting } from '../planning/sampling';
 import { type RouteParts } from '../route-parts';
 import { checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
 import { checkCommitteeSize } from './committee-size';
@@ -136,18 +135,11 @@ async function describeCluster(
   const declined = sources.routerActivity.declined(cluster, nowMs);
   const eligible = eligibleRouters(state.view, cluster);
   const routers = eligible.length;
-  // A fleet with a signed layout may not route at all. A node that does route warns its own operator.
-  const isTooNoisy =
-    published !== undefined &&
-    plan !== undefined &&
-    policy.layout === undefined &&
-    isTooSmallForRouting(state.view, plan, routers);
   const failing = findFailingRound(state, cluster);
   const absent = failing ?? (aborted?.absent && { round: ended, ...aborted.absent });
   const findings = {
     invalidSenders: listInvalidSenders(state, cluster),
     declined,
-    isTooNoisy,
     excuse: findExcuse(planned),
     failingRound: failing?.round,
     absent: withParties ? absent : undefined,

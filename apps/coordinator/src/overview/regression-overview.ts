@@ -9,7 +9,6 @@ import {
   RETAINED_ROUNDS,
 } from '@secagg/regressions';
 import { historyRecovering, historyRestored, retentionTooShort } from '../conditions/service-conditions';
-import { withActiveInterval } from '../planning/sampling';
 import { type RouteParts } from '../route-parts';
 
 type Sources = Pick<RouteParts, 'regressions' | 'clusters' | 'config'>;
@@ -21,7 +20,7 @@ const RETENTION_NEEDS = [
 ] as const;
 
 export async function describeRegressions(
-  { view, numbering }: CoordinatorState,
+  { numbering }: CoordinatorState,
   { regressions, clusters, config }: Sources,
   cluster: string,
 ): Promise<{ status?: Overview['clusters'][number]['regressions']; conditions: Condition[] }> {
@@ -31,8 +30,7 @@ export async function describeRegressions(
   // The overview must remain readable if the report fails. The task then retries, and reports a lasting failure.
   const report = await regressions.get(cluster).catch(() => regressions.refresh([cluster]));
   if (!report) return { conditions: [] };
-  const plannedMs =
-    planned?.trigger.kind === 'interval' ? withActiveInterval(view, planned.plan, planned.trigger).everyMs : 0;
+  const plannedMs = planned?.trigger.kind === 'interval' ? planned.trigger.everyMs : 0;
   return {
     status: getRegressionStatus(report),
     conditions: [

@@ -13,15 +13,13 @@ import { type CoordinatorState, pastRounds } from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { estimateCost, estimateNextCost, withTargetCost } from './round-cost';
-import { withActiveInterval } from './sampling';
 
 interface Account {
   readonly budget: Budget;
   readonly ledger: LedgerState;
 }
 
-const findInterval = (state: CoordinatorState, { plan, trigger }: TriggeredCluster) =>
-  trigger.kind === 'interval' ? withActiveInterval(state.view, plan, trigger) : undefined;
+const findInterval = ({ trigger }: TriggeredCluster) => (trigger.kind === 'interval' ? trigger : undefined);
 
 /** Returns how the coordinator keeps every round within the budget, or `none` if it does not. */
 function findPacing(
@@ -32,7 +30,7 @@ function findPacing(
   const { rho } = cluster.plan.privacy;
   const allocation = typeof rho === 'object' ? rho : undefined;
   if (allocation?.kind === 'decay') return 'decay';
-  const interval = findInterval(state, cluster);
+  const interval = findInterval(cluster);
   if (!interval || window === 'lifetime') return 'none';
   if (allocation?.kind !== 'horizon') return interval.spreadBudget ? 'spread' : 'none';
   return allocation.rounds * interval.everyMs >= windowMs(window.days) ? 'spread' : 'none';
@@ -47,7 +45,7 @@ export function predictOutlook(
 ): BudgetOutlook | null {
   const { plan } = cluster;
   const nextCost = estimateNextCost(state, plan);
-  const interval = findInterval(state, cluster);
+  const interval = findInterval(cluster);
   const past = pastRounds(state, plan.cluster);
   let schedule: Schedule | undefined;
   if (interval && nextCost)
@@ -94,7 +92,7 @@ export function describeForecast(
   const cost = estimateNextCost(state, cluster.plan) ?? estimateAllocatedCost(state, cluster, ledger, nowMs);
   if (!cost) return null;
   const pacing = findPacing(state, cluster, budget);
-  let everyMs = findInterval(state, cluster)?.everyMs ?? null;
+  let everyMs = findInterval(cluster)?.everyMs ?? null;
   // Deferrals lengthen the average interval until the rounds of one window fit the budget.
   if (everyMs !== null && pacing === 'spread' && budget.window !== 'lifetime' && budget.protects !== 'event')
     everyMs = Math.max(everyMs, Math.ceil(Math.min(1, cost.costUnits / budget.units) * windowMs(budget.window.days)));

@@ -151,8 +151,6 @@ export function computeBudgetMetrics(
       spent: noiselessRound ? Infinity : windowEpsilon(balance.spentUnits, delta, sampledRounds),
       remaining: unitsToEpsilon(balance.remainingUnits, delta),
       request: noiselessRound ? Infinity : unitsToEpsilon(balance.requestUnits, delta),
-      // This is the highest cost of a sampled round for a request that is known to be in the sample.
-      drawn: sampledRounds && unitsToEpsilon(sampledRounds.drawnUnits, delta),
       usedRatio: balance.spentUnits / budget.units,
       protects: balance.protects,
       endsInSeconds: endDate ? getSecondsUntilDay(endDate, nowMs) : undefined,

@@ -7,7 +7,7 @@ import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { type Config } from '../config';
 import { type CoordinatorJournal } from '../journal/journal';
 import { checkPlans } from './plan-problems';
-import { withActiveFields } from './sampling';
+import { withActiveFields } from './active-fields';
 
 export class LiveClusters {
   /** Updated in place, so that code holding a reference always sees the current clusters. */

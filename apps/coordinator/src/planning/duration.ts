@@ -11,7 +11,7 @@ import { ROWS_PER_NODE, SCORES_PER_PAIR, unlessRefused } from '@secagg/schema/in
 import { type ClusterPlan, DEFAULT_REQUESTS_PER_ROUTER } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { withRosterLimit } from './participant-limit';
-import { withActiveFields } from './sampling';
+import { withActiveFields } from './active-fields';
 
 const MAX_WORD_BYTES = 8;
 /** The coordinator's time to receive, verify and store a contribution, apart from its vector. */

@@ -7,6 +7,7 @@ import { rhoToEpsilon } from '@secagg/dp-noise';
 import { DAY_MS, unitsToRho, windowMs } from '@secagg/dp-noise/internal';
 import { ConfigError } from '@secagg/host';
 import {
+  allowsSampledRounds,
   type CheckName,
   clusterBudget,
   clusterLedger,
@@ -18,7 +19,6 @@ import {
 } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
-import { summarise } from '../conditions/render';
 import { rosterTooSmall } from '../conditions/router-conditions';
 import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
 import { eligibleRouters, findCluster, requireCluster } from '../fleet/routers';
@@ -28,7 +28,6 @@ import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
 import { withPeriodMinimum } from './periods';
 import { predictRoundSize } from './round-size';
-import { listSamplingWarnings, withActiveInterval } from './sampling';
 
 interface PlanProblem {
   /** The field's path, relative to the cluster's entry in the configuration. */
@@ -221,6 +220,8 @@ export function assertPlanAllowed(view: FleetView, plan: ClusterPlan): void {
   // Ordinary rounds would silently lose the protection that such a cluster had from its groups.
   if (policy && policy.max_groups > 1 && !policy.layout?.pairs && !plan.vector)
     throw new SecaggError('policy', 'a cluster with several groups starts no round; run secagg fleet upgrade');
+  if (allowsSampledRounds(view) && !plan.vector && !findCluster(view, plan.cluster)?.layout?.pairs)
+    throw new SecaggError('policy', 'the policy selects sampled rounds, which no longer run; run secagg fleet upgrade');
   const problem = planProblems(view, plan).find(({ field, check }) => check !== undefined || field === 'cluster');
   if (!problem) return;
   const details = { path: problem.field, check: problem.check };
@@ -263,9 +264,6 @@ export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCl
   return [
     ...(routers < needed && !isJoining ? [rosterTooSmall({ needed, admitted: routers }).detail] : []),
     ...warnAboutLoweredCost(state.view, plan),
-    ...listSamplingWarnings(state.view, triggered.plan)
-      .map(summarise)
-      .map(({ detail, action }) => `${detail}; ${action}`),
     ...checkBudget(state, triggered).map(({ detail, options }) => (options ? `${detail}. ${options}` : detail)),
   ];
 }
@@ -281,11 +279,9 @@ function warnAboutLoweredCost(view: FleetView, plan: ClusterPlan): string[] {
   ];
 }
 
-/** Returns the problems with a cluster's sampling and budget, for the overview. */
-export const listScheduleProblems = (state: CoordinatorState, triggered: TriggeredCluster): Condition[] => [
-  ...listSamplingWarnings(state.view, triggered.plan),
-  ...checkBudget(state, triggered).map(scheduleExceedsBudget),
-];
+/** Returns the problems with a cluster's budget, for the overview. */
+export const listScheduleProblems = (state: CoordinatorState, triggered: TriggeredCluster): Condition[] =>
+  checkBudget(state, triggered).map(scheduleExceedsBudget);
 
 function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluster): ScheduleMisfit[] {
   const policy = requireCluster(state.view, plan.cluster);
@@ -293,10 +289,7 @@ function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluste
   const { maxRounds = Infinity } = plan;
   const budget = clusterBudget(policy);
   if (rho === 'unsafe-none' || trigger.kind === 'manual') return [];
-  const everyMs =
-    trigger.kind === 'interval'
-      ? withActiveInterval(state.view, plan, trigger).everyMs
-      : Math.max(1, trigger.atMostEveryMs);
+  const everyMs = trigger.kind === 'interval' ? trigger.everyMs : Math.max(1, trigger.atMostEveryMs);
   if (typeof rho === 'object' && rho.kind !== 'fixed') {
     if (budget.protects === 'event')
       return [

@@ -9,7 +9,7 @@
  * - The final cost replaces the charge once the round is published. It is lower if more routers added their noise.
  */
 import { type DayTotal, type LedgerState, type NoisePlan, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { amplifiedUnits, costOfRound, honestQuorum, sumDays, unitsToRho } from '@secagg/dp-noise/internal';
+import { costOfRound, honestQuorum, sumDays, unitsToRho } from '@secagg/dp-noise/internal';
 import {
   allocatedRho,
   clusterBudget,
@@ -17,17 +17,15 @@ import {
   clusterPolicy,
   type CoordinatorState,
   type FleetView,
-  getNoiseUnits,
   leastColluders,
   planLayout,
-  PPM,
   type RoundPlan,
   withPrivacyErrors,
 } from '@secagg/protocol/internal';
 import { type FleetPolicy } from '@secagg/schema';
 import { unlessRefused } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
-import { getSamplingPpm, withActiveFields } from './sampling';
+import { withActiveFields } from './active-fields';
 
 /**
  * Returns a plan's fixed target, which is a number or an allocation of the kind `fixed`. Returns undefined if there is
@@ -68,9 +66,8 @@ export function getAssumedColluders(view: FleetView, plan: ClusterPlan): number 
  * @throws SecaggError `budget_exhausted` if the allocation is used up, or `policy` if the cluster is unknown
  */
 export function withTargetCost(state: CoordinatorState, plan: ClusterPlan, nowMs: number): Omit<RoundPlan, 'round'> {
-  const { expectedParticipants, ...otherSettings } = plan.privacy;
+  const { expectedParticipants, ...privacy } = plan.privacy;
   const target = limitTarget(state.view, plan);
-  const privacy = { ...otherSettings, samplingPpm: getSamplingPpm(state.view, plan) };
   // A number and 'unsafe-none' are announced as they are. An object is a rule that allocates the target. Even the rule
   // `fixed` goes through `allocatedRho`, which checks the remaining budget and applies the policy's limit.
   if (typeof target !== 'object') return { ...plan, privacy: { ...privacy, rho: target } };
@@ -94,33 +91,19 @@ export interface RoundNoise {
 
 /**
  * Calibrates each router's noise so that the charge does not exceed the target.
- * @param samplingPpm The sampling rate of a sampled round, which needs less noise for the same target.
  * @throws SecaggError if the sampler supports no such noise
  */
-export function planRoundNoise(
-  plan: ClusterPlan,
-  targetUnits: number,
-  colluders: number,
-  samplingPpm: number | undefined,
-): RoundNoise {
+export function planRoundNoise(plan: ClusterPlan, targetUnits: number, colluders: number): RoundNoise {
   const { dimension, clipNorm: sensitivity } = planLayout(plan);
-  const { deltaInverse } = plan.privacy;
   return withPrivacyErrors(() => {
     const { shareVariance, worstCase } = planNoise({
-      units: getNoiseUnits(targetUnits, samplingPpm, deltaInverse),
+      units: targetUnits,
       sensitivity,
       honestQuorum: honestQuorum(plan.minParticipantsPerGroup, colluders),
       dimension,
     });
-    const chargeUnits = amplifyBySampling(worstCase.units, samplingPpm, deltaInverse);
-    return { sensitivity, dimension, shareVariance, chargeUnits };
+    return { sensitivity, dimension, shareVariance, chargeUnits: worstCase.units };
   });
-}
-
-/** Lowers a cost by privacy amplification if the round contains only a secret random sample of the requests. */
-function amplifyBySampling(units: number, samplingPpm: number | undefined, deltaInverse: number): number {
-  if (samplingPpm === undefined) return units;
-  return amplifiedUnits(units, { rate: samplingPpm / PPM, delta: 1 / deltaInverse });
 }
 
 interface EstimatedCost {
@@ -147,14 +130,12 @@ export function estimateCost(
 ): EstimatedCost {
   const { privacy, minParticipantsPerGroup: minParticipants, maxParticipants } = plan;
   const colluders = getAssumedColluders(view, plan);
-  const samplingPpm = getSamplingPpm(view, plan);
-  const { chargeUnits, ...noise } = planRoundNoise(withActiveFields(view, plan), targetUnits, colluders, samplingPpm);
+  const { chargeUnits, ...noise } = planRoundNoise(withActiveFields(view, plan), targetUnits, colluders);
 
   const computeFinalCost = (participants: number): number =>
     withPrivacyErrors(() => {
       const groupSize = Math.max(minParticipants, participants);
-      const { units } = costOfRound(noise, [groupSize], colluders);
-      return amplifyBySampling(units, samplingPpm, privacy.deltaInverse);
+      return costOfRound(noise, [groupSize], colluders).units;
     });
 
   const recent = sumDays(listRecentDays(settled));

@@ -20,7 +20,7 @@ import {
 import { requiredWordBits } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { getAssumedColluders, getTargetUnits, planRoundNoise, type RoundNoise } from './round-cost';
-import { getSamplingPpm, withActiveFields } from './sampling';
+import { withActiveFields } from './active-fields';
 
 interface RoundSize {
   /** Undefined if the round has no noise, or if its cost depends on the remaining budget. */
@@ -80,5 +80,5 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
 function predictNoise(view: FleetView, plan: ClusterPlan): RoundNoise | undefined {
   const targetUnits = getTargetUnits(view, plan);
   if (targetUnits === undefined) return undefined;
-  return planRoundNoise(plan, targetUnits, getAssumedColluders(view, plan), getSamplingPpm(view, plan));
+  return planRoundNoise(plan, targetUnits, getAssumedColluders(view, plan));
 }

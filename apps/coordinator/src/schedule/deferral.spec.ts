@@ -5,7 +5,6 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { accumulate, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { type Interval, nextDue, type Deferral, findDeferral } from './next-round';
-import { getSamplingPpm } from '../planning/sampling';
 
 const start = Date.UTC(2026, 0, 1);
 const HOUR = 3_600_000;
@@ -249,11 +248,5 @@ describe('a cluster that watches models', () => {
       const situation = { lastMs, nowMs: lastMs + MINUTE, waiting: { now: 0, atAnnouncement: 0 } };
       expect(nextDue(state, { ...plan, watch }, hourly, situation)).toEqual({ atMs: lastMs + HOUR });
     }
-  });
-
-  it('has ordinary rounds even if the policy allows sampling', () => {
-    const { state, plan } = setUp({ rho: 0.005 }, { unsafe_no_noise: false });
-    const view = { policy: { ...state.view.policy, protocol_versions: [1, 2] } };
-    expect([getSamplingPpm(view, plan), getSamplingPpm(view, { ...plan, watch })]).toEqual([25_000, undefined]);
   });
 });

@@ -21,7 +21,6 @@ import { findCluster } from '../fleet/routers';
 import { findRetryTime } from '../planning/adaptive-minimum';
 import { getAccount } from '../planning/budget';
 import { estimateNextCost } from '../planning/round-cost';
-import { getSamplingPpm, withActiveInterval } from '../planning/sampling';
 import { waitOfPhase } from '../state/live-rounds';
 import { findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
 
@@ -102,11 +101,10 @@ const MAX_DOUBLINGS = 30;
 export function nextDue(
   state: CoordinatorState,
   plan: ClusterPlan,
-  trigger: Interval,
+  interval: Interval,
   situation: Situation,
 ): { readonly atMs: number; readonly deferral?: Deferral } {
   const { lastMs, nowMs } = situation;
-  const interval = withActiveInterval(state.view, plan, trigger);
   const retryAtMs = findRetryTime(state, plan, haveRoutersReturned(plan, situation.waiting));
   if (retryAtMs !== undefined) return { atMs: Math.min(retryAtMs, lastMs + interval.everyMs) };
   const earlyMs = getFirstResultDelay(state, plan, interval.everyMs, nowMs);
@@ -135,8 +133,8 @@ function getFirstResultDelay(state: CoordinatorState, plan: ClusterPlan, everyMs
   const policy = findCluster(state.view, cluster);
   if (!awaitsFirstResult || emptyRounds === 0 || !policy) return Infinity;
   const wasAllWithheld = reason === 'all_withheld';
-  // Early rounds would divide the few drawn requests or comparisons among many noisy sums.
-  if (wasAllWithheld && (plan.watch || getSamplingPpm(state.view, plan) !== undefined)) return everyMs;
+  // Early rounds would divide the few comparisons among many noisy sums.
+  if (wasAllWithheld && plan.watch) return everyMs;
 
   const { budget, balance } = getAccount(state, policy, nowMs);
   const canAffordEarlyRound = budget.protects === 'event' || balance.spentUnits < MAX_EARLY_SPEND * budget.units;
@@ -151,10 +149,9 @@ function getFirstResultDelay(state: CoordinatorState, plan: ClusterPlan, everyMs
 export function findDeferral(
   state: CoordinatorState,
   plan: ClusterPlan,
-  trigger: Interval,
+  interval: Interval,
   situation: Situation,
 ): Deferral | undefined {
-  const interval = withActiveInterval(state.view, plan, trigger);
   const { lastMs, nowMs } = situation;
   const forResults =
     deferForTraffic(state, plan, interval, lastMs) ?? deferAfterEmptyRounds(state, plan, interval, situation);

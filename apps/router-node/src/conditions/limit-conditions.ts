@@ -102,18 +102,3 @@ export const scoresLimited = defineCondition<{ omitted: number; limit: number }>
     { actor: 'authority', text: 'raise --max-scores-per-pair, if every member scores most of its requests' },
   ],
 });
-
-export const requesterLimitInSampledRounds = defineCondition({
-  reason: 'requester_limit_in_sampled_rounds',
-  summary:
-    '`requestsPerRequester` [weakens the guarantee of sampled ' +
-    'rounds](../design/privacy-analysis.md#effects-that-the-analysis-does-not-cover) for requesters above the ' +
-    'limit.',
-  severity: 'due',
-  detail: () =>
-    'requestsPerRequester is set, so the amplified epsilon of sampled rounds does not cover a requester who ' +
-    'sends more requests than that; the epsilon for requests that are known to be drawn still applies',
-  remedies: () => [
-    { actor: 'node_owner', text: 'remove requestsPerRequester, or state the larger epsilon to your users' },
-  ],
-});

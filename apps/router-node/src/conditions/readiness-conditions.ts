@@ -68,9 +68,7 @@ export const ownLimits = defineCondition<{ problem: string; check?: string | und
     { actor: 'operator', text: 'plan rounds within these limits' },
     {
       actor: 'node_owner',
-      text:
-        `or relax them: ${named('maxRoundRho')}, ${named('minHonestPerGroup')}, ${named('privacyUnit')}, ` +
-        named('maxDrawnEpsilon'),
+      text: `or relax them: ${named('maxRoundRho')}, ${named('minHonestPerGroup')}, ${named('privacyUnit')}`,
     },
   ],
 });

@@ -193,20 +193,3 @@ export const budgetModeDiffers = defineCondition<{ rounds: number; days: number 
     { actor: 'authority', text: 'use `window` otherwise' },
   ],
 });
-
-export const drawnEpsilonNotAccepted = defineCondition<{ limit: number }>({
-  reason: 'drawn_epsilon_not_accepted',
-  summary:
-    'The policy allows [sampled rounds](without-owners.md#privacy-of-sampled-rounds), and `maxDrawnEpsilon` is ' +
-    'unset.',
-  severity: 'due',
-  detail: ({ limit }) =>
-    `the fleet's policy allows sampled rounds with an epsilon of up to ${limit} for a request that is known to ` +
-    "be drawn, and this node's privacy limits do not apply to that value",
-  remedies: ({ limit }) => [
-    {
-      actor: 'node_owner',
-      text: `set ${named('maxDrawnEpsilon')} to ${limit} to accept this, or ${named('sampledRounds')} to false`,
-    },
-  ],
-});

@@ -2,9 +2,8 @@
 import { type SignalReceipt } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { type SignalStatus } from '@secagg/coordinator-api';
-import { allowsSampledRounds, type FleetView } from '@secagg/protocol/internal';
+import { type FleetView } from '@secagg/protocol/internal';
 import { SecaggError, type ClusterPolicy } from '@secagg/schema';
-import { findConflict, getModes } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { type ValueLog } from './values';
@@ -94,10 +93,5 @@ function findObstacle(config: Node['config'], view: FleetView | undefined): stri
   if (config.standalone) return 'the node has no fleet, and only rounds use precomputed signals';
   if (!view || config.privacyUnit !== 'request') return undefined;
   const policy = findPolicy(config, view);
-  if (policy?.layout?.input === 'requests') return WRONG_INPUT;
-  if (policy?.layout?.pairs) return undefined;
-  const modes = { ...getModes(policy ?? {}), signals: true };
-  const sampled = allowsSampledRounds(view) && !findConflict({ ...modes, sampled: true }, 'pairs');
-  const conflict = findConflict({ ...modes, sampled }, 'signals');
-  return conflict && `the fleet's rounds cannot use a precomputed signal: ${conflict}`;
+  return policy?.layout?.input === 'requests' ? WRONG_INPUT : undefined;
 }

@@ -25,8 +25,7 @@ const formatCount = (count: number): string => count.toLocaleString('en-US');
 const sumCounts = (counts: Readonly<Record<string, number>>): number =>
   Object.values(counts).reduce((sum, count) => sum + count, 0);
 
-/** @param isSampled Whether rounds count only the requests that the node draws for the trial. */
-export function summariseRequests(forecast: Forecast, facts: Facts, isSampled: boolean): Status['requests'] {
+export function summariseRequests(forecast: Forecast, facts: Facts): Status['requests'] {
   const { signals, names, reports } = facts;
   const signalled = Math.round(signals?.requests ?? 0);
   const fromSignals = Math.min(signalled, Math.round(signals?.counted ?? 0));
@@ -42,7 +41,6 @@ export function summariseRequests(forecast: Forecast, facts: Facts, isSampled: b
   const sentences = [`This node received ${formatCount(received)} ${received === 1 ? 'request' : 'requests'} ${span}.`];
   if (received > 0) {
     if (!hasTerms) sentences.push("It does not know the fleet's models yet.");
-    else if (isSampled) sentences.push('Sampled rounds count only the requests that it draws for the trial.');
     else sentences.push(describeOutlook(forecast, facts, counted));
   }
   if (facts.hasJoinedLate)
@@ -59,7 +57,7 @@ export function summariseRequests(forecast: Forecast, facts: Facts, isSampled: b
   return {
     since: forecast.startMs === undefined ? null : new Date(forecast.startMs).toISOString(),
     received,
-    counted: hasTerms && !isSampled ? counted : null,
+    counted: hasTerms ? counted : null,
     summary: sentences.join(' '),
     not_counted: Object.entries(omitted)
       .filter(([, requests]) => hasTerms && requests > 0)

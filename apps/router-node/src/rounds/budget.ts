@@ -74,7 +74,6 @@ export function updateBudgetGauges(router: RouterParts): void {
     request: hasGuarantee ? privacy.request_epsilon : Infinity,
     protects: privacy.protects,
     usedRatio: privacy.spent_rho / privacy.budget_rho,
-    drawn: privacy.sampling?.drawn_epsilon,
     endsInSeconds: router.budgetForecast.getSecondsLeft(),
   };
   router.metrics.privacyBudget(new Map([[router.config.cluster, gauges]]));

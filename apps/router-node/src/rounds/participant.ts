@@ -48,13 +48,7 @@ type OpenRoundQuery = Parameters<RouterParts['client']['openRound']>[1];
  * The checks of this node's own limits. They depend only on its configuration and on the announcement, so the node can
  * reveal to the coordinator which of them failed.
  */
-const OWN_LIMIT_CHECKS = [
-  'limits.round_cost',
-  'limits.honest_quorum',
-  'limits.noise',
-  'limits.privacy_unit',
-  'limits.sampling',
-];
+const OWN_LIMIT_CHECKS = ['limits.round_cost', 'limits.honest_quorum', 'limits.noise', 'limits.privacy_unit'];
 
 export class Participant {
   /** The keys of the joined rounds that the coordinator reports as finished without an outcome. */

@@ -19,7 +19,7 @@ const findPolicy = ({ policy }: FleetView, { cluster }: Settings): ClusterPolicy
   policy.clusters.find((entry) => entry.cluster === cluster);
 
 /** The other privacy units are clipped as a whole, so no limit affects them. */
-const findOrdinaryLimits = (view: FleetView, settings: Settings, isStoreFull: boolean): RoundLimits =>
+const findLimits = (view: FleetView, settings: Settings, isStoreFull: boolean): RoundLimits =>
   settings.privacyUnit === 'request'
     ? findRoundLimits(
         findPolicy(view, settings)?.layout,
@@ -28,13 +28,9 @@ const findOrdinaryLimits = (view: FleetView, settings: Settings, isStoreFull: bo
       )
     : NO_LIMITS;
 
-/** Returns the limits to record with a charge. A sampled round lowers its rate instead of displacing requests. */
-export const findChargedLimits = (
-  { view, config }: VerifiedRound,
-  settings: Settings,
-  wasStoreFull: boolean,
-): RoundLimits =>
-  config.privacy.sampling_ppm === undefined ? findOrdinaryLimits(view, settings, wasStoreFull) : NO_LIMITS;
+/** Returns the limits to record with a charge. */
+export const findChargedLimits = ({ view }: VerifiedRound, settings: Settings, wasStoreFull: boolean): RoundLimits =>
+  findLimits(view, settings, wasStoreFull);
 
 /** Returns the weakest limits of the next round and of the rounds in the budget's window. */
 function findWeakestLimits(router: BudgetSources, isStoreFull: boolean): RoundLimits {
@@ -42,7 +38,9 @@ function findWeakestLimits(router: BudgetSources, isStoreFull: boolean): RoundLi
   if (config.privacyUnit !== 'request') return NO_LIMITS;
   const { view, ledger, sampled, restoredAtMs } = getRouterState(router);
   const budget = bindingBudget(router);
-  const next = whileCounted(sampled, budget, now()) ? NO_LIMITS : findOrdinaryLimits(view, config, isStoreFull);
+  // No request displaced another in a sampled round, and such a cluster has no next round until it signs pairs.
+  const isUnconverted = whileCounted(sampled, budget, now()) && !findPolicy(view, config)?.layout?.pairs;
+  const next = isUnconverted ? NO_LIMITS : findLimits(view, config, isStoreFull);
   const rounds = [next, ...store.budgetHistory.listLimits(ledger, budget, now())];
   // A restored node has no record of its latest rounds. It assumes that they had quotas only if all the others have.
   const isRestored = restoredAtMs !== undefined && whileCounted({ atMs: restoredAtMs }, budget, now()) !== undefined;

@@ -8,8 +8,7 @@
  */
 import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { allowsSampledRounds } from '@secagg/protocol/internal';
-import { clamp, MINUTE_MS, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { clamp, MINUTE_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type PeriodService } from './period-service';
 import { type RouterStore } from '../store/router/router-store';
@@ -306,14 +305,10 @@ export const describeResults = (sources: Sources): Results | undefined =>
 
 export function readScheduleFacts({ config, store, periods, now }: Sources): ScheduleFacts {
   const view = store.journal.hasBegun ? store.journal.state.view : undefined;
-  const signedPeriodMs = periods.terms?.minMs;
+  const periodMs = periods.terms?.minMs;
   const certifiedAtMs = view?.certificates.get(config.id)?.not_before_ms;
   const served = store.aggregates.findLatestTime(config.cluster);
   const latestInHistory = store.history.findLatestTime(config.cluster);
-
-  // Sampled rounds are a day apart by default, so a period counts as at least a day if the policy allows them.
-  const maySample = signedPeriodMs && view && allowsSampledRounds(view);
-  const periodMs = maySample ? Math.max(signedPeriodMs, SAMPLED_ROUND_INTERVAL_MS) : signedPeriodMs;
 
   // The node can expect results only once it has both a certificate and a store.
   const joinedAtMs = certifiedAtMs === undefined ? undefined : Math.max(certifiedAtMs, periods.findCreationTime());

@@ -2,7 +2,7 @@
  * Decides which routed requests enter a round (docs/features/routing.md, "The trial"). A draw depends only on the
  * request, the settings, the published rounds and fresh coins. The routing feature carries it out.
  *
- * The trial also runs without sampled rounds, because the fleet would otherwise learn nothing from routed traffic.
+ * Without the trial, the fleet would learn nothing from routed traffic.
  * Routing every request by published priors instead would discard the node's scores, breakers and veto.
  */
 import { type RankingNote } from '@secagg/node-feature/core-types';

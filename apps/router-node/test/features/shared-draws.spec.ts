@@ -388,18 +388,6 @@ describe('drawing stops', () => {
     expect(await compare(createCalls(11))).toBe(10);
   });
 
-  it('after a sampled round, which takes no comparison', async () => {
-    await compare();
-    const privacy = {
-      unit: 'request',
-      rho: 0.01,
-      assumedColluders: 1,
-      deltaInverse: 1e6,
-      samplingPpm: 25_000,
-    } as const;
-    expect([await store.runRound({ privacy }), await compare(createCalls(1))]).toEqual([{}, 0]);
-  });
-
   it.each<[string, () => unknown]>([
     ['without a quality field', () => store.runRound({ fields: defaultFields({}) })],
     ['if a watched model is not allowed', () => store.runRound({ keys: buildWatchKeys(['better', 'dear']) })],

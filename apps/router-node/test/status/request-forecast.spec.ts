@@ -29,7 +29,7 @@ const report = (model: string, length: number, atMs = store.nowMs): Promise<unkn
 
 async function summarise(facts: Parameters<typeof summariseRequests>[1] = {}): Promise<RouterNodeStatus['requests']> {
   const { names } = await store.service.status();
-  return summariseRequests(await store.service.forecast({ markMs: startMs }), { names: { ...names }, ...facts }, false);
+  return summariseRequests(await store.service.forecast({ markMs: startMs }), { names: { ...names }, ...facts });
 }
 
 async function countInRound(): Promise<number> {

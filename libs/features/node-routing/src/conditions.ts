@@ -46,7 +46,7 @@ export const routedWithoutRankingId = defineCondition({
   severity: 'due',
   detail: () =>
     'the gateway calls /v1/rank, but its reports lack the ranking id; the per-request privacy guarantee does ' +
-    'not cover its routed requests in ordinary rounds, and sampled rounds do not use them',
+    'not cover its routed requests',
   remedies: () => [
     {
       actor: 'gateway_owner',

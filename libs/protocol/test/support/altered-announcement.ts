@@ -23,7 +23,7 @@ type Terms = Partial<Omit<RoundPlan, 'privacy'>> & { readonly privacy?: Partial<
 
 export function createRound(cluster: Partial<ClusterPolicy>, terms: Terms = {}, limits: Changes['limits'] = {}) {
   const privacy = { ...plan.privacy, rho: 1, assumedColluders: 1, ...terms.privacy };
-  const policy = { protocol_versions: privacy.samplingPpm ? [1, 2] : [1, 3, 4, 5] };
+  const policy = { protocol_versions: [1, 3, 4, 5] };
   const fleet = quietFleet(3, 2, 5, { policy, cluster, limits: { privacyUnit: privacy.unit, ...limits } });
   const { verified } = new Scenario(fleet, { suite: 'pad', minParticipantsPerGroup: 4, ...terms, privacy }).round;
   const { config, epoch, view } = verified;

@@ -109,14 +109,6 @@ export const QUALITY_FIELD_OPTIONS = {
 /** The round plan that `secagg fleet init` configures, unless the policy requires a smaller epsilon. */
 export const DEFAULT_ROUND_PLAN = { epsilon: 0.5, intervalMs: 6 * HOUR_MS, fields: QUALITY_FIELD_OPTIONS } as const;
 
-/** The probability with which a node draws a request for the trial, in parts per million. */
-export const TRIAL_SAMPLING_PPM = 25_000;
-
-/** The default interval between sampled rounds. */
-export const SAMPLED_ROUND_INTERVAL_MS = 24 * HOUR_MS;
-/** With fewer routers, the noise of ordinary rounds cancels what routing gains from them (docs/features/routing-study.md). */
-export const MIN_ROUTERS_WITHOUT_SAMPLING = 40;
-
 /**
  * Returns the minimum number of routers for a round, given the participants of the previous one. The minimum allows for
  * a tenth of them to be absent, and for at least two.

@@ -1,6 +1,7 @@
 import { splitSignalKey } from '../signal/key';
 import { type RewardObservation } from '../signal/observation';
 import { buildWatchKeys } from '../signal/watch-keys';
+import { buildSampledFields } from '../stored-rounds/sampled-fields';
 import { decodeSums } from './decode';
 import { accumulate, requestNorm } from './encode';
 import { encodeRequestTotals } from './encode-totals';
@@ -16,7 +17,7 @@ const createLayout = (signed = createSignedLayout(), isSampled = false): RoundLa
   roundLayoutSchema.parse({
     keys: [WATCHED, 'm:t'],
     input: signed.input,
-    fields: buildSignedFields(signed, isSampled),
+    fields: (isSampled ? buildSampledFields : buildSignedFields)(signed),
     max_requests_per_router: 10_000,
     max_participants: 1000,
     word_bits: 48,

@@ -18,7 +18,7 @@ interface Declaration {
   readonly histogram: { readonly knots: readonly number[]; readonly weight: number } | undefined;
 }
 
-export type SignedLayoutKind = 'requests' | 'signals' | 'sampled';
+export type SignedLayoutKind = 'requests' | 'signals';
 
 /** The most that one request adds to each field, as a multiple of `units_per_request`. */
 interface LinearWeights {
@@ -51,7 +51,7 @@ export const MEASURES = [
     count: 'samples',
     mean: 'success_rate',
     bound: undefined,
-    weights: { requests: { sum: 1, count: 1 }, signals: { sum: 1, count: 1 }, sampled: { sum: 0.375, count: 0.5 } },
+    weights: { requests: { sum: 1, count: 1 }, signals: { sum: 1, count: 1 } },
     histogram: undefined,
   },
   {
@@ -60,7 +60,7 @@ export const MEASURES = [
     count: 'samples',
     mean: 'avg_latency',
     bound: { option: 'latencyBoundSeconds', declared: 'latency_s', default: 60, min: 1e-3, negligibleError: 0.05 },
-    weights: { requests: undefined, signals: { sum: 1.06, count: 1.06 }, sampled: { sum: 0.25, count: undefined } },
+    weights: { requests: undefined, signals: { sum: 1.06, count: 1.06 } },
     histogram: { knots: listKnots(1 / 16, 17), weight: 1.5 },
   },
   {
@@ -69,7 +69,7 @@ export const MEASURES = [
     count: 'quality_samples',
     mean: 'quality_score',
     bound: undefined,
-    weights: { requests: { sum: 1, count: 0.75 }, signals: { sum: 1, count: 0.75 }, sampled: { sum: 1, count: 0.75 } },
+    weights: { requests: { sum: 1, count: 0.75 }, signals: { sum: 1, count: 0.75 } },
     histogram: undefined,
   },
   {
@@ -84,7 +84,7 @@ export const MEASURES = [
       min: 1e-9,
       negligibleError: 1e-7,
     },
-    weights: { requests: undefined, signals: { sum: 0.53, count: 0.53 }, sampled: { sum: 0.25, count: 0.25 } },
+    weights: { requests: undefined, signals: { sum: 0.53, count: 0.53 } },
     histogram: { knots: listKnots(1e-6 / 64, 16), weight: 0.75 },
   },
 ] as const satisfies readonly Declaration[];

@@ -258,7 +258,7 @@ describeWithDocker()('the recipes for Docker Compose', () => {
   });
 
   step("accepts the options of join for a member's volume", async () => {
-    const output = await fleet.follow('lima', joinWithOptions.replace(' - ', ' - --max-drawn-epsilon 50 '));
+    const output = await fleet.follow('lima', joinWithOptions.replace(' - ', ' - --port 8500 '));
     expect(output).toContain('/var/lib/secagg/node/router-node.json');
   });
 

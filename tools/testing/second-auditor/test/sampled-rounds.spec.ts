@@ -1,4 +1,4 @@
-/** Checks that both auditors agree on sampled rounds, and that no false announcement lowers a router's noise. */
+/** Checks that both auditors agree on stored sampled rounds, and reject a false announcement of one. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -14,6 +14,7 @@ import {
   type OpenedRound,
   publishedResult,
   roundEvidence,
+  roundOf,
   type RoundPlan,
   routerRole,
   runCommittee,
@@ -21,6 +22,7 @@ import {
   splitTranscript,
   sumsOfRound,
   verifyAnnouncement,
+  windowEpsilon,
 } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import {
@@ -32,33 +34,34 @@ import {
   signedMessage,
 } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
+import { announceSampledRound } from '../../../../libs/protocol/test/stored-rounds/announce-sampled';
 import { audit } from '../audit.mjs';
-import { announceGroups, type GroupedPlan } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
+import { type GroupedPlan } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
 
 const NOW = Date.UTC(2026, 0, 1);
 const toUnits = (epsilon: number): number => rhoToBudgetUnits(epsilonToRho(epsilon, 1e-6));
 const root = mkdtempSync(join(tmpdir(), 'second-auditor-sampled-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-interface Options extends Partial<Pick<LocalFleetOptions, 'routers' | 'cluster' | 'limits' | 'policy'>> {
+interface Options extends Partial<Pick<LocalFleetOptions, 'routers' | 'cluster' | 'policy'>> {
   readonly privacy?: Partial<RoundPlan['privacy']>;
+  readonly samplingPpm?: number;
   readonly plan?: Partial<GroupedPlan>;
 }
 
 /** Announces a sampled round that costs exactly the policy's limit of epsilon 0.5. */
-function announce({ routers = 6, cluster, limits, policy, privacy, plan }: Options = {}) {
+function announce({ routers = 6, cluster, policy, privacy, samplingPpm = 25_000, plan }: Options = {}) {
   const fleet = new LocalFleet({
     routers,
     committee: { size: 4, threshold: 2 },
     random,
     nowMs: NOW,
     cluster: { max_round_rho_units: toUnits(0.5), budget_rho_units: toUnits(8), unsafe_no_noise: true, ...cluster },
-    limits: { sampling: { ppm: 25_000, delta: 1e-6 }, ...limits },
     policy: { protocol_versions: [1, 2], ...policy },
   });
   fleet.startEpoch(NOW);
   const rho = unitsToRho(toUnits(0.5));
-  const announced = announceGroups(
+  const announced = announceSampledRound(
     fleet,
     {
       keys: ['m:chat'],
@@ -66,11 +69,12 @@ function announce({ routers = 6, cluster, limits, policy, privacy, plan }: Optio
       maxRequestsPerRouter: 1000,
       minParticipantsPerGroup: 5,
       maxParticipants: 64,
-      privacy: { unit: 'request', rho, assumedColluders: 2, deltaInverse: 1_000_000, samplingPpm: 25_000, ...privacy },
+      privacy: { unit: 'request', rho, assumedColluders: 2, deltaInverse: 1_000_000, ...privacy },
       sendDelayMs: 0,
       durationMs: 1000,
       ...plan,
     },
+    samplingPpm,
     NOW,
   );
   return { fleet, ...announced };
@@ -79,8 +83,8 @@ function announce({ routers = 6, cluster, limits, policy, privacy, plan }: Optio
 function runRound(options: Options = {}) {
   const { fleet, key, config } = announce(options);
   const { coordinator } = fleet;
-  for (const router of fleet.routers)
-    router.send(coordinator, key, router.contribution(coordinator, key, new Float64Array(5), NOW));
+  const { verified } = roundOf(coordinator.state, key);
+  for (const router of fleet.routers) router.send(coordinator, key, router.build(verified, new Float64Array(5), NOW));
   runCommittee(coordinator, fleet.members, NOW + 1000);
   const transcript = coordinator.transcript(key);
   const opened = auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound;
@@ -111,13 +115,6 @@ describe('a sampled round', () => {
     });
   });
 
-  it('has less than a sixth of the ordinary noise', () => {
-    const ordinary = runRound({ privacy: { samplingPpm: undefined } });
-    expect(ordinary.config.v).toBe(1);
-    expect(Object.keys(ordinary.result.privacy)).toEqual(['unit', 'rho', 'epsilon', 'delta']);
-    expect(Number(ordinary.result.signal.noise_scale) / Number(result.signal.noise_scale)).toBeCloseTo(6.745, 2);
-  });
-
   it('gives priors and cohort totals the true noise', () => {
     const { noise_variance_numerator: numerator, noise_variance_denominator: denominator } = config.privacy;
     expect(roundEvidence(opened, result)?.source).toMatchObject({ noiseVariance: (6 * numerator) / denominator });
@@ -134,6 +131,15 @@ describe('a sampled round', () => {
     expect(
       unitsToRho(role.restore(decodeCanonical(encodeCanonical(role.snapshot(router.state)))).sampled?.drawnUnits ?? 0),
     ).toBeCloseTo(0.302157, 5);
+  });
+
+  it('converts a ledger with its charge only at orders up to 12', () => {
+    const convert = (sampled?: (typeof fleet.routers)[0]['state']['sampled']) =>
+      windowEpsilon(toUnits(0.5), 1e-6, sampled);
+    expect([convert(fleet.routers[0].state.sampled), convert()]).toEqual([
+      expect.closeTo(1.023, 3),
+      expect.closeTo(0.5, 3),
+    ]);
   });
 
   it("survives a snapshot of the coordinator's state", () => {
@@ -156,9 +162,9 @@ describe('a sampled round', () => {
 describe('both auditors', () => {
   it.each<[string, Options]>([
     ['the default rate', {}],
-    ['the lowest rate', { privacy: { samplingPpm: 10_000 }, limits: { sampling: { ppm: 10_000, delta: 1e-6 } } }],
-    ['a rate of one half', { privacy: { samplingPpm: 500_000 } }],
-    ['a rate of one', { privacy: { samplingPpm: 1_000_000 } }],
+    ['the lowest rate', { samplingPpm: 10_000 }],
+    ['a rate of one half', { samplingPpm: 500_000 }],
+    ['a rate of one', { samplingPpm: 1_000_000 }],
     ['a smaller delta', { privacy: { deltaInverse: 1e9 } }],
     // The groups are random. With 32 routers, the probability that one is too small is below 10^-6.
     ['two groups', { routers: 32, cluster: { max_groups: 2 }, plan: { groups: 2, minParticipantsPerGroup: 3 } }],
@@ -210,33 +216,9 @@ describe('an announcement by a malicious coordinator', () => {
   });
 });
 
-describe('a router', () => {
-  it.each<[string, Options, string]>([
-    ['it does not draw requests', { limits: { sampling: undefined } }, 'does not accept'],
-    ['the announced rate is too low', { privacy: { samplingPpm: 24_999 } }, "below this router's rate"],
-    ['its own delta is smaller', { limits: { sampling: { ppm: 25_000, delta: 1e-9 } } }, "this router's delta"],
-    [
-      'its own delta is smaller, and only the worst-case charge is valid at it',
-      {
-        cluster: { max_round_rho_units: toUnits(1.6) },
-        limits: { sampling: { ppm: 25_000, delta: 1e-9 }, maxRoundRhoUnits: toUnits(1.6) },
-        privacy: { rho: unitsToRho(toUnits(1.5)) },
-      },
-      "this router's delta",
-    ],
-    [
-      'its own delta is smaller, and the announced rate is higher',
-      { limits: { sampling: { ppm: 25_000, delta: 1e-9 } }, privacy: { samplingPpm: 100_000 } },
-      "this router's delta",
-    ],
-    ['its own budget is too small', { limits: { budget: { units: toUnits(2), window: { days: 30 } } } }, 'too small'],
-  ])('declines a sampled round if %s', (_, options, problem) => {
-    const { fleet, key } = announce(options);
-    expect(() => fleet.routers[0].check(fleet.coordinator.open(key), NOW)).toThrow(problem);
-  });
-
-  it('accepts a sampled round if its own delta is larger', () => {
-    const { fleet, key } = announce({ limits: { sampling: { ppm: 25_000, delta: 1e-5 } } });
-    expect(fleet.routers[0].check(fleet.coordinator.open(key), NOW).config.v).toBe(2);
-  });
+it.each([10_000, 25_000, 1_000_000])('makes a router decline a round that is sampled at %i ppm', (samplingPpm) => {
+  const { fleet, key } = announce({ samplingPpm });
+  expect(() => fleet.routers[0].check(fleet.coordinator.open(key), NOW)).toThrow(
+    expect.objectContaining({ code: 'policy', details: expect.objectContaining({ check: 'limits.sampling' }) }),
+  );
 });

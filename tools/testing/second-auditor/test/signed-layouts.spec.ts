@@ -30,6 +30,7 @@ import {
   roundConfigMessage,
   signedMessage,
 } from '@secagg/schema/internal';
+import { announceSampledRound } from '../../../../libs/protocol/test/stored-rounds/announce-sampled';
 import { audit } from '../audit.mjs';
 import { decodeKnots, deriveFields } from '../signed-layout.mjs';
 
@@ -50,7 +51,12 @@ const ROWS = KEYS.flatMap((key, k) =>
 const root = mkdtempSync(join(tmpdir(), 'second-auditor-layouts-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-function announce(cluster: Partial<ClusterPolicy> = {}, plan: Partial<RoundPlan> = {}, name = 'local') {
+function announce(
+  cluster: Partial<ClusterPolicy> = {},
+  plan: Partial<RoundPlan> = {},
+  name = 'local',
+  isSampled = false,
+) {
   const fleet = new LocalFleet({
     name,
     routers: 4,
@@ -64,13 +70,14 @@ function announce(cluster: Partial<ClusterPolicy> = {}, plan: Partial<RoundPlan>
       max_groups: 3,
       ...cluster,
     },
-    limits: { unsafeNoNoise: true, sampling: { ppm: 25_000, delta: 1e-6 } },
+    limits: { unsafeNoNoise: true },
     policy: { protocol_versions: [1, 2, 3], suites: ['pad'] },
   });
   fleet.startEpoch(NOW);
   const limits = { maxRequestsPerRouter: ROWS.length, minParticipantsPerGroup: 4, maxParticipants: 1000 };
   const terms = { keys: KEYS, fields: defaultFields(), privacy: PRIVACY, sendDelayMs: 0, durationMs: 1000 };
-  return { fleet, ...fleet.announce({ ...limits, ...terms, ...plan }, NOW) };
+  const complete = { ...limits, ...terms, ...plan };
+  return { fleet, ...(isSampled ? announceSampledRound(fleet, complete, 25_000, NOW) : fleet.announce(complete, NOW)) };
 }
 
 function auditTwice(files: ReadonlyMap<string, Uint8Array>): void {
@@ -86,8 +93,8 @@ function auditTwice(files: ReadonlyMap<string, Uint8Array>): void {
 function publish({ fleet, key, config }: ReturnType<typeof announce>, added: Record<number, number> = {}) {
   const { coordinator, authority } = fleet;
   const vector = accumulate(config.layout, ROWS).vector.map((units, i) => units + (added[i] ?? 0));
-  for (const router of fleet.routers)
-    router.send(coordinator, key, router.contribution(coordinator, key, vector.slice(), NOW));
+  const { verified } = roundOf(coordinator.state, key);
+  for (const router of fleet.routers) router.send(coordinator, key, router.build(verified, vector.slice(), NOW));
   runCommittee(coordinator, fleet.members, NOW + 1000);
   const transcript = coordinator.transcript(key);
   const opened = auditTranscript(authority.publicKey, transcript) as OpenedRound;
@@ -103,11 +110,16 @@ describe('both auditors', () => {
     ['requests at the limit without noise', {}, EXACT, 574],
     ['signals', { input: 'signals', latencyBoundSeconds: 900 }, {}, 574],
     ['only success', { measures: ['success'] }, {}, 4096],
-    ['a sampled round', {}, { privacy: { ...PRIVACY, samplingPpm: 25_000 } }, 60],
   ] as const)('agree on %s', (_, options, plan, latency) => {
     const round = announce({ layout: createSignedLayout(options) }, plan);
     expect(round.config.v).toBe(3);
     expect(publish(round).signal.reward_signals['slow:chat'].avg_latency / latency).toBeCloseTo(1, 1);
+  });
+
+  it('agree on a stored sampled round', () => {
+    const round = announce({}, {}, 'local', true);
+    expect(round.config.v).toBe(3);
+    expect(publish(round).signal.reward_signals['slow:chat'].avg_latency / 60).toBeCloseTo(1, 1);
   });
 
   it.each([

@@ -11,6 +11,7 @@ import {
 import { type RoundConfig, type RoundLayout, splitSignalKey } from '@secagg/schema';
 import {
   accumulate,
+  buildSampledFields,
   buildSignedFields,
   buildWatchKeys,
   createSignedLayout,
@@ -259,7 +260,7 @@ describe('a changed announcement', () => {
   });
 
   it('is rejected if it is sampled', () => {
-    const fields = buildSignedFields(createSignedLayout(), true);
+    const fields = buildSampledFields(createSignedLayout());
     const change = { layout: { ...layout, fields }, privacy: { ...privacy, sampling_ppm: 25_000 } };
     expect(auditChanged(plain, change)).toEqual(both('policy'));
   });

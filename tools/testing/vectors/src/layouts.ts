@@ -1,6 +1,7 @@
 /** Generates the test vectors for signed layouts. */
 import { splitSignalKey } from '@secagg/schema';
 import {
+  buildSampledFields,
   buildSignedFields,
   buildWatchKeys,
   createSignedLayout,
@@ -17,7 +18,7 @@ const QUOTAS = { models: ['a'], tasks: ['chat'], maxRequests: 2500, quotas: true
 
 function describeLayout(signed: SignedLayout, sampled = false) {
   const keys = [...buildWatchKeys(['a', 'b']), 'a:chat'];
-  const fields = buildSignedFields(signed, sampled);
+  const fields = (sampled ? buildSampledFields : buildSignedFields)(signed);
   const layout = { keys, fields, max_requests_per_router: 1, max_participants: 1, word_bits: 48 };
   const encoded = keys.map((key) => {
     const units = new Float64Array(fields.length);

@@ -1,6 +1,6 @@
 /** Changes one cluster's catalogue, measures, vector or schedule. */
 import { type ClusterHash } from '@secagg/schema';
-import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
 import { checkAuthority } from '../../fleet-directory/authority-key';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, onlyCluster } from '../../fleet-directory/fleet-lookup';
@@ -53,17 +53,11 @@ export async function watchModels(
     ...(!entry.watch && ({ trigger: DAILY_TRIGGER } satisfies ClusterChanges)),
     watch: createWatchSettings(models, judge ?? entry.watch?.judge),
   }));
-  const allowsSampling =
-    directory.document('policy') && directory.policy().protocol_versions?.includes(SAMPLED_ROUND_VERSION);
   return {
     cluster: clusterName(changed.cluster, directory),
     watch: changed.watch && describeWatch(changed.watch),
     trigger: changed.trigger,
     privacy: changed.privacy,
-    ...(allowsSampling &&
-      changed.sampled !== false && {
-        warnings: ["the cluster's rounds are not sampled while it watches models, so routing learns less from them"],
-      }),
   };
 }
 

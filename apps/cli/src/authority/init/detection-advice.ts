@@ -60,7 +60,7 @@ function suggestRemedy(policy: ClusterPolicy, content: SignalSettings, rho: numb
 
 const formatLoss = (points: number | null): string => (points === null ? 'no loss' : `a loss of ${points} points`);
 
-/** Applies to ordinary rounds with the privacy unit `request`. */
+/** Applies to rounds with the privacy unit `request`. */
 export function describeDetectableLoss(
   policy: ClusterPolicy,
   content: SignalSettings,

@@ -2,7 +2,7 @@
 import { copyFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { DAY_MS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../signing/documents';
 import { jsonText, writeSecret } from '../../base/files';
 import { getHost, isLoopbackUrl } from '../../fleet-directory/coordinator-url';
@@ -18,7 +18,7 @@ const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
 /** Returns the path of the coordinator's configuration. */
 export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url: string): string {
   const { authority, policy, content, localRounds, cost, capacity } = draft;
-  const { clusters, suites, protocol_versions: versions } = policy.terms;
+  const { clusters, suites } = policy.terms;
   const [cluster] = clusters;
   for (const id of ['coordinator', 'operator'] as const) {
     const { publicKey, secretKey } = directory.partyKey(id);
@@ -43,9 +43,7 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
       {
         cluster: cluster.cluster,
         name: Object.keys(directory.record().clusters)[0],
-        ...('vector' in content
-          ? createFirstVectorPlan(cluster, cost)
-          : createFirstPlan(cluster, suites, cost, versions?.includes(SAMPLED_ROUND_VERSION))),
+        ...('vector' in content ? createFirstVectorPlan(cluster, cost) : createFirstPlan(cluster, suites, cost)),
         ...content,
         ...localRounds,
       },

@@ -1,7 +1,7 @@
 /** Derives a new fleet from its definition, in memory. */
 import { systemRandom } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol/internal';
-import { DEFAULT_ROUND_PLAN, findConflict, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, findConflict } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
 import { checkDecay } from '../policy/decay-option';
 import { type RoundCost } from '../policy/first-plan';
@@ -104,8 +104,7 @@ const describeNewFleet = ({ nodes, committee, decay }: FleetDefinition): KnownFl
 /** Completes the options with the privacy unit, the models and the interval that the policy must allow. */
 function buildPolicyOptions(options: FleetDefinition, content: Content, isMaintained: boolean): NextPolicyOptions {
   const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
-  const defaultIntervalMs = options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs;
-  const intervalMs = content.trigger?.everyMs ?? defaultIntervalMs;
+  const intervalMs = content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
   return {
     ...((isMaintained || options.owners) && chooseSignedDefaults({ ...options, unit })),
     ...options,

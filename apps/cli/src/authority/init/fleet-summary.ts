@@ -14,8 +14,6 @@ import { warnAboutSize } from './node-defaults';
 import { addVectorPlan, type VectorPlanSummary } from './vector-plan';
 
 interface DetectionSummary {
-  /** Hides the policy's advice on routing if the fleet watches models. */
-  readonly routing?: undefined;
   readonly watch?: readonly string[];
   /** The smallest loss in a model's performance that the fleet can detect. */
   readonly detection?: readonly string[];
@@ -62,18 +60,17 @@ function describeFleet(draft: FleetDraft): FleetSummary {
 
 /** Returns no fields if the estimate of the detectable loss does not apply to the fleet. */
 function describeDetection({ options, policy, content, cost }: FleetDraft): DetectionSummary {
-  const { coordinator, sampled, nodes, routers } = options;
+  const { coordinator, nodes, routers } = options;
   const [cluster] = policy.terms.clusters;
-  const hasEstimate =
-    'models' in content && coordinator !== undefined && !sampled && cluster.privacy_units.includes('request');
+  const hasEstimate = 'models' in content && coordinator !== undefined && cluster.privacy_units.includes('request');
   if (!hasEstimate) {
     if (routers === undefined) return {};
-    throw new UsageError('--routers requires --coordinator, and ordinary rounds with --unit request');
+    throw new UsageError('--routers requires --coordinator, and rounds with --unit request');
   }
   // Without `--routers`, count the names in `--nodes`. The minimum of a round applies even above `MAX_PARTICIPANTS`.
   const namedRouters = nodes && Math.max(Math.min(nodes.length, MAX_PARTICIPANTS), cluster.min_participants_per_group);
   return {
-    ...(content.watch && { routing: undefined, watch: describeWatch(content.watch) }),
+    ...(content.watch && { watch: describeWatch(content.watch) }),
     detection: describeDetectableLoss(cluster, content, cost, routers ?? namedRouters),
   };
 }

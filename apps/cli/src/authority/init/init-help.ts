@@ -4,7 +4,7 @@ import { type Command, Help, type Option } from 'commander';
 const GROUPS: Readonly<Record<string, string>> = {
   'Recommended:': 'coordinator nodes models',
   'Setup:': 'owners tasks every-s readers allow-http dir dry-run dev',
-  'Detecting regressions:': 'watch judge routers sampled',
+  'Detecting regressions:': 'watch judge routers',
   'Privacy:':
     'epsilon delta rounds decay budget-epsilon budget-days budget-protects unit min-participants ' +
     'min-routers-per-pair quotas assumed-colluders periods require-noise unsafe-no-noise',

@@ -48,10 +48,6 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
         .option('--routers <n>', 'expected number of gateways, used only to estimate the detectable loss', groupedCount)
         .option('--tasks <names>', 'tasks to aggregate for each model, in addition to general', collect(nameList))
         .option(
-          '--sampled',
-          'use sampled rounds, which contain only requests that nodes route; for LiteLLM fleets, prefer --watch',
-        )
-        .option(
           '--decay <fraction>',
           'spend this fraction of the remaining budget per round, such as 2%, so that the noise adapts',
           parseDecay,

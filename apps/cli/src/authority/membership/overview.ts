@@ -1,5 +1,5 @@
 /** Summarises a fleet's documents and certificates. */
-import { allowsSampledRounds, hex, storedFreshness } from '@secagg/protocol/internal';
+import { hex, storedFreshness } from '@secagg/protocol/internal';
 import { type FleetPolicy, type FreshnessProof, type Roster, type Signed } from '@secagg/schema';
 import {
   certificateMessage,
@@ -97,7 +97,6 @@ export function fleetOverview(directory: FleetDirectory, nowMs: number) {
     authority: hex(directory.publicKey()),
     policy: policy ? describeDocument(policy, nowMs) : null,
     clusters: policy ? describeClusters(policy, record) : [],
-    ...(policy && allowsSampledRounds({ policy }) && { sampled_rounds: true }),
     roster: roster ? describeDocument(roster, nowMs) : null,
     certificates: describeCertificates(directory, roster, revoked, nowMs),
     freshness: proof ? describeFreshness(proof, nowMs) : null,

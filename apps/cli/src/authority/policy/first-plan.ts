@@ -7,13 +7,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
 import { createDecayAllocation, DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type FieldOptions, type FleetPolicy } from '@secagg/schema';
-import {
-  clamp,
-  DEFAULT_ROUND_PLAN,
-  defaultFields,
-  requestNorm,
-  SAMPLED_ROUND_INTERVAL_MS,
-} from '@secagg/schema/internal';
+import { clamp, DEFAULT_ROUND_PLAN, defaultFields, requestNorm } from '@secagg/schema/internal';
 import { predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
 import { pluralise } from '../../base/output';
@@ -50,12 +44,7 @@ type UnitRouterPlan = Pick<ClusterConfiguration, 'fields' | 'maxRequestsPerRoute
 type FirstPlan = Omit<ClusterConfiguration, 'cluster'>;
 
 /** Returns the fields of a cluster's configuration that must fit its policy. */
-export function createFirstPlan(
-  policy: ClusterPolicy,
-  suites: FleetPolicy['suites'],
-  roundCost: RoundCost,
-  isSampled = false,
-): FirstPlan {
+export function createFirstPlan(policy: ClusterPolicy, suites: FleetPolicy['suites'], roundCost: RoundCost): FirstPlan {
   const { rho, setting } = planSignalCost(policy, roundCost);
   // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
   const minParticipantsPerGroup = policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group;
@@ -71,7 +60,6 @@ export function createFirstPlan(
     trigger: {
       kind: 'interval',
       everyMs: DEFAULT_ROUND_PLAN.intervalMs,
-      sampledEveryMs: isSampled ? SAMPLED_ROUND_INTERVAL_MS : undefined,
     },
   };
 }

@@ -45,7 +45,6 @@ export function chooseFirstWatch(options: {
   readonly watch?: readonly string[];
   readonly judge?: string;
   readonly coordinator?: string;
-  readonly sampled?: true;
   readonly unit?: string;
   readonly vectorLength?: number;
 }): WatchSettings | undefined {
@@ -54,7 +53,7 @@ export function chooseFirstWatch(options: {
   if (!watch) return undefined;
   if (options.coordinator === undefined) throw new UsageError('--watch requires --coordinator');
   const otherUnit = unit !== 'request' && unit !== 'both';
-  rejectConflicts({ watch: true, sampled: options.sampled, vectors: options.vectorLength !== undefined, otherUnit });
+  rejectConflicts({ watch: true, vectors: options.vectorLength !== undefined, otherUnit });
   return createWatchSettings(watch, judge);
 }
 

@@ -33,7 +33,6 @@ import {
 import { type PolicyOptions } from './policy-options';
 import { buildPolicyTerms } from './policy-terms';
 import { listPolicyWarnings } from './policy-warnings';
-import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './sampling';
 import { applySignedTerms } from './signed-terms/apply-terms';
 import { describeLayout, describePeriods } from './signed-terms/describe';
 import { type SignedTermOptions } from './signed-terms/options';
@@ -91,8 +90,6 @@ export interface PolicySummary extends WithWarnings {
   readonly minimum?: string;
   readonly periods: string | undefined;
   readonly readers: string;
-  readonly sampling: string | undefined;
-  readonly routing: string | undefined;
 }
 
 export interface SavedPolicy extends PolicySummary {
@@ -113,7 +110,6 @@ export function preparePolicy(
 ): NextPolicy {
   const selected = selectCluster(fleet.clusters, before, options);
   const hash = selected?.hash;
-  if (options.sampled) checkSampledDelta(options.delta);
 
   const basicTerms = buildPolicyTerms(before, hash, options, Date.now());
   const adapted = basicTerms.clusters.map((cluster) =>
@@ -131,7 +127,6 @@ export function preparePolicy(
   let terms: PolicyTerms = { ...draft, clusters };
   const readers = options.readers ?? before?.readers;
   if (readers === 'members') terms = { ...terms, readers };
-  if (options.sampled) terms = { ...terms, protocol_versions: chooseVersions(terms, true) };
   const policy = signPolicy(authority, terms);
   return {
     policy,
@@ -255,21 +250,12 @@ export function describePolicy({ terms, cluster: identity, expected }: NextPolic
     ...(pairMinimum?.traffic && { minimum: pairMinimum.traffic }),
     periods: cluster && describePeriods(cluster),
     readers: describeReaders(terms),
-    sampling: cluster && describeSampledRounds(terms, cluster),
-    routing: cluster && describeRouting(terms, cluster),
     warnings: warnings.length > 0 ? warnings : undefined,
   };
 }
 
 const describeMinParticipants = (minimum: number): string =>
   `a round aborts with fewer than ${minimum} routers, so a fleet of exactly ${minimum} has no result while one node is down; run at least ${minimum + 1} (--min-participants sets the minimum)`;
-
-/** Advises on routing only if the cluster protects requests, and has either sampled rounds or no signed layout. */
-function describeRouting(terms: PolicyTerms, cluster: ClusterPolicy): string | undefined {
-  if (!cluster.privacy_units.includes('request')) return undefined;
-  if (cluster.layout && describeSampledRounds(terms, cluster) === undefined) return undefined;
-  return describeRoutingGain(terms, cluster);
-}
 
 /** Writes the policy and renews the freshness statement. Returns the command's output. */
 export function savePolicy(directory: FleetDirectory, next: NextPolicy): SavedPolicy {

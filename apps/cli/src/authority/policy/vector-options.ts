@@ -41,7 +41,7 @@ export const addVectorOptions = <Result, Arguments extends unknown[], Options>(
     .option('--round-s <n>', 'seconds for which a vector round collects contributions (initially 30)', positiveCount)
     .option(
       '--every-s <n>',
-      'seconds between rounds (initially 6 hours, or a day with --watch or --sampled); for vectors, seconds from a result to the ' +
+      'seconds between rounds (initially 6 hours, or a day with --watch); for vectors, seconds from a result to the ' +
         'next round (initially no schedule)',
       positiveCount,
     );
@@ -139,7 +139,7 @@ function createFirstSignals(
   if (!storesModels) throw new UsageError('--every-s requires --coordinator');
   checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
   const everyMs = everyS * 1000;
-  return { ...settings, trigger: { kind: 'interval', everyMs, sampledEveryMs: everyMs } };
+  return { ...settings, trigger: { kind: 'interval', everyMs } };
 }
 
 function createFirstVector(options: FirstContentOptions, models: readonly string[]): VectorSettings {

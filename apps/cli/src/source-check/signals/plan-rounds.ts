@@ -21,7 +21,7 @@ export function planRounds({ policy: { terms }, cost }: FleetDraft, routers: num
   const [cluster] = terms.clusters;
   const { rho } = planSignalCost(cluster, cost);
   const emptyPlan = { keys: [], fields: [], maxRequestsPerRouter: 0, maxParticipants: routers };
-  const plan = applySignedLayout(cluster, emptyPlan, false);
+  const plan = applySignedLayout(cluster, emptyPlan);
   const { shape, dimension, clipNorm: sensitivity } = planLayout({ ...plan, privacy: { unit: 'request', rho } });
 
   // After its first round, the coordinator adapts the minimum to the routers that contributed.

@@ -179,7 +179,6 @@ export const FLEET_FORMS = {
   'fleet coordinator': changed("Recorded the coordinator's URL.", checkFleet),
   'fleet renew': changed('Renewed the certificates.'),
   'fleet upgrade': changed("Upgraded the fleet's policy."),
-  'fleet sampling': changed('Signed the next policy.'),
   'fleet hand-over': changed("Rotated the authority's key.", publishFile),
   'fleet show': (_: object, invocation) => ({ next: checkFleet(invocation) }),
   'fleet freshness sign': changed('Signed a freshness statement.'),

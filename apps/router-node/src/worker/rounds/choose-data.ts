@@ -6,7 +6,7 @@ import { type Condition } from '@secagg/conditions';
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { systemRandom } from '@secagg/host';
-import { type AnnouncedRound, getSampling, PPM } from '@secagg/protocol/internal';
+import { type AnnouncedRound } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import {
   addExtraScores,
@@ -18,20 +18,17 @@ import {
   limitPresence,
   selectPairs,
   sumPairs,
-  TRIAL_SAMPLING_PPM,
   type VectorLayout,
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ExpiredCounts } from '../../store/observations/claims/periods';
 import { type QuotaSampler } from '../../store/observations/sample/quota-sampler';
 import { type Reservoir } from '../../store/observations/sample/reservoir';
-import { findMaxTrialDraw } from '../../store/observations/sample/trial';
 import { countClaimedRows } from './count-claimed';
 import { PlaceReader, type Steps } from './read-places';
 import { type RowLimits, type Sample, samplePairs } from './sample-pairs';
 import { RowSum } from './sum-rows';
 import { readUncountedScores } from './uncounted-scores';
-import { requesterLimitInSampledRounds } from '../../conditions/limit-conditions';
 
 export interface ChosenData {
   /** One integer for each coordinate, in the units of the layout. All zeros if there is no data. */
@@ -76,7 +73,7 @@ type Tables = Pick<
 /**
  * Selects a uniform random sample of the waiting observations whose keys the round lists. The selection depends on the
  * rows' secret draws, keys and requesters, and never on their values. With `scoresPerPair`, a pair can also use the
- * scores of rows outside that sample. A sampled round takes only trial rows. A waiting local signal is used instead of observations.
+ * scores of rows outside that sample. A waiting local signal is used instead of observations.
  */
 export function chooseData(
   tables: Tables,
@@ -85,8 +82,8 @@ export function chooseData(
 ): ChosenData {
   const { layout, privacy } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
-  // A sampled round takes only requests that the node drew. Histograms need each request's own values.
-  const takesSignals = privacy.sampling_ppm === undefined && layout.input !== 'requests';
+  // Histograms need each request's own values.
+  const takesSignals = layout.input !== 'requests';
   if (config.start_ms !== undefined) return choosePeriod(tables, config, config.start_ms, takesSignals, rules);
   const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
   if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
@@ -138,9 +135,9 @@ function choosePeriod(
 
 function chooseObservations(tables: Tables, config: RoundConfig, rules: SelectionLimits): ChosenData {
   const { layout, start_ms: startMs } = config;
-  // Comparisons are not drawn at a sampled round's rate. A period counts them only if they were drawn under the
-  // published round at its start, because other nodes may have drawn under other terms.
-  const takesComparisons = !getSampling(config) && (startMs === undefined || startMs === tables.periods.publishedMs);
+  // A period counts comparisons only if they were drawn under the published round at its start, because other nodes
+  // may have drawn under other terms.
+  const takesComparisons = startMs === undefined || startMs === tables.periods.publishedMs;
   const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
   const { sampler } = tables.sample;
   return sampler.quota
@@ -184,12 +181,7 @@ function chooseFromReservoir(tables: Tables, reservoir: Reservoir, config: Round
   const { layout, privacy, start_ms: startMs } = config;
   const { retainedRows } = reservoir;
   const range = tables.claims.findUnclaimedRange();
-  const announced = getSampling(config);
-  // The node checks a round against the rate that it declares, which a high `scoredShare` would exceed.
-  const rate = announced && Math.min(announced.rate, TRIAL_SAMPLING_PPM / PPM);
-  const capacity = Math.min(rules.maxRequests, retainedRows);
-  const maxDraw =
-    rate === undefined ? reservoir.findMaxDraw() : findMaxTrialDraw(rate, tables.trial.countEligible(), capacity);
+  const maxDraw = reservoir.findMaxDraw();
   const sample = layout.max_requests_per_pair === undefined ? sampleUniformly : samplePairs;
   const selected = sample(tables, config, rules.keys, range.after, { ...rules, maxDraw, retainedRows });
   const { ids, counts, warning, claimed = layout.keys, leftovers = [], uncounted } = selected;
@@ -197,8 +189,6 @@ function chooseFromReservoir(tables: Tables, reservoir: Reservoir, config: Round
   if (uncounted)
     addExtraScores(layout, vector, readUncountedScores(tables.observations, uncounted), rules.scoresPerPair ?? 0);
   const warnings = warning ? [warning] : [];
-  if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests)
-    warnings.push(requesterLimitInSampledRounds());
   // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
   const own = vector.slice();
   if (privacy.unit === 'router') clipToL2Ball(own, privacy.clip_norm);

@@ -20,7 +20,7 @@ const TRAFFIC_TOLERANCE = 1.5;
 const PAUSES: Record<Exclude<DrawState, 'drawing'>, string> = {
   no_round: 'the node has not taken part in a recent round',
   no_pair: 'the fleet watches no pair of the allowed models',
-  unsuitable_round: "the fleet's rounds are sampled or have no quality field",
+  unsuitable_round: "the fleet's rounds have no quality field",
   signals: 'the latest round used precomputed signals instead of requests',
   daily_limit: `today's eligible requests have reached ${DAILY_LIMIT_FACTOR} times shareDailyRequests`,
 };

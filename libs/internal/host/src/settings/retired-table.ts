@@ -39,6 +39,21 @@ export type RetiredRow = RetiredSetting | RemovedOption | RemovedCommand;
 
 export const RETIRED: readonly RetiredRow[] = [
   // Sampled rounds
+  { setting: 'sampledRounds', effect: 'ignored', advice: 'remove it, because a node declines every sampled round' },
+  { setting: 'maxDrawnEpsilon', effect: 'ignored', advice: 'remove it, because maxRoundRho limits every round' },
+  {
+    setting: 'clusters.*.sampled',
+    effect: 'ignored',
+    advice: 'remove it, because no round is sampled',
+  },
+  { setting: 'clusters.*.trigger.sampledEveryMs', effect: 'ignored', advice: 'set everyMs instead' },
+  { option: '--sampled', commands: ['fleet init', 'fleet up'], advice: 'omit it, and the rounds count every call' },
+  {
+    option: '--max-drawn-epsilon',
+    commands: ['join', 'service install'],
+    advice: 'omit it, because no round is sampled',
+  },
+  { command: 'fleet sampling', advice: 'convert a cluster with sampled rounds with `secagg fleet upgrade`' },
 
   // Robust groups
   { setting: 'clusters.*.groups', effect: 'ignored', advice: 'delete it, because every round opens one sum' },

@@ -56,8 +56,8 @@ export const createLedger = (): DrawLedger => ({
   spentUsd: 0,
 });
 
-export function describeRound({ layout, privacy }: RoundConfig, usesSignals: boolean, atMs: number): RoundFacts {
-  const isSuitable = privacy.sampling_ppm === undefined && layout.fields.some(({ name }) => name === 'quality');
+export function describeRound({ layout }: RoundConfig, usesSignals: boolean, atMs: number): RoundFacts {
+  const isSuitable = layout.fields.some(({ name }) => name === 'quality');
   const obstacle = isSuitable ? (usesSignals ? 'signals' : undefined) : 'unsuitable_round';
   return { ...parseWatchKeys(layout.keys), atMs, obstacle };
 }

@@ -50,7 +50,7 @@ export const checks = {
   'policy.clip_norm': 'the declared clip norm covers the most that one router or request can send',
   'policy.noise': 'the round adds noise',
   'policy.noise_floor': 'the privacy cost of the round is within the policy limit',
-  'policy.sampling': 'a sampled round meets the conditions of its privacy analysis',
+  'policy.sampling': 'a stored sampled round meets the conditions of its privacy analysis',
   'policy.verified_inputs': 'the round verifies inputs, within the limits of the policy, if the policy requires it',
   // Periods
   'period.length': 'the round has a period exactly if the policy requires one, and the period is long enough',
@@ -62,7 +62,7 @@ export const checks = {
   'limits.honest_quorum': 'the round has enough honest routers',
   'limits.noise': 'the round adds noise',
   'limits.round_cost': "the privacy cost of the round is within this party's own limit",
-  'limits.sampling': 'the charge of a sampled round is valid for the rate at which this router draws requests',
+  'limits.sampling': 'the round is not sampled',
   'limits.budget': "this router's remaining privacy budget covers the round",
   'ledger.once': 'the ledger charges each round once, in increasing order',
   // Contributions

@@ -1,13 +1,7 @@
 import { planNoise, rhoToBudgetUnits, type Variance } from '@secagg/dp-noise';
 import { honestQuorum } from '@secagg/dp-noise/internal';
 import { type ClusterHash, type RoundConfig, type RoundNumber, SecaggError, type Signed } from '@secagg/schema';
-import {
-  getRoundVersion,
-  omitLatencyCount,
-  type PrivacyUnit,
-  requiredWordBits,
-  roundConfigMessage,
-} from '@secagg/schema/internal';
+import { getRoundVersion, type PrivacyUnit, requiredWordBits, roundConfigMessage } from '@secagg/schema/internal';
 import { type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { clusterPolicy, type FleetView, leastColluders, ownKey } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';
@@ -16,7 +10,6 @@ import { chooseSuite } from '../round/choose-suite';
 import { countRouters } from '../round/periods';
 import { type LayoutPlan, planLayout } from '../round/planned-layout';
 import { noiseStdDevUnits, withPrivacyErrors } from '../round/privacy';
-import { getNoiseUnits } from '../round/sampling';
 import { applySignedLayout } from '../round/signed-layout';
 import { type VerifiedRound, verifyAnnouncement } from '../round/verified-round';
 import { fitParticipants } from '../verified-inputs/capacity';
@@ -96,8 +89,6 @@ export interface RoundPlan extends LayoutPlan {
     /** The number of assumed colluders. Defaults to the minimum that the policy allows. */
     readonly assumedColluders?: number;
     readonly deltaInverse: number;
-    /** Makes the round sampled, at this rate in parts per million. `rho` is then the cost after amplification. */
-    readonly samplingPpm?: number;
   };
   /** The start of the round's period. Required exactly if the cluster's policy has periods. */
   readonly startMs?: number;
@@ -117,20 +108,17 @@ export function planRound(
   nowMs: number,
 ): VerifiedRound {
   const policy = clusterPolicy(view, requested.cluster);
-  const isSampled = requested.privacy.samplingPpm !== undefined;
-  const fields = isSampled ? omitLatencyCount(requested.fields) : requested.fields;
-  const signed = applySignedLayout(policy, { ...requested, fields }, isSampled);
+  const signed = applySignedLayout(policy, requested);
   const inputs = planInputs(view.policy, policy, signed);
   const plan = { ...signed, suite: inputs?.suite ?? signed.suite };
   const { shape, dimension, clipNorm } = planLayout(plan);
-  const { unit, rho, samplingPpm, deltaInverse } = plan.privacy;
+  const { unit, rho, deltaInverse } = plan.privacy;
   const assumedColluders =
     plan.privacy.assumedColluders ??
     (rho === 'unsafe-none' ? policy.min_assumed_colluders : leastColluders(view.policy.committee, policy));
   const noiseFor = (rho: number): Variance => {
     const honest = honestQuorum(plan.minParticipantsPerGroup, assumedColluders);
-    const units = getNoiseUnits(rhoToBudgetUnits(rho), samplingPpm, deltaInverse);
-    const request = { units, sensitivity: clipNorm, honestQuorum: honest, dimension };
+    const request = { units: rhoToBudgetUnits(rho), sensitivity: clipNorm, honestQuorum: honest, dimension };
     return planNoise(request).shareVariance;
   };
   const variance = rho === 'unsafe-none' ? { numerator: 0, denominator: 1 } : withPrivacyErrors(() => noiseFor(rho));
@@ -170,7 +158,6 @@ export function planRound(
       noise_variance_denominator: variance.denominator,
       assumed_colluders: assumedColluders,
       delta_inverse: deltaInverse,
-      ...(samplingPpm !== undefined && { sampling_ppm: samplingPpm }),
     },
     groups: 1,
     combination: 'sum',

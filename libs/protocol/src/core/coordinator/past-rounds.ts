@@ -8,7 +8,7 @@ import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
 import { implausibility } from '../../accountability/plausibility';
 import { listRouters } from '../round/periods';
 import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';
-import { addSampledRound } from '../round/sampling';
+import { addSampledRound } from '../../stored-rounds/sampled-ledger';
 import { summariseTraffic } from './pair-traffic';
 import { type CoordinatorState, type Fruitless, type PastRounds, type RoundState } from './state';
 

@@ -30,7 +30,7 @@ export interface OpenedResult extends DecodedSums {
     readonly epsilon: number | null;
     readonly delta: number;
     /**
-     * Present for a sampled round, whose `epsilon` holds only against parties that do not know which requests were drawn.
+     * Present for a stored sampled round, whose `epsilon` holds only against parties that do not know which requests were drawn.
      * `drawn_epsilon` applies to a request that is known to be drawn.
      */
     readonly sampling?: { readonly rate: number; readonly drawn_epsilon: number };

@@ -32,12 +32,6 @@ export interface RouterLimits extends RoundLimits {
   readonly budget: Omit<Budget, 'protects'>;
   /** What the budget protects. Defaults to `window`. `event` applies only if the cluster's policy also specifies it. */
   readonly budgetProtects?: Protection;
-  /**
-   * Declares that the router gives sampled rounds only requests that it drew secretly and independently, each with a
-   * probability of at most `ppm` in a million. `delta` is the delta of the router's own limits. If this is absent, the
-   * router rejects sampled rounds. `maxDrawnEpsilon` limits the epsilon of a request that is known to be drawn.
-   */
-  readonly sampling?: { readonly ppm: number; readonly delta: number; readonly maxDrawnEpsilon?: number };
 }
 
 /** Throws `policy` if a round exceeds these limits. */

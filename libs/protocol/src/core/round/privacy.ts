@@ -3,16 +3,10 @@
  * formulas are in libs/dp-noise.
  */
 import { DpNoiseError, rhoToEpsilon } from '@secagg/dp-noise';
-import {
-  amplifiedUnits,
-  costOfRound,
-  costOfSum,
-  type Release,
-  type Sampling,
-  unitsToRho,
-} from '@secagg/dp-noise/internal';
+import { costOfRound, costOfSum, type Release, unitsToRho } from '@secagg/dp-noise/internal';
 import { type Epoch, type RoundConfig, SecaggError } from '@secagg/schema';
 import { DAY_MS, getVectorSensitivity, layoutDimension, type PrivacyUnit, requestNorm } from '@secagg/schema/internal';
+import { amplify, getSampling } from '../../stored-rounds/sampled-charge';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { computeTruncationDelta } from '../verified-inputs/terms';
@@ -85,20 +79,6 @@ export function withPrivacyErrors<T>(compute: () => T): T {
   }
 }
 
-/** The denominator of `sampling_ppm`. */
-export const PPM = 1_000_000;
-
-/** Returns the terms of a sampled round, or undefined for an ordinary round. */
-export const getSampling = ({ privacy }: RoundConfig): Sampling | undefined =>
-  privacy.sampling_ppm === undefined
-    ? undefined
-    : { rate: privacy.sampling_ppm / PPM, delta: 1 / privacy.delta_inverse };
-
-function amplify(config: RoundConfig, units: number): number {
-  const sampling = getSampling(config);
-  return sampling ? withPrivacyErrors(() => amplifiedUnits(units, sampling)) : units;
-}
-
 /** Returns the worst-case cost for a request that is known to be in the round, in units of 2^-40 rho. */
 export const unamplifiedUnits = (config: RoundConfig): number =>
   withNoise(config) ? withPrivacyErrors(() => costOfSum(toRelease(config), honestQuorum(config))).units : 0;
@@ -107,7 +87,8 @@ export const unamplifiedUnits = (config: RoundConfig): number =>
  * Returns what a router charges to its ledger before sending, in units of 2^-40 rho. The charge assumes that every
  * group has the minimum size. It is 0 for a round without noise, which has no privacy guarantee.
  */
-export const worstCaseUnits = (config: RoundConfig): number => amplify(config, unamplifiedUnits(config));
+export const worstCaseUnits = (config: RoundConfig): number =>
+  withPrivacyErrors(() => amplify(config, unamplifiedUnits(config)));
 
 export const worstCaseRho = (config: RoundConfig): number => unitsToRho(worstCaseUnits(config));
 
@@ -131,7 +112,7 @@ export interface RoundPrivacyCost {
   /** Epsilon at `delta`, or Infinity for a round without noise. */
   readonly epsilon: number;
   readonly delta: number;
-  /** Present for a sampled round. `drawn_epsilon` applies to a request that is known to be drawn. */
+  /** Present for a stored sampled round. `drawn_epsilon` applies to a request that is known to be drawn. */
   readonly sampling?: { readonly rate: number; readonly drawn_epsilon: number };
 }
 
@@ -143,7 +124,7 @@ export function roundCost(config: RoundConfig, groupSizes: readonly number[]): R
   const delta = 1 / delta_inverse;
   if (!withNoise(config)) return { unit, units: 0, rho: Infinity, epsilon: Infinity, delta };
   const drawn = withPrivacyErrors(() => costOfRound(toRelease(config), groupSizes, assumed_colluders));
-  const units = amplify(config, drawn.units);
+  const units = withPrivacyErrors(() => amplify(config, drawn.units));
   const rho = unitsToRho(units);
   const epsilon = rhoToEpsilon(rho, delta);
   const truncation = computeTruncationDelta(config, epsilon, Math.max(...groupSizes));

@@ -1,6 +1,7 @@
 /** Applies and enforces the layout that a cluster's policy signs (docs/design/protocol.md, "Signed layouts"). */
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import {
+  buildSampledFields,
   buildSignedFields,
   encodeCanonical,
   isWatchKey,
@@ -14,14 +15,10 @@ import { type LayoutPlan } from './planned-layout';
 import { createPolicyCheck } from './privacy';
 
 /** Replaces what the policy signs in a plan, so that a new policy alone switches a cluster. */
-export function applySignedLayout<Plan extends LayoutPlan>(
-  policy: ClusterPolicy | undefined,
-  plan: Plan,
-  isSampled: boolean,
-): Plan {
+export function applySignedLayout<Plan extends LayoutPlan>(policy: ClusterPolicy | undefined, plan: Plan): Plan {
   if (!policy?.layout || plan.vector) return plan;
   const { input, version, pairs } = policy.layout;
-  const signed = { ...plan, input, fields: buildSignedFields(policy.layout, isSampled) };
+  const signed = { ...plan, input, fields: buildSignedFields(policy.layout) };
   if (!pairs) return signed;
   const keys = [...listSignedKeys(pairs), ...plan.keys.filter(isWatchKey)].sort();
   const limit = pairs.max_requests;
@@ -60,12 +57,12 @@ export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: Rou
     `its layout has version ${layout.version ?? 1}, but the policy signs version ${signed?.version ?? 1}`,
   );
   if (!signed) return;
-  const expected = buildSignedFields(signed, privacy.sampling_ppm !== undefined);
+  const expected = privacy.sampling_ppm === undefined ? buildSignedFields(signed) : buildSampledFields(signed);
   rejectUnless(
     sameBytes(encodeCanonical(layout.fields), encodeCanonical(expected)),
     'its fields differ from the measures and bounds that the policy signs',
   );
-  checkModes('policy.layout', config, 'layout', 'pairs');
+  checkModes('policy.layout', config, 'layout');
   if (!signed.pairs) return;
   // A key cannot contain a line break, so the joined lists are unambiguous.
   rejectUnless(

@@ -38,7 +38,7 @@ import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
 import { checkPeriodTerms } from './periods';
 import { checkClipNorm, createPolicyCheck, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
-import { allowsSampledRounds, checkSampling } from './sampling';
+import { allowsSampledRounds, checkSampling } from '../../stored-rounds/sampled-terms';
 import { checkSignedLayout } from './signed-layout';
 
 /** The round parameters that can be derived from an announcement and its epoch alone. */

@@ -36,7 +36,6 @@ import { checkFresh } from '../fleet/freshness';
 import { type AuditedRound } from '../result/audited-round';
 import { chargeKey, checkLimits, effectiveBudget, formatAvailableAt } from '../round/budget';
 import { chargeEndMs, withNoise, worstCaseUnits } from '../round/privacy';
-import { checkOwnSampling } from '../round/sampling';
 import {
   checkRoundTime,
   openAnnouncement,
@@ -82,13 +81,16 @@ export function checkRound(state: RouterState, context: RouterContext, open: Ope
   const { id } = context.identity;
   under('header.certificate', () => certificateOf(state.view, id, 'router', round_time_ms));
   under('header.cluster', () => checkClusterMember(round.policy, id));
+  // A sampled round has too little noise for a router that contributes all of its requests.
+  const isSampled = config.privacy.sampling_ppm !== undefined;
+  const unsupported = `round ${config.round} is sampled, and routers do not contribute to sampled rounds`;
+  ensure('limits.sampling', !isSampled, 'policy', unsupported, round.at);
   checkRoundBounds(round);
   const { limits } = context;
   const { unit } = round.config.privacy;
   const problem = `round ${config.round}: expected privacy unit ${limits.privacyUnit}, got ${unit}`;
   ensure('limits.privacy_unit', unit === limits.privacyUnit, 'policy', problem, round.at);
   checkLimits(round, limits);
-  checkOwnSampling(round.config, limits, effectiveBudget(limits, round.policy));
   checkNoQuarantine(state, config);
   decideRoundCharge(state, context, round, nowMs);
   return round;

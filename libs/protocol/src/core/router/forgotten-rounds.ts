@@ -12,7 +12,7 @@ import { roundConfigMessage } from '@secagg/schema/internal';
 import { ownKey } from '../fleet/fleet-view';
 import { type OpenedRound } from '../result/audited-round';
 import { chargeEndMs, withNoise } from '../round/privacy';
-import { addSampledRound } from '../round/sampling';
+import { addSampledRound } from '../../stored-rounds/sampled-ledger';
 import { type Identity, sameBytes } from '../wire/documents';
 import { MAX_SETTLED_ROUNDS, type RouterEvent, type RouterState } from './state';
 

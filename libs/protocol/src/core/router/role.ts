@@ -7,7 +7,7 @@ import { type FleetDocuments } from '../fleet/fleet-view';
 import { beginWith, evolveDocuments, restoredProof, restoreView, storedProof, storedView } from '../fleet/update-fleet';
 import { type ExactRound, type SampledRounds, restoredLedger, storedLedger, type StoredLedger } from '../round/budget';
 import { chargeEndMs, withNoise } from '../round/privacy';
-import { addSampledRound } from '../round/sampling';
+import { addSampledRound } from '../../stored-rounds/sampled-ledger';
 import { checkTransition, type Role, type Transitions } from '../role';
 import { applyForgottenRound } from './forgotten-rounds';
 import { getConsumedUntil } from './mark';

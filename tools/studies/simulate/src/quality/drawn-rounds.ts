@@ -1,18 +1,20 @@
 /** Sums the routers' requests as a round does, but draws the noise directly instead of running the protocol. */
-import { epsilonToRho, planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { unamplifiedRho } from '@secagg/dp-noise/internal';
+import { planNoise, rhoToBudgetUnits, type Variance } from '@secagg/dp-noise';
+import { createSignedRoundLayout } from '@secagg/fixtures/noisy-round';
+import { listOpenPairs } from '@secagg/protocol/internal';
 import { type RoundLayout } from '@secagg/schema';
 import {
-  DEFAULT_ROUND_PLAN,
-  defaultFields,
   encodeObservation,
+  findPresence,
   layoutDimension,
+  limitPresence,
   requestNorm,
-  TRIAL_SAMPLING_PPM,
-  unitsPerRequest,
+  sumPairLimits,
 } from '@secagg/schema/internal';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
+import { limitBatch } from './limit-batch';
 import { type RequestBatch } from './request-batch';
+import { getRho, planSignedLayout, type StudyTerms } from './signed-terms';
 
 export interface RoundSums {
   readonly layout: Pick<RoundLayout, 'keys' | 'fields'>;
@@ -26,47 +28,50 @@ export interface RoundSums {
 /** @param keys the catalogue, sorted */
 export type RunRound = (keys: readonly string[], byRouter: readonly RequestBatch[]) => RoundSums;
 
-export interface NoisePlan {
-  /** The cost of a round at delta 10^-6. */
-  readonly epsilon: number;
+export interface NoisePlan extends StudyTerms {
   /** The minimum number of participants, less the assumed colluders. Their noise alone must hide a request. */
   readonly honestRouters: number;
   /** The same for the first round, before the coordinator adapts the minimum to the size of the fleet. */
   readonly firstHonestRouters?: number;
-  /** True if epsilon counts the secret sampling of the trial, as after `secagg fleet init --sampled`. */
-  readonly isSampled?: boolean;
+  /** True if an attacker controls the whole sum, so that the signed limits do not bind the last batch. */
+  readonly isForged?: boolean;
 }
 
-const DELTA = 1e-6;
-export const SAMPLING_RATE = TRIAL_SAMPLING_PPM / 1e6;
-
-export const getRho = (epsilon: number): number => epsilonToRho(epsilon, DELTA);
-
-/** Returns the fields that the coordinator derives from the configuration of `secagg fleet init`. */
-export const getDefaultFields = (keys: number): RoundLayout['fields'] =>
-  defaultFields({ unitsPerRequest: unitsPerRequest(keys), ...DEFAULT_ROUND_PLAN.fields });
-
 export function createDrawnRounds(plan: NoisePlan, random: Uniform): RunRound {
-  const { epsilon, honestRouters, firstHonestRouters = honestRouters, isSampled } = plan;
-  const rho = isSampled ? unamplifiedRho(getRho(epsilon), { rate: SAMPLING_RATE, delta: DELTA }) : getRho(epsilon);
+  const { epsilon, honestRouters, firstHonestRouters = honestRouters, isForged = false } = plan;
   let rounds = 0;
   const gaussian = gaussianFrom(random);
   return (keys, byRouter) => {
-    const fields = getDefaultFields(keys.length);
-    const layout = { keys: [...keys], fields, max_requests_per_router: Infinity } as RoundLayout;
+    const layout = createRoundLayout(keys, plan);
     const dimension = layoutDimension(layout);
     const { shareVariance: variance } = planNoise({
-      units: rhoToBudgetUnits(rho),
+      units: rhoToBudgetUnits(getRho(epsilon)),
       sensitivity: requestNorm(layout),
       honestQuorum: rounds++ === 0 ? firstHonestRouters : honestRouters,
       dimension,
     });
     const noiseVariance = (byRouter.length * variance.numerator) / variance.denominator;
-    const vectors = byRouter.map((batch) => encodeBatch(layout, batch));
-    const sums = new Float64Array(dimension).map((_, i) =>
-      vectors.reduce((sum, vector) => sum + vector[i], Math.round(Math.sqrt(noiseVariance) * gaussian())),
-    );
+    const vectors = byRouter.map((batch, i) => {
+      if (isForged && i === byRouter.length - 1) return encodeBatch(layout, batch);
+      const vector = encodeBatch(layout, limitBatch(layout, batch));
+      limitPresence(layout, vector);
+      return vector;
+    });
+    const sums = new Float64Array(dimension).map(() => Math.round(Math.sqrt(noiseVariance) * gaussian()));
+    for (const vector of vectors) for (let i = 0; i < dimension; i++) sums[i] += vector[i];
+    eraseClosedPairs(layout, sums, variance, byRouter.length);
     return { layout, sums, noiseVariance, vectors };
+  };
+}
+
+function createRoundLayout(keys: readonly string[], terms: StudyTerms): RoundLayout {
+  const signed = planSignedLayout(keys, terms);
+  const limit = signed.pairs?.max_requests as number;
+  return {
+    ...createSignedRoundLayout(keys, signed),
+    max_requests_per_pair: limit,
+    max_requests_per_router: sumPairLimits(keys, limit),
+    pair_minimum: signed.pairs?.minimum,
   };
 }
 
@@ -78,4 +83,13 @@ function encodeBatch(layout: RoundLayout, batch: RequestBatch): Float64Array {
     if (index >= 0) encoded.forEach((units, field) => (vector[index * encoded.length + field] += count * units));
   }
   return vector;
+}
+
+/** The committee decrypts only the presence of a pair that too few routers have used. */
+function eraseClosedPairs(layout: RoundLayout, sums: Float64Array, variance: Variance, routers: number): void {
+  const privacy = { noise_variance_numerator: variance.numerator, noise_variance_denominator: variance.denominator };
+  const isOpen = listOpenPairs({ layout, privacy }, routers, sums);
+  const { length } = layout.fields;
+  const presence = findPresence(layout.fields);
+  for (let i = 0; i < sums.length; i++) if (!isOpen[Math.floor(i / length)] && i % length !== presence) sums[i] = 0;
 }

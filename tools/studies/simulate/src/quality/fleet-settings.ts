@@ -12,8 +12,6 @@ export interface FleetSettings {
   readonly rounds: number;
   /** Requests per router and period. */
   readonly requests: number;
-  /** True for a sampled round once a day. Otherwise there is an ordinary round in every period. */
-  readonly sampled: boolean;
   readonly fleetAdvice: FleetAdvice;
   /** The nodes' spending ceiling, if they have one. */
   readonly maxCostRatio?: number | undefined;

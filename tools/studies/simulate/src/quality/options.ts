@@ -1,5 +1,5 @@
 /** Command-line options of the `quality` scenario. */
-import { MIN_PARTICIPANTS } from '@secagg/fixtures/noisy-round';
+import { recommendTerms } from '@secagg/protocol/internal';
 import { INITIAL_MAX_COST_RATIO, SCORED_SHARE } from '@secagg/routing/internal';
 import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema/internal';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
@@ -11,6 +11,8 @@ export type PolicyName = (typeof POLICIES)[number];
 
 const parsePolicies = (text: string): readonly PolicyName[] =>
   text.split(',').map((name) => oneOf(...POLICIES)(name.trim()));
+
+const parseNames = (text: string): readonly string[] => text.split(',').map((name) => name.trim());
 
 const parseCeiling = (text: string): number | 'none' => (text === 'none' ? text : numberFrom(0.001, 1000)(text));
 
@@ -28,7 +30,8 @@ const command = () =>
     )
     .option('--requests <r>', 'requests per router in six hours', wholeNumber(1, 10_000), 1000)
     .option('--rounds <k>', 'number of six-hour periods', wholeNumber(0, 112), 28)
-    .option('--unsampled', 'run an ordinary round in every period, instead of a sampled round once a day')
+    .option('--owners <n>', 'the terms of the fleet, as in fleet init', oneOf('one', 'several'), 'several' as const)
+    .option('--measures <names>', 'the measures of the fleet, as in fleet init (default: all)', parseNames)
     .option('--fleet-advice <mode>', "the nodes' setting fleetAdvice", oneOf('verify', 'follow'), 'verify' as const)
     .option(
       '--max-cost-ratio <r>',
@@ -63,7 +66,9 @@ const command = () =>
 export function parseQualityOptions(args: readonly string[]) {
   const program = command().parse([...args], { from: 'user' });
   const { scenario: _scenario, without, ...options } = program.opts();
-  const { routers, minParticipants = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers)) } = options;
+  const { owners, routers } = options;
+  const quorum = recommendTerms({ owners, nodes: routers, minParticipants: options.minParticipants });
+  const { minParticipants = Math.max(quorum.minParticipants, getAdaptiveMinimum(routers)) } = options;
   if (minParticipants > routers) program.error(`error: --min-participants must not exceed --routers (${routers})`);
   if (options.forge !== undefined && options.malicious > 0)
     program.error('error: --forge cannot be combined with --malicious');
@@ -75,9 +80,11 @@ export function parseQualityOptions(args: readonly string[]) {
     ...options,
     maxCostRatio: options.maxCostRatio === 'none' ? undefined : options.maxCostRatio,
     tracked,
-    minParticipants,
-    firstMinParticipants: options.minParticipants ?? MIN_PARTICIPANTS,
-    without: without?.split(',').map((name) => name.trim()) ?? [],
+    // Periods raise a lower minimum to three quarters of the routers.
+    minParticipants: Math.max(minParticipants, quorum.minParticipants),
+    firstMinParticipants: quorum.minParticipants,
+    colluders: quorum.colluders,
+    without: without === undefined ? [] : parseNames(without),
   };
 }
 export type QualityOptions = ReturnType<typeof parseQualityOptions>;

@@ -8,10 +8,10 @@ import {
   TRIAL_FRACTION,
 } from '@secagg/priors/internal';
 import { type ParsedRequest } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, joinKey } from '@secagg/schema/internal';
 import { type Uniform } from '@secagg/test-support/random';
 import { BilledRouter, type Period, type Routed } from './billed-router';
-import { type RunRound, SAMPLING_RATE } from './drawn-rounds';
+import { type RunRound } from './drawn-rounds';
 import { type FleetSettings } from './fleet-settings';
 import { BatchBuilder, type Outcome, type RequestBatch } from './request-batch';
 import { Knowledge, PRIOR_OPTIONS, StudyRouter } from './study-router';
@@ -73,7 +73,7 @@ class RoutingSimulation {
 
   runPeriod(): PolicyResult {
     const { sharing, knowledge, published } = this;
-    const { malicious, sampled } = this.settings;
+    const { malicious } = this.settings;
     const tally = new Tally();
     const routers = this.listPeriods().map((period) => this.createTrafficRouter(period));
     const honest = this.settings.routers - (malicious?.routers ?? 0);
@@ -87,7 +87,7 @@ class RoutingSimulation {
     else knowledge.forEach((node, i) => node.addRequests(batches[i], requestsMs));
     const keys = this.listKeys();
     this.period += 1;
-    if (typeof sharing === 'function' && (!sampled || (this.period * PERIOD_MS) % SAMPLED_ROUND_INTERVAL_MS === 0)) {
+    if (typeof sharing === 'function') {
       const contributions = Array.from({ length: honest }, (_, i) => this.waiting[i]?.build() ?? []);
       this.publishRound(sharing(keys, [...contributions, ...falseReports]));
     }
@@ -183,7 +183,7 @@ class RoutingSimulation {
       settings.onRequest?.(prompt, at, id, this.period);
       const outcome = this.drawOutcome(isScored ? prompt.correct[at] : undefined);
       batch.add(prompt, at, outcome);
-      if (trialCoin !== undefined) this.contribute(id, trialCoin, prompt, at, outcome);
+      if (trialCoin !== undefined) this.contribute(id, prompt, at, outcome);
     }
     return batch.build();
   }
@@ -201,18 +201,16 @@ class RoutingSimulation {
         if (random() >= scoredShare) continue;
         const prompt = workload.traffic[Math.floor(random() * workload.traffic.length)];
         // This is the same draw as in `StudyRouter.route`. It depends only on published rounds, and needs no priors.
-        const trialCoin = random();
-        if (trialCoin >= TRIAL_FRACTION) continue;
+        if (random() >= TRIAL_FRACTION) continue;
         const table =
           tables.get(prompt.task) ?? tabulateTrial({ ...request, task: prompt.task }, published, undefined, allowed);
         tables.set(prompt.task, table);
         const at = this.findModel(request.candidates[drawIndex(table, random)]);
-        this.contribute(id, trialCoin, prompt, at, this.drawOutcome(prompt.correct[at]));
+        this.contribute(id, prompt, at, this.drawOutcome(prompt.correct[at]));
       }
   }
 
-  private contribute(id: number, trialCoin: number, prompt: Prompt, model: number, outcome: Outcome): void {
-    if (this.settings.sampled && trialCoin * this.settings.scoredShare >= SAMPLING_RATE) return;
+  private contribute(id: number, prompt: Prompt, model: number, outcome: Outcome): void {
     (this.waiting[id] ??= new BatchBuilder(this.workload.models)).add(prompt, model, outcome);
   }
 

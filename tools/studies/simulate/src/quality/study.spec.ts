@@ -1,11 +1,12 @@
 import { routeRequestSchema } from '@secagg/routing';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
-import { createDrawnRounds, getRho, type RunRound } from './drawn-rounds';
+import { DEFAULT_ROUND_PLAN, isClosed } from '@secagg/schema/internal';
+import { createDrawnRounds, type NoisePlan, type RunRound } from './drawn-rounds';
 import { createFalseReports } from './false-reports';
 import { createForgedScores } from './forged-scores';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { type FleetSettings } from './fleet-settings';
 import { runFleet } from './run-fleet';
+import { createObservation, type RequestBatch } from './request-batch';
 import { Knowledge, StudyRouter } from './study-router';
 import { measureModel } from '@secagg/sandbox/quality/workload';
 import { uniform } from '@secagg/test-support/random';
@@ -19,18 +20,18 @@ const settings: FleetSettings = {
   trackedRouters: 1,
   rounds: 6,
   requests: 1000,
-  sampled: true,
   fleetAdvice: 'verify' as const,
   scoredShare: 0.05,
   wrongScores: 0,
   defaultModel: 'small',
   answerUsd: 0.1,
 };
-const run = (changes: Partial<FleetSettings>, prompts = workload) =>
+const plan: NoisePlan = { owners: 'one', measures: ['success', 'quality'], routers: 40, epsilon, honestRouters: 34 };
+const run = (changes: Partial<FleetSettings>, prompts = workload, terms = plan) =>
   runFleet(
     prompts,
     { ...settings, ...changes },
-    createDrawnRounds({ epsilon, honestRouters: 34, isSampled: true }, uniform(2)),
+    createDrawnRounds({ ...terms, isForged: changes.malicious !== undefined }, uniform(2)),
     uniform(3),
   );
 
@@ -38,10 +39,13 @@ it('stays on the default model without scores', () => {
   expect(run({ scoredShare: 0, requests: 200, defaultModel: 'large' }).shares.large).toBeCloseTo(1);
 });
 
-it('moves to a clearly better new model within 8 rounds', () => {
+it('moves to a clearly better new model within 8 precise rounds', () => {
   const isReasoning = ({ task }: { task: string }): boolean => task === 'analytical_reasoning';
   const prompts = { ...workload, test: workload.test.filter(isReasoning) };
-  const { shares } = run({ rounds: 12, requests: 400, newModel: { name: 'reasoner', afterRounds: 4 } }, prompts);
+  const { shares } = run({ rounds: 12, requests: 400, newModel: { name: 'reasoner', afterRounds: 4 } }, prompts, {
+    ...plan,
+    epsilon: 8,
+  });
   expect(shares.reasoner).toBeGreaterThan(0.9);
 });
 
@@ -90,16 +94,16 @@ describe('when the sum is forged', () => {
   });
 });
 
-it('contributes 2.5% of the requests once a day, tracked or not', () => {
+it('contributes the trial in every period, tracked or not', () => {
   const counts: number[][] = [];
-  const draw = createDrawnRounds({ epsilon, honestRouters: 3, isSampled: true }, uniform(1));
+  const draw = createDrawnRounds(plan, uniform(1));
   const record: RunRound = (keys, byRouter) => {
     counts.push(byRouter.map((batch) => batch.reduce((sum, { count }) => sum + count, 0)));
     return draw(keys, byRouter);
   };
-  runFleet(workload, { ...settings, routers: 2, rounds: 5, requests: 4000, scoredShare: 0.1 }, record, uniform(2));
-  expect(counts).toHaveLength(1);
-  for (const count of counts[0]) expect(Math.abs(count - 400)).toBeLessThan(60);
+  runFleet(workload, { ...settings, routers: 2, rounds: 2, requests: 8000, scoredShare: 0.1 }, record, uniform(2));
+  expect(counts).toHaveLength(2);
+  for (const count of counts.flat()) expect(Math.abs(count - 400)).toBeLessThan(60);
 });
 
 it('reports the mean gain over seeds with its standard error', () => {
@@ -120,24 +124,50 @@ it('reports the mean gain over seeds with its standard error', () => {
   ]);
 });
 
-describe('a malicious router', () => {
-  it('keeps false reports within the limits', () => {
-    const reports = createFalseReports(workload, { scores: 100, failures: 900 }, 0.1);
-    const count = (isScored: boolean) =>
-      reports.reduce(
-        (sum, group) => sum + ((group.observation.quality !== undefined) === isScored ? group.count : 0),
-        0,
-      );
-    expect([count(true), count(false)]).toEqual([96, 900]);
+describe('with several owners', () => {
+  const KEYS = ['a:general', 'b:general'];
+  const drawRound = (byRouter: RequestBatch[], isForged = false) =>
+    createDrawnRounds({ owners: 'several', routers: 6, epsilon, honestRouters: 3, isForged }, uniform(1))(
+      KEYS,
+      byRouter,
+    );
+  const report = (model: string, outcome: number | 'failed', count: number) => ({
+    observation: createObservation(model, 'general', outcome),
+    count,
+  });
+
+  it.each([
+    ['a malicious router', false, [2500, 250]],
+    ['a forger', true, [20_000, 10_000]],
+  ])('counts the requests and scores that %s can send', (_, isForged, counts) => {
+    const { layout, vectors } = drawRound([[report('a', 0, 10_000), report('a', 'failed', 10_000)]], isForged);
+    const count = (name: string): number => {
+      const index = layout.fields.findIndex((field) => field.name === name);
+      return Number(vectors[0]?.[index]) / layout.fields[index].scale;
+    };
+    expect([count('samples'), count('quality_samples')]).toEqual(counts);
+  });
+
+  it('opens only the pairs that three routers have used often', () => {
+    const common = report('a', 'failed', 2500);
+    const { layout, sums } = drawRound([[common, report('b', 'failed', 2500)], [common], [common], [], [], []]);
+    expect(KEYS.map((_, k) => isClosed(layout, sums, k))).toEqual([false, true]);
   });
 });
 
+it('divides false reports between scores and failures', () => {
+  const reports = createFalseReports(workload, { scores: 100, failures: 900 }, 0.1);
+  const count = (isScored: boolean) =>
+    reports.reduce((sum, group) => sum + ((group.observation.quality !== undefined) === isScored ? group.count : 0), 0);
+  expect([count(true), count(false)]).toEqual([96, 900]);
+});
+
 it('draws the same noise as real rounds have', () => {
-  const keys = Array.from({ length: 100 }, (_, i) => `m${i}:t`).sort();
-  const observation = { model: 'm1', task: 't', success: true, latency_s: 1, quality: 1 };
+  const keys = Array.from({ length: 100 }, (_, i) => `m${i}:general`).sort();
+  const observation = { model: 'm1', task: 'general', success: true, latency_s: 1, quality: 1 };
   const byRouter = Array.from({ length: 6 }, () => [{ observation, count: 2 }]);
-  const real = createCheckedRounds({ routers: 6, maxRequests: 10, rho: getRho(epsilon), seed: 'tie' })(keys, byRouter);
-  const drawn = createDrawnRounds({ epsilon, honestRouters: 5 }, uniform(5))(keys, byRouter);
+  const real = createCheckedRounds({ ...plan, routers: 6 }, 'tie')(keys, byRouter);
+  const drawn = createDrawnRounds({ ...plan, routers: 6, honestRouters: 5 }, uniform(5))(keys, byRouter);
   expect(drawn.vectors).toEqual(real.vectors);
   expect(drawn.noiseVariance / real.noiseVariance).toBeCloseTo(1, 3);
   for (const { sums, noiseVariance } of [real, drawn])
@@ -146,12 +176,8 @@ it('draws the same noise as real rounds have', () => {
     );
 });
 
-it('draws the reference noise for sampled rounds, and more in the first', () => {
-  const ordinary = createDrawnRounds({ epsilon, honestRouters: 12 }, uniform(1));
-  const sampled = createDrawnRounds({ epsilon, honestRouters: 12, firstHonestRouters: 3, isSampled: true }, uniform(1));
-  const getRatio = (): number =>
-    Math.sqrt(sampled(['m:t'], [[]]).noiseVariance / ordinary(['m:t'], [[]]).noiseVariance);
-  // At epsilon 0.5, the noise is 8.6766 times the sensitivity without sampling, and 1.2864 times at a rate of 2.5%.
-  expect(getRatio()).toBeCloseTo((2 * 1.2864) / 8.6766, 3);
-  expect(getRatio()).toBeCloseTo(1.2864 / 8.6766, 3);
+it('draws more noise in the first round', () => {
+  const draw = createDrawnRounds({ ...plan, honestRouters: 12, firstHonestRouters: 3 }, uniform(1));
+  const getVariance = (): number => draw(['m:general'], [[]]).noiseVariance;
+  expect(getVariance() / getVariance()).toBeCloseTo(4, 3);
 });

@@ -3,7 +3,6 @@
  * (docs/features/routing-study.md).
  */
 import { randomUUID } from 'node:crypto';
-import { ASSUMED_COLLUDERS } from '@secagg/fixtures/noisy-round';
 import { createDrawnRounds } from './drawn-rounds';
 import { createFalseReports } from './false-reports';
 import { type FleetSettings } from './fleet-settings';
@@ -20,8 +19,8 @@ const SMALL_MODEL_USD = 0.75e-6;
 /** The size of a judge's instructions and of its verdict, in tokens. */
 const JUDGE_TOKENS = { instructions: 200, verdict: 10 };
 const NEW_MODEL_ROUNDS = 8;
-/** Without verified inputs, a router can claim more. This many still pass the plausibility checks with 40 routers. */
-const UNVERIFIED_LIMITS = { requests: 100_000, scores: 100_000 };
+/** The reports of each kind that a malicious router prepares for a round. The signed limits then reduce them. */
+const FALSE_REPORTS = 100_000;
 
 export function runStudy(workload: Workload, options: QualityOptions) {
   const { routers, requests, rounds, minParticipants, epsilon, answerUsd, seed = randomUUID() } = options;
@@ -37,26 +36,28 @@ export function runStudy(workload: Workload, options: QualityOptions) {
     defaultModel,
     prefer: options.prefer,
     trackedRouters: options.tracked,
-    sampled: !options.unsampled,
     fleetAdvice: options.fleetAdvice,
     maxCostRatio: options.maxCostRatio,
     scoredShare: options.scored,
     wrongScores: options.wrongScores,
     newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: rounds - NEW_MODEL_ROUNDS },
   };
-  const { falseFailures = false, forge } = options;
+  const { owners, measures, colluders, falseFailures = false, forge } = options;
   const noise = {
+    owners,
+    measures,
+    routers,
     epsilon,
-    isSampled: settings.sampled,
-    honestRouters: minParticipants - ASSUMED_COLLUDERS,
-    firstHonestRouters: options.firstMinParticipants - ASSUMED_COLLUDERS,
+    honestRouters: minParticipants - colluders,
+    firstHonestRouters: options.firstMinParticipants - colluders,
+    isForged: forge !== undefined,
   };
-  const failures = falseFailures ? UNVERIFIED_LIMITS.requests : 0;
+  const failures = falseFailures ? FALSE_REPORTS : 0;
   const malicious =
     forge === undefined
       ? {
           routers: options.malicious,
-          reports: createFalseReports(workload, { scores: UNVERIFIED_LIMITS.scores, failures }, answerUsd),
+          reports: createFalseReports(workload, { scores: FALSE_REPORTS, failures }, answerUsd),
         }
       : { routers: 1, reports: createForgedScores(workload, forge, answerUsd) };
   const seeds = listSeeds(seed, options.seeds);
@@ -83,6 +84,8 @@ export function runStudy(workload: Workload, options: QualityOptions) {
       epsilon,
       seed,
       seeds: seeds.length,
+      owners,
+      measures,
       malicious: malicious.routers,
       falseFailures,
       forge,

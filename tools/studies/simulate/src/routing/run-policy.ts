@@ -1,14 +1,14 @@
 /** Measures the regret of gateways that use the product's routing pipeline, on the quality study's simulated fleet. */
 import { rhoToEpsilon } from '@secagg/dp-noise';
-import { unamplifiedRho } from '@secagg/dp-noise/internal';
 import { SCORED_SHARE } from '@secagg/routing/internal';
-import { createDrawnRounds, getRho, type RunRound, SAMPLING_RATE } from '../quality/drawn-rounds';
+import { createDrawnRounds, type RunRound } from '../quality/drawn-rounds';
 import { type FleetSettings } from '../quality/fleet-settings';
 import { runFleet } from '../quality/run-fleet';
 import { type Workload } from '@secagg/sandbox/quality/workload';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { DELTA_INVERSE } from '../checked-fleet';
 import { createCheckedRounds } from '../checked-rounds';
+import { getRho } from '../quality/signed-terms';
 import { findDefaultModel } from '../quality/study';
 import { RegretMeter } from './regret-meter';
 
@@ -57,7 +57,6 @@ export function runPolicy(
     requests,
     answerUsd: successWorthUsd,
     trackedRouters: TRACKED_ROUTERS,
-    sampled: false,
     fleetAdvice: 'verify',
     scoredShare: SCORED_SHARE,
     wrongScores: 0,
@@ -82,14 +81,15 @@ export function runPolicy(
   return { ...meter.summarise(), countNoise: Math.sqrt(countVariance) };
 }
 
-/** The rounds have the noise of sampled rounds, which a fleet uses for routing, but there is one in every period. */
+/** These terms give scores the least noise, and leave no pair encrypted. */
+const REPLAY_TERMS = { owners: 'one', measures: ['success', 'quality'], proofs: false } as const;
+
 function createRounds(options: RunOptions, totalEpsilon: number, name: string): RunRound {
-  const { routers, rounds, requests, seed } = options;
-  const epsilon = getEpsilonOfRound(totalEpsilon, rounds);
+  const { routers, rounds, seed } = options;
+  const terms = { ...REPLAY_TERMS, routers, epsilon: getEpsilonOfRound(totalEpsilon, rounds) };
   const named = seed === undefined ? undefined : `${seed} ${name}`;
-  const rho = unamplifiedRho(getRho(epsilon), { rate: SAMPLING_RATE, delta: 1 / DELTA_INVERSE });
-  if (!options.drawNoise) return createCheckedRounds({ routers, maxRequests: requests, rho, seed: named });
+  if (!options.drawNoise) return createCheckedRounds(terms, named);
   // The checked rounds assume one colluder too.
-  const plan = { epsilon, honestRouters: routers - 1, isSampled: true };
+  const plan = { ...terms, honestRouters: routers - 1 };
   return createDrawnRounds(plan, named === undefined ? Math.random : uniform(hashSeed(named)));
 }

@@ -7,14 +7,13 @@
 import { type Owners, recommendTerms } from '@secagg/protocol/internal';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { type NextPolicyOptions } from '../next-policy';
-import { rejectConflicts } from '../signed-terms/conflicts';
 
 export const DEFAULT_OWNERS: Owners = 'several';
 
 /** Returns true if an option selects a mode that signed pairs exclude. */
 export function excludesSignedPairs(options: NextPolicyOptions): boolean {
-  const { sampled = false, unit = 'request' } = options;
-  return sampled || unit !== 'request';
+  const { unit = 'request' } = options;
+  return unit !== 'request';
 }
 
 /**
@@ -27,8 +26,7 @@ export function recommendClusterOptions(
   owners: Owners,
   threshold: number,
 ): Partial<NextPolicyOptions> {
-  const { input = 'requests', tasks = [], sampled } = options;
-  rejectConflicts({ layout: true, pairs: true, sampled });
+  const { input = 'requests', tasks = [] } = options;
   // With an unlimited number of nodes, the terms include the minimum per pair even if the cluster is too small for it.
   const terms = recommendTerms({ owners, nodes: Infinity, threshold, input, epsilon: options.epsilon });
   return {

@@ -28,7 +28,6 @@ import {
   getModes,
   LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
-  SAMPLED_ROUND_VERSION,
   SIGNED_ROUND_VERSION,
   type SignedLayout,
   type SignedPairs,
@@ -92,9 +91,7 @@ function updateLayout(before: SignedLayout | undefined, options: SignedTermOptio
   const input = options.input ?? before?.input ?? 'signals';
   const measures = options.measures ?? retainMeasures(before, input);
 
-  // The input `requests` uses the bounds only in sampled rounds.
-  const isSampled = options.sampled || terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION);
-  if (input === 'requests' && hasBounds(options) && !isSampled)
+  if (input === 'requests' && hasBounds(options))
     throw new UsageError('--input requests needs no bounds; omit them, or pass --input signals');
 
   const pairs = updatePairs(before?.pairs, options);

@@ -23,7 +23,6 @@ export interface ConfiguredPlan extends LocalPlan {
   readonly fields?: FieldOptions;
   readonly watch?: WatchSettings;
   readonly vector?: object;
-  readonly sampled?: boolean;
   readonly maxParticipants?: number;
   readonly maxRequestsPerRouter?: number;
   readonly trigger?: { readonly everyMs?: number };

@@ -7,21 +7,12 @@
  */
 import { type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import {
-  describeConflict,
-  getModes,
-  listConflicts,
-  type Mode,
-  MODE_NAMES,
-  type Modes,
-  SAMPLED_ROUND_VERSION,
-} from '@secagg/schema/internal';
+import { describeConflict, getModes, listConflicts, type Mode, MODE_NAMES, type Modes } from '@secagg/schema/internal';
 import { UsageError } from '../../../base/output';
 
 const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   ...MODE_NAMES,
   layout: 'a signed layout (--owners, --input, --measures or --periods)',
-  signals: '--input signals',
   pairs: '--owners',
   proofs: 'the proofs of --owners',
   watch: '--watch',
@@ -30,7 +21,6 @@ const OPTION_NAMES: Readonly<Record<Mode, string>> = {
 
 /** How to resolve a conflict, by the mode that it excludes. */
 const REMEDIES: Readonly<Partial<Record<Mode, string>>> = {
-  sampled: 'omit --sampled, or run secagg fleet sampling off',
   otherUnit: 'it requires --unit request',
   lattice: 'add pad to --suites, or pass --verified-inputs off',
 };
@@ -45,7 +35,6 @@ export function rejectConflicts(modes: Modes): void {
 
 /** Describes the cluster's tolerated conflicts. */
 export function warnAboutConflicts(terms: PolicyTerms, cluster: ClusterPolicy): string[] {
-  const sampled = terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION);
-  const conflicts = listConflicts(getModes({ ...terms, ...cluster, sampled }));
+  const conflicts = listConflicts(getModes({ ...terms, ...cluster }));
   return conflicts.filter(({ isTolerated }) => isTolerated).map((conflict) => describeConflict(conflict, OPTION_NAMES));
 }

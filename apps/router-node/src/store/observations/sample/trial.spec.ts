@@ -6,10 +6,9 @@ import { sumsIn } from '../../../../test/support/own-sums';
 import { openRoutingTables, type RoutingTables } from '../../../../test/support/routing-tables';
 import { settleClaim } from '../../../../test/support/stored-observations';
 import { useTestFolder } from '../../../../test/support/test-directory';
-import { chooseData, type SelectionLimits } from '../../../worker/rounds/choose-data';
+import { chooseData } from '../../../worker/rounds/choose-data';
 import { RowAdder } from '../../../worker/ingest/row-adder';
-import { COIN_RANGE, RankingIds } from './ranking-ids';
-import { findMaxTrialDraw } from './trial';
+import { RankingIds } from './ranking-ids';
 import fc from 'fast-check';
 
 const directory = useTestFolder();
@@ -47,17 +46,17 @@ const report = (values: Partial<RewardObservation> = {}, ids?: RequestIds): Inco
 const score = (id: string): IncomingRow => ({ kind: 'score', request: scoredRequest({ response: id }), quality: 1 });
 const add = (...rows: IncomingRow[]) => tables.transaction(() => adder.add(rows));
 
-function prepare(samplingPpm?: number, rules: Partial<SelectionLimits> = {}, terms: object = {}) {
-  const privacy = { unit: 'request', clip_norm: 2 ** 40, sampling_ppm: samplingPpm };
-  const config = { layout, privacy, ...terms } as unknown as RoundConfig;
-  const data = chooseData(tables, { config }, { requestsPerRequester: 1e9, maxRequests: 1000, nowMs, ...rules });
+function prepare() {
+  const privacy = { unit: 'request', clip_norm: 2 ** 40 };
+  const config = { layout, privacy } as unknown as RoundConfig;
+  const data = chooseData(tables, { config }, { requestsPerRequester: 1e9, maxRequests: 1000, nowMs });
   const key = `round-${++rounds}`;
   tables.transaction(() => data.take(key));
   const field = layout.fields.findIndex(({ name }) => name === 'quality_samples');
   return { ...data, key, scores: data.vector[field] / layout.fields[field].scale };
 }
 
-describe('an ordinary round', () => {
+describe('a round', () => {
   it('takes named calls and trial requests, but no other routed requests', () => {
     add(
       report(),
@@ -71,58 +70,11 @@ describe('an ordinary round', () => {
   });
 });
 
-describe('a sampled round', () => {
-  it('takes only the trial requests whose coin is below its rate', () => {
-    add(report(), ...[0, 0.0249, 0.025, 0.4, undefined].map((coin) => report({ ranking_id: rank(coin) })));
-    expect(prepare(25_000).observations).toBe(2);
-  });
-
-  it('never exceeds the rate that the node declares', () => {
-    add(...[0.02, 0.03, 0.4].map((coin) => report({ ranking_id: rank(coin) })));
-    expect(prepare(500_000).observations).toBe(1);
-  });
-
-  it('takes no named calls of a newly listed pair', () => {
-    tables.catalogue.learn(['b:t']);
-    add(report());
-    expect(prepare(25_000).observations).toBe(0);
-  });
-
-  it('loses no trial request to a store full of named calls', () => {
-    restart(20);
-    add(...Array.from({ length: 5 }, () => report({ ranking_id: rank(0.02) })));
-    add(...Array.from({ length: 500 }, () => report()));
-    expect(prepare(25_000).observations).toBe(5);
-  });
-
-  it('lowers its rate if the eligible requests could overflow it', () => {
-    add(...[0.001, 0.02].map((coin) => report({ ranking_id: rank(coin) })));
-    for (let i = 0; i < 100_000; i++) tables.trial.addEligible();
-    expect(prepare(25_000).observations).toBe(1);
-  });
-
-  it('warns that the requester limit weakens the guarantee', () => {
-    expect(prepare(25_000).warnings).toEqual([]);
-    expect(prepare(25_000, { requestsPerRequester: 5 }).warnings).toMatchObject([
-      { reason: 'requester_limit_in_sampled_rounds' },
-    ]);
-  });
-
-  it.each([
-    [20, 10_000],
-    [100, 100_000],
-    [50_000, 10_000_000],
-  ])('overflows %d rows with probability below 2^-64', (capacity, eligible) => {
-    const rate = (findMaxTrialDraw(0.025, eligible, capacity) + 1 + COIN_RANGE) / COIN_RANGE;
-    // Sum the exact binomial tail, as an oracle for the Chernoff bound.
-    let [logTerm, tail] = [eligible * Math.log1p(-rate), 0];
-    for (let k = 1; k <= 2 * capacity + 100; k++) {
-      logTerm += Math.log((((eligible - k + 1) / k) * rate) / (1 - rate));
-      if (k > capacity) tail += Math.exp(logTerm);
-    }
-    expect(tail).toBeLessThan(2 ** -64);
-    expect(tail).toBeGreaterThan(2 ** -80);
-  });
+it('loses no trial request to a store full of named calls', () => {
+  restart(20);
+  add(...Array.from({ length: 5 }, () => report({ quality: 1, ranking_id: rank(0.02) })));
+  add(...Array.from({ length: 500 }, () => report()));
+  expect(prepare().scores).toBe(5);
 });
 
 describe('a ranking id', () => {
@@ -132,7 +84,7 @@ describe('a ranking id', () => {
     restart();
     add(report({ ranking_id: first }), report({ ranking_id: `${first}==` }), report({ ranking_id: second }));
     expect(tables.trial.describe()).toEqual({ eligible: 2, drawn: 2 });
-    expect(prepare(25_000).observations).toBe(2);
+    expect(prepare().observations).toBe(2);
   });
 
   it('does not admit a fallback to another model', () => {
@@ -170,18 +122,18 @@ describe('a ranking id', () => {
 });
 
 describe('after a round', () => {
-  it('retains the coins and the count if the round was aborted', () => {
+  it('retains the rows and the count if the round was aborted', () => {
     add(...[0.01, 0.03].map((coin) => report({ ranking_id: rank(coin) })));
-    settleClaim(tables, prepare(25_000).key, 'unused');
-    expect([tables.trial.countEligible(), prepare(25_000).observations]).toEqual([2, 1]);
+    settleClaim(tables, prepare().key, 'unused');
+    expect([tables.trial.countEligible(), prepare().observations]).toEqual([2, 2]);
   });
 
   it('forgets only the requests that a published round covered', () => {
     rank();
-    prepare(25_000);
+    prepare();
     add(...[0.01, 0.03].map((coin) => report({ ranking_id: rank(coin) })));
-    settleClaim(tables, prepare(25_000).key, 'published');
-    expect([tables.trial.countEligible(), prepare(50_000).observations]).toEqual([1, 0]);
+    settleClaim(tables, prepare().key, 'published');
+    expect([tables.trial.countEligible(), prepare().observations]).toEqual([1, 0]);
   });
 });
 
@@ -193,7 +145,7 @@ describe('a later score', () => {
 
   it.each([true, false])('enters the round if the trial request succeeded (%s)', (success) => {
     add(report({ success, ranking_id: rank(0) }, idsOfPlain('x')), score('x'));
-    expect(prepare(25_000)).toMatchObject({ observations: 1, scores: Number(success) });
+    expect(prepare()).toMatchObject({ observations: 1, scores: Number(success) });
   });
 });
 
@@ -217,6 +169,6 @@ describe('if only one report of a call has the ranking id', () => {
   it.each(['01', '10', '0110'])('counts a trial request once (order %s)', (order) => {
     addInOrder(order, rank(0));
     add(score('response'));
-    expect(prepare(25_000)).toMatchObject({ observations: 1, scores: 1 });
+    expect(prepare()).toMatchObject({ observations: 1, scores: 1 });
   });
 });

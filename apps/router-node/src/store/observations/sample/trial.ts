@@ -2,17 +2,15 @@
  * Admits the reports of trial requests, and counts the requests that were eligible for the trial.
  *
  * A trial row is an observation whose draw is `MIN_TRIAL_DRAW` plus its coin. That is lower than the draw of every
- * ordinary row, so such rows never displace it, and a limit on the draw selects the trial rows below a sampling rate.
+ * ordinary row, so such rows never displace it.
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
 import { MIN_TRIAL_DRAW } from './draws';
 import { type PeriodTable } from '../claims/periods';
-import { COIN_RANGE, type RankingIds } from './ranking-ids';
+import { type RankingIds } from './ranking-ids';
 
 const ROWS_PER_STEP = 5000;
-/** The natural logarithm of the tolerated probability that a sampled round has more rows than it can take. */
-const LOG_OVERFLOW_PROBABILITY = -64 * Math.LN2;
 
 export interface TrialCounts {
   /** The eligible requests that no published round has covered, whether or not they were drawn. */
@@ -97,29 +95,4 @@ export class TrialTable {
     const sql = `DELETE FROM trial_ticket WHERE (ranked_at_ms, nonce) IN (${expired})`;
     return this.database.run(sql, nowMs - ID_LIFETIME_MS, ROWS_PER_STEP) < ROWS_PER_STEP;
   }
-}
-
-/**
- * Returns the highest draw that a sampled round may select.
- *
- * If a full round left some drawn rows out, one request's coin would decide whether another request counts, and
- * sampling would not amplify privacy. The rate is therefore lowered until overflow is negligible. The result depends
- * on the number of eligible requests, and not on their coins.
- * @param capacity the number of rows that the round can take
- */
-export function findMaxTrialDraw(rate: number, eligible: number, capacity: number): number {
-  const limited = eligible <= capacity ? rate : Math.min(rate, findSafeMean(capacity) / eligible);
-  return MIN_TRIAL_DRAW + Math.floor(limited * COIN_RANGE) - 1;
-}
-
-/** Inverts the Chernoff bound for a sum of independent coins with mean μ: P(X ≥ k) ≤ exp(k − μ) · (μ / k)^k. */
-function findSafeMean(k: number): number {
-  let low = 0;
-  let high = k;
-  for (let step = 0; step < 60; step++) {
-    const mean = (low + high) / 2;
-    if (k - mean + k * Math.log(mean / k) <= LOG_OVERFLOW_PROBABILITY) low = mean;
-    else high = mean;
-  }
-  return low;
 }

@@ -1,6 +1,6 @@
 /**
- * Accounts for a round in which each request is included only if its own secret coin selects it (Poisson sampling).
- * docs/design/annex.md, "Analysis of sampled rounds", has the proofs.
+ * Accounts for a stored round in which each request was included only if its own secret coin selected it (Poisson sampling).
+ * docs/design/annex.md, "Sampled rounds", has the formulas.
  *
  * A sampled Gaussian has no useful zCDP bound, because sampling hardly reduces its Renyi divergence at high orders. The
  * round is therefore charged a rho that is valid in two restricted senses:
@@ -10,8 +10,8 @@
  * - At every order alpha in (1, 12], the Renyi divergence is at most alpha rho in both directions, so charges add up.
  */
 import { DpNoiseError } from '../errors';
-import { bisect, epsilonToRho, rhoToEpsilon } from './conversion';
-import { UNITS_PER_RHO, unitsToRho } from './round-cost';
+import { epsilonToRho, rhoToEpsilon } from '../accountant/conversion';
+import { UNITS_PER_RHO, unitsToRho } from '../accountant/round-cost';
 
 export interface Sampling {
   /** The probability that a request is drawn, in (0, 1]. */
@@ -24,8 +24,6 @@ export interface Sampling {
 const MAX_ORDER = 12;
 /** A relative margin that exceeds the rounding errors of this module. */
 const ROUNDING = 1e-12;
-/** A relative margin that lets an implementation with other rounding errors accept a planned round. */
-const PLANNING_MARGIN = 1e-8;
 
 function assertSampling({ rate, delta }: Sampling): void {
   if (delta > 0 && delta < rate && rate <= 1) return;
@@ -78,22 +76,6 @@ export function amplifiedRho(rho: number, sampling: Sampling): number {
 /** Like {@link amplifiedRho}, in units of 2^-40 rho, rounded up. */
 export const amplifiedUnits = (units: number, sampling: Sampling): number =>
   Math.ceil(amplifiedRho(unitsToRho(units), sampling) * UNITS_PER_RHO);
-
-/**
- * Returns the rho to which the noise of a sampled round must be calibrated, so that the round is charged at most
- * `charge`.
- * @throws DpNoiseError `invalid` if an argument is out of range
- */
-export function unamplifiedRho(charge: number, sampling: Sampling): number {
-  assertSampling(sampling);
-  const { rate, delta } = sampling;
-  const target = charge * (1 - PLANNING_MARGIN);
-  const epsilon = rhoToEpsilon(target, delta);
-  if (epsilon === 0 || epsilon > 600) return charge;
-  const requestRho = epsilonToRho(Math.log1p(Math.expm1(epsilon) / rate), delta / rate);
-  const [rho] = bisect(0, requestRho, (candidate) => computeWindowRho(candidate, rate) <= target);
-  return Math.max(charge, rho);
-}
 
 /** Returns whether `rhoToEpsilon` is valid for a total that includes sampled rounds, because its best order is low. */
 export const coversSampledRounds = (rho: number, delta: number): boolean =>

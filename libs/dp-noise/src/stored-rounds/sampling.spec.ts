@@ -1,5 +1,5 @@
-import { epsilonToRho, rhoToEpsilon } from './conversion';
-import { costOfSum, rhoToBudgetUnits, unitsToRho } from './round-cost';
+import { epsilonToRho, rhoToEpsilon } from '../accountant/conversion';
+import { costOfSum, unitsToRho } from '../accountant/round-cost';
 import {
   amplifiedRho,
   amplifiedUnits,
@@ -7,7 +7,6 @@ import {
   sampledDivergence,
   sampledEpsilon,
   sampledWindowEpsilon,
-  unamplifiedRho,
 } from './sampling';
 
 const delta = 1e-6;
@@ -77,8 +76,8 @@ describe('at epsilon 0.5, against values computed with SciPy', () => {
     expect(rhoToEpsilon(rho, delta)).toBeCloseTo(drawn, 2);
   });
 
-  it('needs less than a sixth of the noise at rate 0.025', () => {
-    expect(unamplifiedRho(CHARGE, { rate: 0.025, delta })).toBeCloseTo(0.302157, 6);
+  it('charges the default round for epsilon 0.5', () => {
+    expect(amplifiedRho(0.302157, { rate: 0.025, delta })).toBeCloseTo(CHARGE, 6);
   });
 
   it('charges for the highest order if that exceeds the request', () => {
@@ -140,18 +139,8 @@ describe('the oracle', () => {
   });
 });
 
-describe('calibration', () => {
+describe('the charge', () => {
   const rates = [0.01, 0.025, 0.1, 0.5, 1];
-
-  it('spends almost all of the target, and never more', () => {
-    for (const rate of rates)
-      for (const epsilon of [0.01, 0.1, 0.5, 1, 4, 50, 1000]) {
-        const target = rhoToBudgetUnits(epsilonToRho(epsilon, delta));
-        const units = rhoToBudgetUnits(unamplifiedRho(unitsToRho(target), { rate, delta }));
-        expect(amplifiedUnits(units, { rate, delta })).toBeLessThanOrEqual(target);
-        expect(amplifiedUnits(units, { rate, delta })).toBeGreaterThan(0.999 * target);
-      }
-  });
 
   it('never charges less for a round with less noise', () => {
     for (const rate of rates) {
@@ -162,7 +151,6 @@ describe('calibration', () => {
 
   it.each([0, -1, 1.5, NaN, delta])('rejects the rate %p', (rate) => {
     expect(() => amplifiedRho(0.3, { rate, delta })).toThrow('invalid sampling');
-    expect(() => unamplifiedRho(0.3, { rate, delta })).toThrow('invalid sampling');
   });
 });
 

@@ -1,0 +1,10 @@
+/** Applies the active policy's layout to a plan, so that a new policy takes effect without a reload. */
+import { applySignedLayout, type FleetView } from '@secagg/protocol/internal';
+import { type ClusterPlan } from '../cluster-config';
+import { withSignedUnit } from './conversion';
+
+/** Returns the plan with the fields of its next round. */
+export function withActiveFields(view: Pick<FleetView, 'policy'>, plan: ClusterPlan): ClusterPlan {
+  const policy = view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
+  return applySignedLayout(policy, withSignedUnit(view, plan));
+}
