@@ -9,6 +9,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { FleetFiles } from '@secagg/fixtures/fleet';
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
+import { createPairLayout, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { clusterTerms } from '@secagg/protocol/internal';
 import { createClusterHash } from '@secagg/schema';
 import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
@@ -36,8 +37,11 @@ beforeAll(() => {
     min_assumed_colluders: 1,
     max_round_rho_units: units(1),
     budget_rho_units: units(8),
+    privacy_units: ['request' as const],
+    layout: createPairLayout({ models: ['small', 'large'], tasks: [] }),
   };
   fleet.signDocuments({
+    protocol_versions: RECOMMENDED_FLEET_TERMS.protocol_versions,
     clusters: [clusterTerms(cluster, terms)],
     committee: { candidates: NODES as never, size: 4, threshold: 2 },
   });
