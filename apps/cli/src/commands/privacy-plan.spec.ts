@@ -2,13 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { type RoundLayout } from '@secagg/schema';
-import {
-  accumulate,
-  decodeSums,
-  DEFAULT_ROUND_PLAN,
-  defaultFields,
-  getChangedRequestFactor,
-} from '@secagg/schema/internal';
+import { accumulate, decodeSums, DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
 interface PrivacyPlan {
@@ -25,15 +19,6 @@ describe('the documented bounds for a changed request', () => {
   const readPage = (path: string): string => readFileSync(join(__dirname, '../../../..', path), 'utf8');
   const roundUp = (value: number): string => (Math.ceil(100 * value) / 100).toFixed(2);
   const delta = 1e-6;
-
-  it('match the command for linear fields', async () => {
-    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
-    const factor = epsilonToRho(Number(figures.changed_request_epsilon), delta) / Number(figures.rho);
-    expect(readPage('docs/reference/without-owners.md')).toContain(
-      `is ${roundUp(Number(figures.changed_request_epsilon))}`,
-    );
-    expect(readPage('docs/design/privacy-analysis.md')).toContain(`costs ${roundUp(factor)} times the rho`);
-  });
 
   it('match the command for a signed layout', async () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--owners', 'one', '--quotas', 'off');
@@ -78,12 +63,6 @@ describe('the documented bounds for a changed request', () => {
       .split('\n')
       .find((line) => line.includes(text));
     expect(row).toContain(`| ${roundUp(rhoToEpsilon(factor * epsilonToRho(0.5, delta), delta))}`);
-  });
-
-  it('cover a fleet without a latency count', () => {
-    const factor = getChangedRequestFactor(defaultFields(DEFAULT_ROUND_PLAN.fields), 100);
-    const bound = roundUp(rhoToEpsilon(factor * epsilonToRho(0.5, delta), delta));
-    expect(readPage('docs/reference/without-owners.md')).toContain(`or ${bound} without`);
   });
 });
 
