@@ -169,10 +169,10 @@ withBrowser('the dashboard', () => {
     });
 
     it('shows the problems without expanding a section', () =>
-      expectText(page, 'The fleet is running but needs attention', '1 router was flagged in too many rounds: oslo-2.'));
+      expectText(page, 'The fleet is running but needs attention', '1 router sent an invalid input'));
 
     it('shows the problems above the models', async () => {
-      expect(await page.locator('main > :first-child').textContent()).toContain('flagged in too many rounds');
+      expect(await page.locator('main > :first-child').textContent()).toContain('sent an invalid input');
     });
 
     it('hides estimates that are dominated by noise', async () => {
