@@ -12,32 +12,14 @@ const requests = Array.from({ length: 5 }, (_, r) =>
   })),
 );
 
-it.each(['request', 'router'] as const)('achieves the requested epsilon and noise with privacy unit %s', (unit) => {
-  const runRound = createAccuracyRounds({
-    unit,
-    requests,
-    copies: 2,
-    fields: { unitsPerRequest: 4096 },
-    expectedRequests: 40,
-    seed: 'spec',
-  });
+it('achieves the requested epsilon and noise', () => {
+  const runRound = createAccuracyRounds({ requests, seed: 'spec' });
   const rounds = [runRound(0.5), runRound(4)];
-  expect(rounds.map((round) => round.result.participants?.length)).toEqual([10, 10]);
+  expect(rounds.map((round) => round.result.participants?.length)).toEqual([5, 5]);
   expect(rounds.map((round) => round.result.privacy.epsilon)).toEqual([expect.closeTo(0.5, 6), expect.closeTo(4, 6)]);
-  // Allow 6 standard deviations of the mean of 40 chi-square variables, one per coordinate.
+  // Allow 6 standard deviations of the mean of at least 40 chi-square variables, one per coordinate.
   for (const { noiseRatio } of rounds) expect(Math.abs(noiseRatio - 1)).toBeLessThan(6 * Math.sqrt(2 / 40));
   const { counts, result } = rounds[1];
-  for (const count of counts.values()) expect(Math.abs(count - 50)).toBeLessThan(6 * (result.signal.noise_scale ?? 0));
-});
-
-it('clips routers that send more requests than planned', () => {
-  const runRound = createAccuracyRounds({
-    unit: 'router',
-    requests,
-    copies: 1,
-    fields: { unitsPerRequest: 4096 },
-    expectedRequests: 4,
-    seed: 'spec',
-  });
-  expect(runRound(1).clippedRouters).toBe(5);
+  for (const { model, task } of requests[0])
+    expect(Math.abs(Number(counts.get(`${model}:${task}`)) - 25)).toBeLessThan(6 * (result.signal.noise_scale ?? 0));
 });

@@ -1,7 +1,6 @@
 /** Measures the errors of one round of a new fleet, with the product's encoding, noise sampler and decoding. */
 import {
   ASSUMED_COLLUDERS,
-  createLayout,
   createSignedRoundLayout,
   MIN_PARTICIPANTS,
   planShareVariance,
@@ -136,7 +135,6 @@ export function measureNewFleet(observations: readonly RewardObservation[], opti
     // A curator is a single honest party that adds all of the noise.
     trusted_curator: measureLayout(histograms, planShareVariance(histograms, ASSUMED_COLLUDERS + 1), pairs, options),
     signals: measureFleet(createSignedRoundLayout(keys, createSignedLayout({ input: 'signals' }))),
-    unsigned_layout: measureFleet(createLayout(keys)),
   };
   return { pairs: keys.length, routers, requests, repetitions, epsilon: DEFAULT_ROUND_PLAN.epsilon, methods };
 }

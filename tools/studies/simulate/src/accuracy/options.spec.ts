@@ -12,9 +12,7 @@ it('sweeps epsilon if an option of the sweep is given', () => {
     sweep: true,
     requests: 4800,
     routers: 40,
-    copies: 25,
     repetitions: 10,
-    expectedRequests: 550,
     seed: undefined,
     json: undefined,
     markdown: undefined,
@@ -27,7 +25,6 @@ it.each([
   [['--sweep']],
   [['--input', 'f', '--routers', '3']],
   [['--input', 'f', '--repetitions', '1.5']],
-  [['--input', 'f', '--copies', '0']],
   [['--input', 'f', '--rho', '1']],
 ])('rejects %j', (args) => {
   expect(() => parseAccuracyOptions(args)).toThrow();

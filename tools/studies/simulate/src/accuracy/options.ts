@@ -35,32 +35,20 @@ export function parseAccuracyOptions(args: readonly string[]) {
     )
     .option(
       '--sweep',
-      'run the rows of --input through linear fields at five epsilons and both privacy units; ' +
-        'implied by --copies, --expected-requests, --markdown and --svg',
-    )
-    .option(
-      '--copies <k>',
-      'also test the privacy unit "router" on a fleet k times as large (1 to skip)',
-      wholeNumber(1, 1000),
-      25,
+      'run the rows of --input through rounds with the input signals at five epsilons; ' +
+        'implied by --markdown and --svg',
     )
     .option(
       '--repetitions <r>',
       'rounds per data point (default: 200, or 10 with --sweep), or fleets with --uneven (default: 100)',
       wholeNumber(1, 1000),
     )
-    .option(
-      '--expected-requests <n>',
-      'requests per router per round that the operator plans for',
-      wholeNumber(1, 1_000_000),
-      550,
-    )
     .parse([...args], { from: 'user' });
   const options = command.opts();
   const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
   // Only the sweep can study a file with fewer routers than a new fleet needs.
   const isSmall = isGiven('input') && !isGiven('requests') && (options.routers ?? Infinity) < MIN_PARTICIPANTS;
-  const sweep = isSmall || ['sweep', 'copies', 'expectedRequests', 'markdown', 'svg'].some(isGiven);
+  const sweep = isSmall || ['sweep', 'markdown', 'svg'].some(isGiven);
   const { routers = sweep ? 40 : 6, repetitions = sweep ? 10 : options.uneven ? 100 : 200 } = options;
   if (
     !options.uneven &&

@@ -1,6 +1,7 @@
-/** Reports accuracy as a function of epsilon, for both privacy units. */
+/** Reports accuracy as a function of epsilon. */
+import { computePairSignal } from '@secagg/fixtures/recommended';
 import { getMean } from '@secagg/sandbox/statistics';
-import { type RewardObservation, signalFromObservations } from '@secagg/schema';
+import { type RewardObservation } from '@secagg/schema';
 import { computeFigures } from './figures';
 import { DELTA_INVERSE } from '../checked-fleet';
 import { type AccuracyFleetOptions, createAccuracyRounds } from './fleet';
@@ -19,7 +20,7 @@ export type FleetReport = AccuracyReport['fleets'][number];
 export type EpsilonRow = FleetReport['rows'][number];
 
 export function accuracyReport(observations: readonly RewardObservation[], options: AccuracyOptions) {
-  const truth = signalFromObservations(observations, HEADER).reward_signals;
+  const truth = computePairSignal(observations, HEADER).reward_signals;
   const judge = new RoutingJudge(truth);
   const requests = Array.from({ length: options.routers }, (): RewardObservation[] => []);
   observations.forEach((observation, i) => requests[i % options.routers].push(observation));
@@ -33,54 +34,44 @@ export function accuracyReport(observations: readonly RewardObservation[], optio
     tasks,
     requests_per_key: { least: counts[0], median: counts[counts.length >> 1], most: counts[counts.length - 1] },
     delta: 1 / DELTA_INVERSE,
-    expected_requests: options.expectedRequests,
     /** Fraction of tasks for which always using the best single model is the correct choice. */
     constant_choice: mapRules((rule) => judge.bestConstant(rule) / tasks),
-    fleets: listCases(options).map((entry) => reportFleet({ ...options, copies: 1, ...entry, requests }, truth, judge)),
+    fleets: listCases(options).map((entry) => reportFleet({ ...options, ...entry, requests }, truth, judge)),
   };
 }
 
-type Case = Pick<AccuracyFleetOptions, 'unit' | 'fields'> & { title: string; copies?: number; repetitions?: number };
+type Case = Pick<AccuracyFleetOptions, 'bounds'> & { readonly title: string };
 
-function listCases({ routers, copies }: AccuracyOptions): Case[] {
-  // The privacy unit `router` needs several hundred times more noise. Coarser units keep it within the sampler's range.
-  const coarse = { unit: 'router', fields: { unitsPerRequest: 4096 } } as const;
+function listCases({ routers }: AccuracyOptions): Case[] {
   const bounds = `${TIGHT_BOUNDS.latencyBoundSeconds} s and ${TIGHT_BOUNDS.costBoundUsdPerToken.toExponential()}`;
-  const large = `unit router, ${routers * copies} routers (${copies} like each of the ${routers})`;
   return [
-    { title: `unit request, ${routers} routers`, unit: 'request', fields: {} },
-    { title: `unit request, ${routers} routers, bounds ${bounds} USD/token`, unit: 'request', fields: TIGHT_BOUNDS },
-    { title: `unit router, ${routers} routers`, ...coarse },
-    ...(copies > 1 ? [{ title: large, ...coarse, copies, repetitions: 1 }] : []),
+    { title: `${routers} routers` },
+    { title: `${routers} routers, bounds ${bounds} USD/token`, bounds: TIGHT_BOUNDS },
   ];
 }
 
-function reportFleet(options: AccuracyFleetOptions & Required<Case>, truth: Signals, judge: RoutingJudge) {
-  const { title, unit, copies, repetitions, seed } = options;
+function reportFleet(
+  options: AccuracyFleetOptions & Case & { repetitions: number },
+  truth: Signals,
+  judge: RoutingJudge,
+) {
+  const { title, repetitions, seed } = options;
   console.error(`${title} ...`);
-  const routers = options.requests.length * copies;
+  const routers = options.requests.length;
   const runRound = createAccuracyRounds({ ...options, seed: seed === undefined ? undefined : `${seed}/${title}` });
-  const scaled = Object.fromEntries(
-    Object.entries(truth).map(([key, value]) => [key, { ...value, total_samples: value.total_samples * copies }]),
-  );
   const perEpsilon = EPSILONS.map((epsilon) => Array.from({ length: repetitions }, () => runRound(epsilon)));
   const all = perEpsilon.flat();
   const [{ config }] = all;
   const { scale } = config.layout.fields[0];
   return {
     title,
-    unit,
     routers,
-    /** Number of routers that see the same requests. */
-    copies,
     /** Whether latency and cost use `TIGHT_BOUNDS` instead of the default bounds. */
-    tight_bounds: options.fields === TIGHT_BOUNDS,
+    tight_bounds: options.bounds !== undefined,
     fields: config.layout.fields.length,
     units_per_request: scale,
     clip_norm: config.privacy.clip_norm,
     clip_norm_requests: config.privacy.clip_norm / scale,
-    /** Fraction of contributions that exceeded the clipping norm. */
-    clipped: unit === 'request' ? null : getMean(all.map((round) => round.clippedRouters)) / routers,
     rows: perEpsilon.map((rounds) => ({
       // The audit of the rounds computes these values. They are never null, because every round adds noise.
       epsilon: rounds[0].result.privacy.epsilon as number,
@@ -89,7 +80,7 @@ function reportFleet(options: AccuracyFleetOptions & Required<Case>, truth: Sign
       count_standard_error: rounds[0].result.signal.noise_scale ?? 0,
       /** Measured noise variance divided by the published variance. */
       noise_ratio: getMean(rounds.map((round) => round.noiseRatio)),
-      ...computeFigures(scaled, judge, rounds),
+      ...computeFigures(truth, judge, rounds),
     })),
   };
 }
