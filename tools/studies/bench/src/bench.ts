@@ -5,6 +5,7 @@ import { measureVerifyMs } from '@secagg/testbed/pace';
 import { type RecordMetric } from './targets';
 import { BenchFleet, type FleetOptions, type Scripts } from './fleet';
 import { startBasicFleet } from './http/basic-fleet';
+import { type NodeFleetOptions, startNodeFleet } from './http/node-fleet';
 import { runHttpRound } from './http/rounds';
 import { inspectCoordinator, readMemoryMb } from './memory';
 import { type EncryptionTimes } from './original-classes';
@@ -134,8 +135,14 @@ export class Bench {
   }
 
   /** Runs a measurement on one real node, with a real coordinator and committee. The other routers are simulated. */
-  onNode(measure: (fleet: BenchFleet, note: RecordMetric) => Promise<number>): Promise<number> {
-    return this.useBasicFleet({ routers: 4 }, (fleet) => measure(fleet, this.note));
+  onNode(
+    measure: (fleet: BenchFleet, note: RecordMetric) => Promise<number>,
+    options: NodeFleetOptions = {},
+  ): Promise<number> {
+    return new BenchFleet(this.scripts, { routers: 4 }).use(async (fleet) => {
+      await startNodeFleet(fleet, options);
+      return measure(fleet, this.note);
+    });
   }
 
   timeVectorRounds(suite: RoundConfig['suite'], label: string): Promise<number> {

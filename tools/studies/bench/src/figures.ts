@@ -48,12 +48,15 @@ const dropouts = [
   { percent: 30, args: ['--routers', '429', '--dropout', '0.3', ...manyRounds] },
 ];
 
+/** The size of a contribution of 1,024 words. */
+const UPLOAD_BYTES = 8800;
+
 const routerTargets = timesFloor(4, 1.5, routerFloor(1025));
-const contributionTargets = timesFloor(2.1, 1.25, contributionFloor(10_000));
+const contributionTargets = timesFloor(2.1, 1.25, contributionFloor(UPLOAD_BYTES));
 const roundTargets = timesFloor(
   3.4,
   1.5,
-  inSeconds((floors) => 300 * contributionFloor(10_000)(floors)),
+  inSeconds((floors) => 300 * contributionFloor(UPLOAD_BYTES)(floors)),
 );
 const longRoundTargets = timesFloor(4.5, 2, inSeconds(longRoundFloor(100, 447_000)));
 const memberTargets = timesFloor(4.5, 1.5, inSeconds(memberFloor(300, 1025)));
@@ -63,7 +66,7 @@ const accumulationTargets = timesFloor(30, 15, ({ copy }) => 0.4375 * copy);
 /** The members share the cores after the round closes. */
 const closeTargets = timesFloor(6, 2.5, inSeconds(inParallel(memberFloor(MEMBERS * 300, 1025))));
 /** A rate is a fraction of its floor. The floor assumes that half of the sender's 96 connections share a commit. */
-const ingestTargets = { ...timesFloor(0.25, 0.5, perSecond(ingestFloor(10_000, 48))), rising: true } as const;
+const ingestTargets = { ...timesFloor(0.25, 0.5, perSecond(ingestFloor(UPLOAD_BYTES, 48))), rising: true } as const;
 /** No library does the work of these two benchmarks, so parsing a fixed amount of JSON takes the place of the floor. */
 const loopBlockTargets = timesFloor(4, 1.5, jsonFloor(1_000_000));
 const rankTargets = timesFloor(12, 4, jsonFloor(10_000));
@@ -71,7 +74,7 @@ const rankTargets = timesFloor(12, 4, jsonFloor(10_000));
 const batchTargets = timesFloor(9, 4, jsonFloor(600_000));
 /** All parties of a round share the cores. */
 const wholeRoundFloor: Floor = (floors) =>
-  10_000 * (routerFloor(1025)(floors) + contributionFloor(10_000)(floors) + memberFloor(MEMBERS, 1025)(floors));
+  10_000 * (routerFloor(1025)(floors) + contributionFloor(UPLOAD_BYTES)(floors) + memberFloor(MEMBERS, 1025)(floors));
 const wholeRoundTargets = timesFloor(7, 2.5, inSeconds(inParallel(wholeRoundFloor)));
 /**
  * Unless the replicas and the database each have a core, replicas can add little throughput (see ../README.md).
@@ -129,7 +132,7 @@ export const figures: readonly Benchmark[] = [
   // Also records the rates of one and three replicas, the CPU time of each party, and the rate of plain batched
   // inserts.
   isolated('ingest_postgres_ratio', replicaTargets, (bench) => bench.replicaRatio(1500)),
-  isolated('router_loop_block_1m_ms', loopBlockTargets, (bench) => bench.onNode(longestBlockMs)),
+  isolated('router_loop_block_1m_ms', loopBlockTargets, (bench) => bench.onNode(longestBlockMs, { quotas: false })),
   ...idleBenchmarks,
   ...importBenchmarks,
   isolated('rank_p99_ms', rankTargets, (bench) => bench.onNode(rankP99Ms)),

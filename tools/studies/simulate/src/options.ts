@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { pieces, suiteNames } from '@secagg/crypto/internal';
 import { type RoundConfig } from '@secagg/schema';
+import { MAX_VECTOR_LENGTH } from '@secagg/schema/internal';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { hasThreadClock } from './meter';
 
@@ -17,8 +18,8 @@ const command = () =>
     .option('--routers <n>', 'number of routers (default: 300, or 50 for routing)', wholeNumber(1, 1_000_000))
     .option(
       '--dimension <d>',
-      'vector length in words, rounded up to whole model–task pairs',
-      wholeNumber(1, 458_752),
+      'vector length in words; --check requests rounds it up to whole model–task pairs',
+      wholeNumber(1, MAX_VECTOR_LENGTH),
       1024,
     )
     .option(
@@ -40,7 +41,11 @@ const command = () =>
       'minimum participants (default: half of the expected number)',
       wholeNumber(1, 1_000_000),
     )
-    .option('--requests <r>', 'requests per router (default: 50, or 1000 for routing)', wholeNumber(0, 1000))
+    .option(
+      '--requests <r>',
+      'requests per router, unless the round sums vectors (default: 50, or 1000 for routing)',
+      wholeNumber(0, 1000),
+    )
     .option(
       '--check <what>',
       'with "requests", routers prove that they stay within a limit per pair',

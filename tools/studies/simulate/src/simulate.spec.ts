@@ -31,8 +31,7 @@ describe('simulation', () => {
       routers: 12,
       participants: 9,
       dimension: 20,
-      fields: 5,
-      keys: 4,
+      keys: 0,
       suite: 'pad',
       rounds: 2,
     });

@@ -3,7 +3,7 @@
  * role. Metrics are returned only if the decrypted sums exactly equal the participants' vectors plus noise.
  */
 import { type PublishedResult } from '@secagg/protocol';
-import { type LocalFleet, publishedResult, verifyEvidence } from '@secagg/protocol/internal';
+import { type LocalFleet, type LocalFleetOptions, publishedResult, verifyEvidence } from '@secagg/protocol/internal';
 import { getMean } from '@secagg/sandbox/statistics';
 import { type RoundConfig } from '@secagg/schema';
 import {
@@ -14,7 +14,7 @@ import {
 } from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/test-support/random';
-import { catalogueFor, createProvenLayout } from './catalogue';
+import { createProvenLayout } from './catalogue';
 import { CheckedFleet, DELTA_INVERSE, type StudyRoundPlan, type RoundParts } from './checked-fleet';
 import { sendInvalid } from './invalid-inputs';
 import { CpuMeter, threadClock } from './meter';
@@ -115,30 +115,33 @@ class Simulation {
     script: URL | undefined,
   ) {
     const { routers, committee, unsafeNoNoise, seed } = options;
-    const { keys, fields } = catalogueFor(options.dimension);
+    const hasPairs = options.pairs !== undefined || options.check === 'requests';
+    const unit = hasPairs ? 'request' : 'router';
     this.participants = routers - Math.round(routers * options.dropout);
     this.next = uniform(hashSeed(seed ?? String(Date.now())));
     this.plan = {
-      keys,
-      fields,
+      // The policy signs the keys and fields of a round with pairs.
+      keys: [],
+      fields: [],
+      ...(!hasPairs && { vector: { length: options.dimension, l2Bound: 1 } }),
       maxRequestsPerRouter: MAX_REQUESTS,
       minParticipantsPerGroup:
         options.minParticipants ?? Math.max(1, Math.floor((this.participants - (options.invalid ?? 0)) / 2)),
       maxParticipants: routers,
       suite: options.suite,
-      privacy: { unit: 'request', rho: unsafeNoNoise ? 'unsafe-none' : options.rho, deltaInverse: DELTA_INVERSE },
+      privacy: { unit, rho: unsafeNoNoise ? 'unsafe-none' : options.rho, deltaInverse: DELTA_INVERSE },
       ...(options.pairs && createRecommendedPlan(routers)),
     };
     const layout = options.check === 'requests' ? createProvenLayout(options.dimension, MAX_REQUESTS) : undefined;
-    const fleet = {
+    const fleet: Omit<LocalFleetOptions, 'random' | 'nowMs'> = {
       routers,
       committee,
-      cluster: { unsafe_no_noise: unsafeNoNoise, ...(layout && { privacy_units: ['request' as const], layout }) },
+      cluster: { unsafe_no_noise: unsafeNoNoise, privacy_units: [unit], ...(layout && { layout }) },
       policy: {
         suites: [options.suite],
         ...(layout && { protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION] }),
       },
-      limits: { unsafeNoNoise },
+      limits: { unsafeNoNoise, privacyUnit: unit },
       ...(options.pairs && createRecommendedPolicy(routers, options.pairs)),
     };
     this.checked = new CheckedFleet(seed, fleet, script);
@@ -184,7 +187,7 @@ class Simulation {
     };
     let largest: Uint8Array = new Uint8Array();
     const parts: RoundParts = {
-      vectorOf: (i) => (present.has(i) ? trafficVector(config.layout, options.requestsPerRouter, next) : undefined),
+      vectorOf: (i) => (present.has(i) ? trafficVector(config, options.requestsPerRouter, next) : undefined),
       run: (role, work) => meter.run(role, work),
       onBuilt: () => {
         const { router, build } = spent();

@@ -1,10 +1,18 @@
 /** Generates synthetic traffic for the simulated routers. */
 import { type RewardObservation, type RoundConfig, splitSignalKey } from '@secagg/schema';
-import { accumulate } from '@secagg/schema/internal';
+import { accumulate, layoutDimension } from '@secagg/schema/internal';
 import { shuffle } from '@secagg/test-support/random';
 
-/** Builds one router's vector from `requests` requests to random model–task pairs in the catalogue. */
-export function trafficVector(layout: RoundConfig['layout'], requests: number, next: () => number): Float64Array {
+/**
+ * Builds one router's vector from `requests` requests to random model–task pairs. In a vector round, it draws elements
+ * whose norm is within the bound.
+ */
+export function trafficVector({ layout, privacy }: RoundConfig, requests: number, next: () => number): Float64Array {
+  if (layout.vector) {
+    const length = layoutDimension(layout);
+    const limit = privacy.clip_norm / Math.sqrt(length);
+    return Float64Array.from({ length }, () => Math.trunc(limit * (2 * next() - 1)));
+  }
   const observations = Array.from({ length: requests }, (): RewardObservation => {
     const { model, task } = splitSignalKey(layout.keys[Math.floor(next() * layout.keys.length)]);
     const tokens = 1 + Math.floor(2000 * next());

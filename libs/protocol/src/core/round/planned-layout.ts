@@ -17,7 +17,7 @@ export interface LayoutPlan {
   readonly input?: RoundLayout['input'];
   /** Set from the policy, if its signed layout has a version. */
   readonly layoutVersion?: RoundLayout['version'];
-  /** Makes the round sum arbitrary vectors. Requires the privacy unit `router` or `example`, and one group. */
+  /** Makes the round sum arbitrary vectors. Requires the privacy unit `router` or `example`. */
   readonly vector?: VectorShape;
   /** Ignored in a vector round. */
   readonly maxRequestsPerRouter: number;

@@ -1,10 +1,8 @@
-/** Starts a coordinator and a committee with a basic policy, which has no signed layout and no proofs. */
-import { type RouterNodeClient } from '@secagg/client';
+/** Starts a coordinator and a committee that sum vectors, so that a benchmark times the protocol without proofs. */
 import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { type BenchFleet, listIds, PATIENT_TIMINGS } from '../fleet';
 
-/** The same catalogue size that the simulator uses for d = 1024: 205 model–task pairs with 5 fields each. */
-export const keys = Array.from({ length: 205 }, (_, i) => `model:task-${String(i).padStart(3, '0')}`);
+const VECTOR = { length: 1024, l2Bound: 1 } as const;
 /** Rounds close as soon as they are full, so only a failed round reaches this deadline. */
 const DURATION_MS = 600_000;
 const COMMITTEE = { size: 7, threshold: 3 } as const;
@@ -14,7 +12,10 @@ export async function startBasicFleet(fleet: BenchFleet): Promise<void> {
   const candidates = listIds('member', COMMITTEE.size);
   for (const id of candidates) fleet.enrolNode(id, ['committee']);
   const members = fleet.routers.map(({ id }) => id).sort();
-  fleet.writePolicy({ members, min_participants_per_group: 2 }, { committee: { candidates, ...COMMITTEE } });
+  fleet.writePolicy(
+    { members, privacy_units: ['router'], min_participants_per_group: 2 },
+    { committee: { candidates, ...COMMITTEE } },
+  );
   await startReplica(fleet, 'coordinator');
   await fleet.startNodes(candidates);
   await fleet.waitForEpoch();
@@ -24,25 +25,14 @@ export async function startBasicFleet(fleet: BenchFleet): Promise<void> {
 export function startReplica(fleet: BenchFleet, name: string): Promise<ServiceProcess> {
   const plan = {
     cluster: fleet.cluster,
-    keys,
-    fields: { cost: true },
-    maxRequestsPerRouter: 1000,
+    vector: VECTOR,
     minParticipantsPerGroup: 2,
     maxParticipants: fleet.routers.length,
-    privacy: { unit: 'request', rho: 0.1 },
+    privacy: { rho: 0.1 },
     sendDelayMs: 0,
     durationMs: DURATION_MS,
   };
   return fleet.startCoordinator({ clusters: [plan], timings: PATIENT_TIMINGS }, name);
-}
-
-/** Runs the first router as a real node, which accepts observations and serves rankings. */
-export async function startRouter(
-  fleet: BenchFleet,
-  settings: object = {},
-): Promise<{ service: ServiceProcess; client: RouterNodeClient; url: string }> {
-  const service = await fleet.startNode(fleet.routers[0].id, { minHonestPerGroup: 1, ...settings });
-  return { service, client: fleet.router(service.name), url: await service.url };
 }
 
 /**

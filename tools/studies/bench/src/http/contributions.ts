@@ -7,8 +7,8 @@ import {
   verifyAnnouncement,
   verifyEpoch,
 } from '@secagg/protocol/internal';
-import { type OpenRound, type RewardObservation, splitSignalKey } from '@secagg/schema';
-import { accumulate, roundConfigMessage } from '@secagg/schema/internal';
+import { type OpenRound, type RewardObservation, type RoundConfig, splitSignalKey } from '@secagg/schema';
+import { accumulate, layoutDimension, roundConfigMessage } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 
 export interface Prepared {
@@ -33,22 +33,10 @@ export function prepareContributions(
   const { round_time_ms } = roundConfigMessage.decode(open.announcement.body);
   const round = verifyAnnouncement(view, verifyEpoch(view, open.epoch_certificate, round_time_ms), open.announcement);
   const { layout, privacy } = round.config;
-  const { requests = 20, keys = layout.keys } = traffic;
   const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
   const sum = new Float64Array(round.dimension);
   const bodies = routers.map((identity, i) => {
-    const observations = Array.from({ length: requests }, (_, k): RewardObservation => {
-      const { model, task } = splitSignalKey(keys[(7 * i + 11 * k) % keys.length]);
-      return {
-        model,
-        task,
-        success: (i + k) % 3 > 0,
-        latency_s: ((i * k) % 50) / 10,
-        cost_usd: 0.01,
-        tokens: 1000 + i,
-      };
-    });
-    const { vector } = accumulate(layout, observations);
+    const vector = layout.vector ? createVector(round.config, i) : accumulateRequests(layout, traffic, i);
     const seed = `${round.config.round} ${identity.id}`;
     const noisy = vector.slice();
     // The same seed reproduces the noise, because a router samples it before using any other randomness.
@@ -59,4 +47,27 @@ export function prepareContributions(
     return buildContribution(round, identity, vector, unsafeSeededRandom(seed), Date.now()).bytes;
   });
   return { bodies, sum };
+}
+
+/** Returns a vector that is within the round's bound, so that the router does not clip it. */
+function createVector({ layout, privacy }: RoundConfig, router: number): Float64Array {
+  const length = layoutDimension(layout);
+  const limit = Math.floor(privacy.clip_norm / Math.sqrt(length));
+  return Float64Array.from({ length }, (_, k) => ((7 * router + 11 * k) % (2 * limit)) - limit);
+}
+
+function accumulateRequests(layout: RoundConfig['layout'], traffic: Traffic, i: number): Float64Array {
+  const { requests = 20, keys = layout.keys } = traffic;
+  const observations = Array.from({ length: requests }, (_, k): RewardObservation => {
+    const { model, task } = splitSignalKey(keys[(7 * i + 11 * k) % keys.length]);
+    return {
+      model,
+      task,
+      success: (i + k) % 3 > 0,
+      latency_s: ((i * k) % 50) / 10,
+      cost_usd: 0.01,
+      tokens: 1000 + i,
+    };
+  });
+  return accumulate(layout, observations).vector;
 }

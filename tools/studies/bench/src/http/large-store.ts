@@ -1,24 +1,22 @@
 /**
- * Measures the longest event-loop stall of a node that stores a million observations, almost all for model–task pairs
- * outside the catalogue. The workload is a round, large native and LiteLLM batches, and status requests.
+ * Measures the longest event-loop stall of a node that stores a million observations, in a fleet without quotas.
+ * The workload is a round, large native and LiteLLM batches, and status requests.
  */
 import { readdirSync } from 'node:fs';
 import { setPriority } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RouterNodeClient } from '@secagg/client';
 import { median } from '@secagg/testbed/measure';
 import { eventually } from '@secagg/test-support/wait';
-import Libsql from 'libsql';
 import { request } from 'undici';
 import { type BenchFleet } from '../fleet';
-import { keys, startRouter } from './basic-fleet';
 import { prepareContributions } from './contributions';
+import { models, startRouter, tasks } from './node-fleet';
 import { postCalls } from './reports';
 import { announceRound } from './rounds';
 
 const STORED = 1_000_000;
-const LISTED = 20_000;
+const BATCH = 10_000;
 const ROUNDS = 3;
 /** A generous timeout for steps that normally take seconds. */
 const LIMIT_MS = 120_000;
@@ -26,26 +24,24 @@ const LIMIT_MS = 120_000;
 const CALLS = 512;
 /** The sampling interval, which is included in the measured delay. */
 const RESOLUTION_MS = 10;
-/** A model–task pair that is in the catalogue. */
-const [key] = keys;
-const [model, task] = key.split(':');
+const [model] = models;
+const [task] = tasks;
 const observation = { model, task, success: true, latency_s: 1 };
+const batch = Array.from({ length: BATCH }, () => observation);
 
 /**
  * Returns the median, across rounds, of the longest stall in milliseconds. Throws if the node fails to take part in a
  * round.
  */
 export async function longestBlockMs(fleet: BenchFleet): Promise<number> {
-  const start = () => startRouter(fleet, { maxRoundRho: 1000, budgetRho: 4000, maxObservations: 2 * STORED });
-  // Start the node once so that it creates its database.
-  await (await start()).service.stop();
-  fill(join(fleet.dataDir(fleet.routers[0].id), 'observations.db'));
-  const { client, url } = await start();
+  const limits = { maxObservations: 2 * STORED, maxRequestsPerRound: STORED };
+  const { client, url } = await startRouter(fleet, { maxRoundRho: 1000, budgetRho: 4000, ...limits });
   deprioritiseOthers(fleet);
   // Run a warm-up round first.
   await runRound(fleet, client, url);
   const longestMs: number[] = [];
   for (let round = 1; round <= ROUNDS; round++) {
+    await fill(client);
     await lagMs(url);
     await runRound(fleet, client, url);
     longestMs.push(await lagMs(url));
@@ -62,16 +58,11 @@ function deprioritiseOthers({ coordinator, nodes }: BenchFleet): void {
     for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), 19);
 }
 
-function fill(file: string): void {
-  const database = new Libsql(file);
-  const text = (value: string): string => `'${value.replaceAll("'", "''")}'`;
-  // Avoid a prepared statement, which would keep the file locked after the database is closed.
-  database.exec(
-    `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${STORED})
-     INSERT INTO observation (key, body, received_at_ms)
-     SELECT iif(i % ${STORED / LISTED} = 0, ${text(key)}, 'unlisted-' || (i % 40) || ':task'), ${text(JSON.stringify(observation))}, ${Date.now()} FROM n`,
-  );
-  database.close();
+/** A round with signed pairs consumes every waiting row, so each round needs a new million. */
+async function fill(client: RouterNodeClient): Promise<void> {
+  for (let sent = 0; sent < STORED; sent += BATCH) await client.postObservations(batch);
+  const { waiting } = (await client.status()).observations;
+  if (waiting < STORED) throw new Error(`expected at least ${STORED} waiting observations, got ${waiting}`);
 }
 
 async function runRound(fleet: BenchFleet, client: RouterNodeClient, url: string): Promise<void> {
@@ -84,19 +75,15 @@ async function runRound(fleet: BenchFleet, client: RouterNodeClient, url: string
     const [last] = (await client.status()).participations;
     return last?.round === round && last.state === state;
   };
-  const batch = Array.from({ length: 10_000 }, () => observation);
   await Promise.all([postCalls(url, buildCalls(round)), client.postObservations(batch)]);
   await eventually('the node to send its contribution', () => isAt('sent'), LIMIT_MS);
   const { bodies } = prepareContributions(fleet.view, open, fleet.routers.slice(1));
   for (const body of bodies) await fleet.api.contribute(fleet.cluster, round, body);
   await fleet.untilPublished(round);
   await eventually('the node to be included in the result', () => isAt('included'), LIMIT_MS);
-  const { participations, observations } = await client.status();
+  const { participations } = await client.status();
   if (participations.length !== before + 1)
     throw new Error(`expected ${before + 1} participations after round ${round}, got ${participations.length}`);
-  // A published round deletes every observation of its catalogue, so only the others must remain.
-  if (observations.waiting < STORED - LISTED)
-    throw new Error(`expected at least ${STORED - LISTED} waiting observations, got ${observations.waiting}`);
 }
 
 interface LitellmCall {

@@ -8,8 +8,8 @@ import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { median } from '@secagg/testbed/measure';
 import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
-import { startRouter } from './basic-fleet';
-import { models, postJson, reportModels, tasks } from './ranking';
+import { models, startRouter, tasks } from './node-fleet';
+import { postJson, reportModels } from './ranking';
 import { startBareServer } from '../baselines';
 
 const WARM_UP = 200;

@@ -5,15 +5,11 @@ import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
-import { startRouter } from './basic-fleet';
+import { models, startRouter, tasks } from './node-fleet';
 
-const CANDIDATES = 20;
-const TASKS = 7;
 const WARM_UP = 2000;
 const REQUESTS = 10_000;
 
-export const models = Array.from({ length: CANDIDATES }, (_, i) => `provider/model-${String(i).padStart(2, '0')}`);
-export const tasks = Array.from({ length: TASKS }, (_, i) => `task-${i}`);
 /** Builds the most expensive request possible, with all four weights and Thompson sampling. */
 const buildRankRequest = (task: string) => ({
   task,
@@ -54,7 +50,7 @@ export async function reportModels(client: RouterNodeClient): Promise<void> {
           task,
           success: j < 25 + i,
           latency_s: 1 + (i % 5),
-          quality: i / CANDIDATES,
+          quality: i / models.length,
           cost_usd: 0.001 * (i + 1),
           tokens: 500,
         })),
@@ -73,10 +69,11 @@ export async function reportModels(client: RouterNodeClient): Promise<void> {
  * @throws Error on an invalid response
  */
 export async function rankOnce(url: string, i: number): Promise<number> {
-  const reply = await postJson(`${url}/v1/rank`, JSON.stringify(buildRankRequest(tasks[i % TASKS])));
+  const reply = await postJson(`${url}/v1/rank`, JSON.stringify(buildRankRequest(tasks[i % tasks.length])));
   const { ranking } = (await reply.body.json()) as { ranking?: unknown[] };
   const serverMs = Number(/dur=([\d.]+)/.exec(String(reply.headers['server-timing']))?.[1]);
   if (!(serverMs >= 0)) throw new Error('the response has no Server-Timing duration');
-  if (ranking?.length !== CANDIDATES) throw new Error(`expected ${CANDIDATES} ranked models, got ${ranking?.length}`);
+  if (ranking?.length !== models.length)
+    throw new Error(`expected ${models.length} ranked models, got ${ranking?.length}`);
   return serverMs;
 }

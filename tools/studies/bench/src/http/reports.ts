@@ -4,7 +4,7 @@ import { getCpuSeconds } from '@secagg/fixtures/processes';
 import { quantile } from '@secagg/testbed/measure';
 import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
-import { startRouter } from './basic-fleet';
+import { startRouter } from './node-fleet';
 import { postJson, rankOnce, reportModels } from './ranking';
 
 const ROWS = 100;

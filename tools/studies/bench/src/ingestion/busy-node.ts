@@ -30,7 +30,7 @@ export interface Usage {
   readonly writtenBytes: number;
 }
 
-/** `owners` has the policy and settings of `--owners several --quotas off`, and the other variants have the defaults. */
+/** Every variant has the policy of `--owners several --quotas off`. Only `owners` also has its limits for the store. */
 type Variant = 'owners' | 'current' | 'release';
 
 /** Starts the coordinator of a new fleet, and runs a measurement on its node. No committee runs, so no epoch begins. */
@@ -42,7 +42,7 @@ export function useBusyNode<T>(
 ): Promise<T> {
   return new BenchFleet(scripts).use(async (fleet) => {
     const id = `${variant}-${workload.name}`;
-    const terms = variant === 'owners' ? createRecommendedTerms({ ...PAIRS, quotas: false }, PERIOD_MS) : undefined;
+    const terms = createRecommendedTerms({ ...PAIRS, quotas: false }, PERIOD_MS);
     await startPolicyServer(fleet, id, terms);
     return measure(new BusyNode(fleet, id, workload, variant));
   });
@@ -52,7 +52,7 @@ export function useBusyNode<T>(
 export async function startPolicyServer(
   fleet: BenchFleet,
   nodeId: string,
-  terms?: ReturnType<typeof createRecommendedTerms>,
+  terms: ReturnType<typeof createRecommendedTerms>,
   pairs: { models: readonly string[]; tasks: readonly string[] } = PAIRS,
 ): Promise<void> {
   const candidates = [1, 2, 3, 4].map((i) => fleet.certify(`member-${i}`, ['committee']).id);
@@ -60,7 +60,7 @@ export async function startPolicyServer(
   const members = [fleet.enrolNode(nodeId, ['router']).id, ...others].sort();
   fleet.writePolicy(
     { members, min_participants_per_group: 5, ...terms },
-    { ...(terms && RECOMMENDED_FLEET_TERMS), committee: { candidates, size: 4, threshold: 2 } },
+    { ...RECOMMENDED_FLEET_TERMS, committee: { candidates, size: 4, threshold: 2 } },
   );
   const plan = {
     cluster: fleet.cluster,
