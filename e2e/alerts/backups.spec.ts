@@ -1,6 +1,6 @@
-/** Follows the daily backups of a real coordinator through an upgrade, failures, losses, restores and a move. */
+/** Follows the daily backups of a real coordinator through failures, losses, restores and a move. */
 import { execFile } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { TestPostgres } from '@secagg/fixtures/postgres';
@@ -9,10 +9,8 @@ import { parseBackupName } from '@secagg/host';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { needsLinux, needsProgram } from '@secagg/test-support/platform';
 import { freePort } from '@secagg/test-support/ports';
-import { eventually } from '@secagg/test-support/wait';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { Fleet, type Program } from '../support/fleet';
+import { Fleet } from '../support/fleet';
 import { type Environment } from '../support/services';
 import { BackupMachine } from './support/backup-machine';
 import { panels, recordAnHour, scrape } from './support/recording';
@@ -50,12 +48,12 @@ for (const store of ['SQLite', 'PostgreSQL'])
     /** A coordinator on PostgreSQL does not follow the test's clock. */
     const getClock = (): Environment => (store === 'SQLite' ? fleet.clock.environment : {});
 
-    async function restart(next: Environment, program: Program = findShippedProgram): Promise<void> {
+    async function restart(next: Environment): Promise<void> {
       await fleet.coordinator?.stop();
       machine.clearRuntimeDirectory();
       database = next;
       const monitor = { SECAGG_MONITOR_HOST: '127.0.0.1', SECAGG_MONITOR_PORT: String(monitorPort) };
-      await fleet.startCoordinator({ ...database, ...machine.environment, ...monitor }, program);
+      await fleet.startCoordinator({ ...database, ...machine.environment, ...monitor }, findShippedProgram);
     }
 
     async function restore(file: string, next = createDatabase()): Promise<void> {
@@ -66,8 +64,8 @@ for (const store of ['SQLite', 'PostgreSQL'])
       await restart(next);
     }
 
-    async function backUp(count = 1, script?: string): Promise<void> {
-      for (let i = 0; i < count; i++) expect(await machine.runJob(getClock(), script)).toBeUndefined();
+    async function backUp(count = 1): Promise<void> {
+      for (let i = 0; i < count; i++) expect(await machine.runJob(getClock())).toBeUndefined();
     }
 
     function runStatus(): ReturnType<typeof secagg> {
@@ -92,27 +90,18 @@ for (const store of ['SQLite', 'PostgreSQL'])
       fleet = new Fleet();
       machine = new BackupMachine(fleet.at('machine'));
       monitorPort = await freePort();
-      const release = extractRelease('646770a3');
-      // The earlier release cannot read a limit on scores.
-      await fleet.initialise({ options: '--models m --max-scores-per-pair off', hasPeriods: false });
-      await restart(createDatabase(), release);
+      await fleet.initialise({ options: '--models m', hasPeriods: false });
+      await restart(createDatabase());
       await fleet.enrol();
       await fleet.startNodes();
       await fleet.runRound();
-      // A backup's name has whole seconds.
-      const finishedMs = Date.now();
       for (const id of fleet.ids) await fleet.stopNode(id);
-      await eventually('the next second', () => Date.now() > finishedMs + 1000);
-      await backUp(2, release('cli'));
-      copyFileSync(locate(getLatest()), fleet.at('0.16.0.backup'));
     });
     afterAll(() => fleet.close());
 
-    it('replaces the files of 0.16.0 after an upgrade, without an alarm', async () => {
-      expect(machine.list().map(getId)).toEqual([undefined, undefined]);
-      await restart(database);
+    it('retains seven files without an alarm', async () => {
+      await backUp(8);
       await expectProblems();
-      await backUp(7);
       expect(machine.list().map(getId)).toEqual(Array(7).fill(expect.stringMatching(/^[0-9a-f]{8}$/)));
     });
 
@@ -185,12 +174,6 @@ for (const store of ['SQLite', 'PostgreSQL'])
         expect(getId(getLatest())).toBe(getId(lastGood.name));
         await expectProblems();
       });
-
-    it('has no alarm after a restore of a file of 0.16.0', async () => {
-      await restore(fleet.at('0.16.0.backup'));
-      await backUp();
-      await expectProblems();
-    });
 
     it('ends the alarm of another loss once its files are removed', async () => {
       await restart(createDatabase());

@@ -1,8 +1,5 @@
 /** Follows "Keep the authority offline" in docs/reference/fleet.md with a real coordinator. */
-import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { promisify } from 'node:util';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
@@ -36,8 +33,7 @@ async function listRouters(): Promise<string[]> {
 
 beforeEach(async () => {
   fleet = new Fleet();
-  // Version 0.15.0 cannot read a limit on scores.
-  await initFleet(fleet, '--owners several --nodes berlin,lagos,lima,osaka,oslo,perth --max-scores-per-pair off');
+  await initFleet(fleet, '--owners several --nodes berlin,lagos,lima,osaka,oslo,perth');
   await deployCoordinator(fleet);
   takeOffline(fleet);
 });
@@ -70,14 +66,6 @@ describe('when the online copy has invited a node', () => {
     writeFileSync(fleet.at('requests.json'), JSON.stringify(file));
     expect(await sign()).toMatchObject({ status: 1, err: expect.stringContaining('signed the published documents') });
     expect(new FleetDirectory(fleet.at('offline', 'fleet')).certificates()).toHaveLength(2);
-  });
-
-  it('signs a file from version 0.15.0', async () => {
-    const args = [extractRelease('ce6b8ff5')('cli'), 'routers', 'approve', '--all'];
-    await promisify(execFile)(process.execPath, args, { cwd: fleet.root });
-    expect(await sign()).toMatchObject({ status: 0 });
-    await fleet.operate('fleet publish --signed signed.json');
-    expect(await listMembers(fleet)).toContain('tokyo');
   });
 });
 

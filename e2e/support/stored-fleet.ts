@@ -8,6 +8,9 @@
  * await fleet.close();
  * ```
  */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { readManifest, type Manifest, unpackFleet } from '@secagg/testbed/stored-fleets/archive';
 import { Fleet } from './fleet';
@@ -40,6 +43,14 @@ export class StoredFleet extends Fleet {
       await fleet.close();
       throw error;
     }
+  }
+
+  /** Restores one of the fleet's backups into the empty database that `DATABASE_URL` or `SECAGG_DATA_DIR` selects. */
+  async restore(file: string, database: Environment): Promise<void> {
+    const args = ['restore', this.at(file), database.SECAGG_DATA_DIR ?? '--postgres'];
+    if (database.SECAGG_DATA_DIR) return void (await this.secagg(...args, '--json'));
+    const env = { PATH: process.env.PATH, ...database, ...this.clock.environment };
+    await promisify(execFile)(process.execPath, [findShippedProgram('cli'), ...args], { env });
   }
 
   override startCoordinator(environment: Environment = {}, program = this.program): Promise<Running> {

@@ -1,12 +1,10 @@
-/** Tests the accepted terms in directories that today's `join` and the released commands have written. */
-import { execFile } from 'node:child_process';
+/** Tests the accepted terms in directories that today's `join` and the releases have written. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { promisify } from 'node:util';
 import { readAcceptedTerms } from '@secagg/host';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
-import { admit, deployCoordinator, findInvitationFile, initFleet, joinFleet } from '../support/membership';
+import { admit, deployCoordinator, initFleet, joinFleet } from '../support/membership';
+import { StoredFleet } from '../support/stored-fleet';
 
 jest.setTimeout(120_000);
 
@@ -14,56 +12,41 @@ const DEFAULT_TERMS = { hasSpeed: true, routers: 3 };
 const LOWERED = 'is now 1, but was 3';
 
 let fleet: Fleet;
-beforeEach(() => {
-  fleet = new Fleet();
-});
 afterEach(() => fleet.close());
-
-/** Releases before 0.13.0 reject a policy with quotas. */
-async function startFleet(options = ''): Promise<void> {
-  await initFleet(
-    fleet,
-    `--nodes a,b,c,d,e,f --owners several --quotas off --max-scores-per-pair off ${options}`.trim(),
-  );
-  await deployCoordinator(fleet);
-}
 
 async function removeMinimum(): Promise<void> {
   await fleet.json('fleet policy --cluster default --min-routers-per-pair 1');
   await fleet.json('fleet publish');
 }
 
-async function join(): Promise<string> {
-  const { status, out, err } = await joinFleet(fleet, 'a');
+async function join(id = 'a'): Promise<string> {
+  const { status, out, err } = await joinFleet(fleet, id);
   expect({ status, err }).toEqual({ status: 0, err: '' });
   return out;
 }
 
-async function joinWithRelease(release: Parameters<typeof extractRelease>[0]): Promise<string> {
-  const args = ['join', fleet.url, `@${findInvitationFile(fleet, 'a')}`, '--dir', fleet.at('a')];
-  return (await promisify(execFile)(process.execPath, [extractRelease(release)('cli'), ...args])).stdout;
-}
-
-const readTerms = () => readAcceptedTerms(fleet.at('a')).terms;
+const readTerms = (id = 'a') => readAcceptedTerms(fleet.at(id)).terms;
 
 it('reads the guarantee of release 0.7.0, which had neither term', async () => {
-  await startFleet('--min-routers-per-pair 1 --measures success,latency,quality,cost');
-  await joinWithRelease('f8a6cc4a');
-  expect(readTerms()).toMatchObject({ hasSpeed: false, routers: 1, policyVersion: fleet.directory.policy().version });
+  fleet = await StoredFleet.unpack('0.7.0');
+  const policyVersion = fleet.directory.policy().version;
+  expect(readTerms('router-0')).toMatchObject({ hasSpeed: false, routers: 1, policyVersion });
+});
+
+it.each(['0.8.0', '0.9.0', '0.10.0', '0.11.0'])('reads the guarantee of release %s', async (release) => {
+  fleet = await StoredFleet.unpack(release);
+  expect(readTerms('router-0')).toMatchObject({ ...DEFAULT_TERMS, policyVersion: fleet.directory.policy().version });
+  await fleet.startCoordinator();
+  await removeMinimum();
+  expect(await join('router-0')).toContain(LOWERED);
 });
 
 describe('in a fleet with speed and a minimum', () => {
-  beforeEach(() => startFleet());
-
-  it.each(['d7019ca6', '6a3c4c12', 'fa8a1713', '6ed3fe02'] as const)(
-    'reads the guarantee of release %s',
-    async (release) => {
-      await joinWithRelease(release);
-      expect(readTerms()).toMatchObject({ ...DEFAULT_TERMS, policyVersion: fleet.directory.policy().version });
-      await removeMinimum();
-      expect(await join()).toContain(LOWERED);
-    },
-  );
+  beforeEach(async () => {
+    fleet = new Fleet();
+    await initFleet(fleet, '--nodes a,b,c,d,e,f');
+    await deployCoordinator(fleet);
+  });
 
   it.each(['privacy.txt', 'accepted-terms.json'])('retains the terms if %s is lost', async (name) => {
     await join();

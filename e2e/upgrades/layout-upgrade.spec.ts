@@ -1,4 +1,4 @@
-/** Takes a fleet that release d4c6b0b7 created through both signed layouts, with default privacy. */
+/** Takes a fleet that release 0.18.0 created through both signed layouts, with default privacy. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -14,7 +14,7 @@ const PAIR = 'gpt-4:chat';
 /** Quotas would delete the waiting requests, and periods would make each round wait for six hours. */
 const TERMS = '--owners one --quotas off --dev --readers anyone';
 const fleet = new Fleet(IDS);
-const released = extractRelease('d4c6b0b7');
+const released = extractRelease('0b262025');
 const publishedRounds: number[] = [];
 let joinCommands: string[];
 

@@ -1,8 +1,5 @@
 /** Retries batches that a node of 0.10.0 accepted, after that node has been upgraded. */
-import { claimUnreachableUrl } from '@secagg/test-support/ports';
-import { extractRelease } from '@secagg/testbed/last-release';
-import { Fleet } from '../support/fleet';
-import { setUpManually } from '../support/manual-setup';
+import { StoredFleet } from '../support/stored-fleet';
 
 jest.setTimeout(120_000);
 
@@ -25,10 +22,11 @@ const COMPLETE = {
   task: 't',
   model: 'm',
 };
+/** The stored node has accepted this batch with the same key. */
 const BATCH = [MINIMAL, { ...MINIMAL, quality: null }, COMPLETE];
 const STORED_NUMBERS = Object.entries(COMPLETE).filter(([, value]) => typeof value === 'number');
 
-const fleet = new Fleet(['router-0']);
+let fleet: StoredFleet;
 
 async function send(rows: readonly object[]) {
   const response = await fetch(`${fleet.node('router-0').url}/v1/observations`, {
@@ -40,14 +38,8 @@ async function send(rows: readonly object[]) {
 }
 
 beforeAll(async () => {
-  const settings = { SECAGG_COORDINATOR_URL: await claimUnreachableUrl() };
-  fleet.program = extractRelease('fa8a1713');
-  await setUpManually(fleet, []);
-  await fleet.startNode('router-0', settings);
-  expect(await send(BATCH)).toMatchObject({ status: 202, body: { accepted: 3 } });
-  await fleet.stopNode('router-0');
-  fleet.program = undefined;
-  await fleet.startNode('router-0', settings);
+  fleet = await StoredFleet.unpack('retried-batch');
+  await fleet.startNode('router-0');
 });
 afterAll(() => fleet.close());
 

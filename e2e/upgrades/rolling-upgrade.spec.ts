@@ -1,63 +1,115 @@
 /**
- * Upgrades a running fleet from the last release in the order given in docs/reference/upgrading.md: first the
- * coordinator, then each node. Every round during the upgrade must produce the exact sum.
+ * Upgrades a recommended fleet of the last release while it runs. Every round has noise and proofs, and must include
+ * all nodes. The tests of an order share one fleet, and depend on each other.
  */
-import { lastRelease } from '@secagg/testbed/last-release';
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
+import { LAST_RELEASE, lastRelease } from '@secagg/testbed/last-release';
+import { fetchResponse } from '@secagg/testbed/stored-fleets/responses';
 import { Fleet } from '../support/fleet';
-import { setUpManually, startCommittee } from '../support/manual-setup';
+import { StoredDatabases } from '../support/stored-databases';
+import { StoredFleet } from '../support/stored-fleet';
 
-const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
-const plan = { minParticipantsPerGroup: 2, maxParticipants: 4, privacy: { rho: 'unsafe-none' } };
-const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
-const fleet = new Fleet(ids);
-afterAll(() => fleet.close());
+jest.setTimeout(600_000);
 
-/** Runs a round. Each round has different observations, so that results cannot be confused. */
-async function runRound(round: number): Promise<void> {
-  for (const [i, id] of ids.entries()) await fleet.observe(id, 10 * round + i);
-  expect(await fleet.runRound()).toBe(round);
-  const { signal } = await fleet.readResult(round);
-  expect(signal.reward_signals['m:chat'].total_samples).toBe(40 * round + 6);
-}
+const released = lastRelease();
+/** After a skip of the clock, the coordinator waits for each node's next poll. */
+const NODE_SETTINGS = { SECAGG_POLL_WAIT_MS: '1000' };
+/** The first four nodes are the committee, so both releases have seats between the two groups. */
+const [SOME_NODES, OTHER_NODES] = [
+  ['router-0', 'router-1'],
+  ['router-2', 'router-3', 'router-4'],
+];
 
-it('keeps publishing rounds during a rolling upgrade', async () => {
-  const before = lastRelease();
-  fleet.program = before;
-  await setUpManually(
-    fleet,
-    [
-      ...['--committee', '4', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
-      '--unsafe-no-noise',
-    ],
-    plan,
+describe.each([
+  { order: 'the coordinator first', steps: [['coordinator'], SOME_NODES, OTHER_NODES] },
+  { order: 'the nodes first', steps: [SOME_NODES, OTHER_NODES, ['coordinator']] },
+])('an upgrade of $order', ({ steps }) => {
+  const fleet = new Fleet();
+  let rounds = 0;
+
+  async function runReleased(line: string): Promise<Record<string, unknown>> {
+    const args = [released('cli'), ...line.split(' '), '--json'];
+    const env = { PATH: process.env.PATH, ...fleet.clock.environment };
+    return JSON.parse((await promisify(execFile)(process.execPath, args, { cwd: fleet.root, env })).stdout);
+  }
+
+  async function upgrade(party: string): Promise<void> {
+    await (party === 'coordinator' ? fleet.coordinator : fleet.node(party))?.process.stop();
+    await (party === 'coordinator' ? fleet.startCoordinator() : fleet.startNode(party, NODE_SETTINGS));
+  }
+
+  /** Each round has another number of requests, so that results cannot be confused. */
+  async function expectRound(interrupt?: () => Promise<void>): Promise<void> {
+    const requests = 600 + 200 * ++rounds;
+    for (const id of fleet.ids) await fleet.observe(id, requests);
+    await interrupt?.();
+    await fleet.waitForNodes();
+    const { participants, details } = await fleet.readResult(await fleet.runRound());
+    expect(participants).toEqual(fleet.ids);
+    const { unclamped, standard_errors: errors } = details['m:chat'];
+    expect(Math.abs(unclamped.total_samples - fleet.ids.length * requests)).toBeLessThan(6 * errors.total_samples);
+  }
+
+  beforeAll(async () => {
+    fleet.url = `http://127.0.0.1:${await freePort()}`;
+    const terms = `--owners several --nodes ${fleet.ids.join()} --models m --tasks chat --every-s 60`;
+    fleet.cluster = String((await runReleased(`fleet init acme --coordinator ${fleet.url} ${terms}`)).cluster);
+    fleet.configure({ durationMs: HELD_ROUND_MS, trigger: { kind: 'manual' } });
+    await fleet.startCoordinator({}, released);
+    for (const id of fleet.ids) await runReleased(`join ${fleet.url} @fleet/invitations/${id}.txt --dir ${id}`);
+    await runReleased('routers approve --all');
+    await Promise.all(fleet.ids.map((id) => fleet.startNode(id, NODE_SETTINGS, released)));
+    await fleet.waitForNodes();
+    await expectRound();
+  });
+  afterAll(() => fleet.close());
+
+  describe.each(steps.map((parties, index) => ({ parties, index })))(
+    'after upgrading $parties',
+    ({ parties, index }) => {
+      it('publishes the requests from before the restart', () =>
+        expectRound(async () => {
+          for (const party of parties) await upgrade(party);
+        }));
+
+      // The last release still runs the coordinator, or most of the nodes.
+      if (index === 1)
+        it("publishes a round after a hand-over of the authority's key", async () => {
+          await fleet.operate(`fleet hand-over --coordinator ${fleet.url}`);
+          fleet.resetClient();
+          await fleet.waitForPolicy(fleet.ids);
+          await expectRound();
+        });
+    },
   );
-  fleet.configure({}, { port: await freePort() });
-  await fleet.startCoordinator();
-  await startCommittee(fleet, environment);
-  await runRound(1);
 
-  fleet.program = undefined;
-  await fleet.coordinator?.process.stop();
-  await fleet.startCoordinator();
-  await runRound(2);
+  it('passes the audit of the last release', async () => {
+    expect(await runReleased('audit')).toMatchObject({ verified: true, round: rounds });
+  });
+});
 
-  const upgrade = async (id: string): Promise<void> => {
-    await fleet.node(id).process.stop();
-    await fleet.startNode(id, environment);
-  };
-  await upgrade('router-0');
-  await upgrade('router-1');
-  await runRound(3);
-  await upgrade('router-2');
+describe('on PostgreSQL', () => {
+  const databases = StoredDatabases.start();
+  afterAll(() => databases?.stop());
 
-  // Both releases support the lattice suites.
-  await fleet.secagg('fleet', 'policy', '--suites', 'rlwe-4096');
-  await fleet.secagg('fleet', 'publish', fleet.url);
-  // The last release must follow the authority's key rotation.
-  await fleet.secagg('fleet', 'hand-over', '--coordinator', fleet.url);
-  await runRound(4);
-
-  await upgrade('router-3');
-  await runRound(5);
+  // A new migration makes the earlier replica respond with 503. The changelog must then announce the interruption.
+  (databases ? it : it.skip)('the earlier replica keeps serving next to a new one', async () => {
+    const fleet = await StoredFleet.unpack(`${LAST_RELEASE.version}-postgres`);
+    try {
+      const settings = { DATABASE_URL: String(databases?.load(fleet)), SECAGG_PORT: '0' };
+      const replicas = [await fleet.startCoordinator(settings, released), await fleet.startCoordinator(settings)];
+      const { token, responses } = fleet.manifest;
+      const transcript = `/v1/clusters/${fleet.cluster}/rounds/1/transcript`;
+      for (const { url } of replicas) {
+        await eventually('a ready replica', async () => (await fetch(`${url}/readyz`)).ok);
+        expect(await fetchResponse(url + transcript, token)).toBe(responses.coordinator[transcript]);
+      }
+    } finally {
+      await fleet.close();
+    }
+  });
 });

@@ -1,12 +1,21 @@
 /** Starts today's services on the files that earlier programs have written, and checks that nothing is lost. */
 import { type PublishedSignal } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
-import { REMOVED_MODES } from '@secagg/testbed/stored-fleets/names';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
+import { readManifest } from '@secagg/testbed/stored-fleets/archive';
+import { RELEASED_FLEETS, REMOVED_MODES } from '@secagg/testbed/stored-fleets/names';
 import { fetchResponse } from '@secagg/testbed/stored-fleets/responses';
+import { type Environment } from '../support/services';
+import { StoredDatabases } from '../support/stored-databases';
 import { StoredFleet } from '../support/stored-fleet';
 import { runSecondAuditor } from '../support/transcript-audit';
 
+jest.setTimeout(300_000);
+
 const UNDECIDED_ROUND = 2;
+/** After a skip of the clock, the coordinator waits for each node's next poll. */
+const NODE_SETTINGS = { SECAGG_POLL_WAIT_MS: '1000' };
+const FALSE_ALARMS = /terms_weakened|candidates_changed|requests_lost|gateway_silent|rounds_failing/;
 const STATUS = '/v1/status';
 const CHARGES = '/v1/budget/history';
 
@@ -15,12 +24,12 @@ interface StoredStatus {
   readonly privacy: { readonly spent_rho: number; readonly open_rho: number };
 }
 
-/** A service estimates the uncertainty of a mean latency for each response, and releases differ in their methods. */
+/** A service estimates the uncertainty of latencies for each response, and releases differ in their methods. */
 function omitLatencyEstimates(result: PublishedSignal): PublishedSignal {
   for (const [pair, details] of Object.entries(result.details)) {
     if (details.latency_withheld) Reflect.deleteProperty(result.signal.reward_signals[pair] ?? {}, 'avg_latency');
     Reflect.deleteProperty(details.standard_errors, 'avg_latency');
-    Reflect.deleteProperty(details.latency_intervals ?? {}, 'mean');
+    Reflect.deleteProperty(details, 'latency_intervals');
   }
   return result;
 }
@@ -36,8 +45,22 @@ function selectSettled(response: unknown): unknown {
   return JSON.parse(JSON.stringify(response), select);
 }
 
-describe.each(REMOVED_MODES)('the stored fleet %s', (name) => {
+const databases = StoredDatabases.start();
+afterAll(() => databases?.stop());
+
+const isOnPostgres = (name: string): boolean => name.endsWith('-postgres');
+
+/** The gate opens the latest release on each database, and the oldest, whose data passes through every migration. */
+function selectReleases(): string[] {
+  const [postgres, sqlite] = [true, false].map((is) => RELEASED_FLEETS.filter((name) => isOnPostgres(name) === is));
+  if (process.env.TEST_VERSIONS !== 'latest') return [...sqlite, ...(databases ? postgres : [])];
+  return [sqlite[0], ...sqlite.slice(-1), ...(databases ? postgres.slice(0, 1) : [])];
+}
+
+describe.each([...selectReleases(), ...REMOVED_MODES])('the stored fleet %s', (name) => {
+  const postgres = isOnPostgres(name) ? databases : undefined;
   let fleet: StoredFleet;
+  let database: Environment;
 
   const read = (party: string, path: string): Promise<unknown> =>
     party === 'coordinator'
@@ -50,14 +73,21 @@ describe.each(REMOVED_MODES)('the stored fleet %s', (name) => {
     expect(selectSettled(Object.fromEntries(served))).toMatchObject(selectSettled(stored) as object);
   }
 
-  beforeAll(async () => {
-    fleet = await StoredFleet.open(name);
-    // A node loads its history in the background.
+  /** A node loads and extends its history in the background, and then recomputes its priors. */
+  async function waitForHistory(rounds: number): Promise<void> {
     for (const id of fleet.ids)
-      await eventually(`the priors of ${id}`, async () => {
+      await eventually(`${rounds} rounds in the priors of ${id}`, async () => {
         const priors = await fleet.node(id).client.priors({ kind: 'published' });
-        return priors?.pack.rounds.length === 1;
+        return priors?.pack.rounds.length === rounds;
       });
+  }
+
+  beforeAll(async () => {
+    fleet = await StoredFleet.unpack(name);
+    database = postgres ? { DATABASE_URL: postgres.load(fleet) } : {};
+    await fleet.startCoordinator(database);
+    await Promise.all(fleet.ids.map((id) => fleet.startNode(id, NODE_SETTINGS)));
+    await waitForHistory(1);
   });
   afterAll(() => fleet?.close());
 
@@ -99,5 +129,87 @@ describe.each(REMOVED_MODES)('the stored fleet %s', (name) => {
     // The specification omits the flagging rule of robust groups, so that auditor stops after their sums.
     const verdict = name === 'robust-groups' ? 'the sums are correct' : `OK: round 1, ${fleet.ids.length} routers`;
     expect(await runSecondAuditor(fleet, 1)).toContain(verdict);
+  });
+
+  // A pack without any value cannot be verified, and this fleet's round withholds all of them.
+  if (name !== 'unit-router')
+    it('verifies the exported priors', async () => {
+      // The first release computed priors with a model that no later release has, so only its rounds can be verified.
+      const recomputed = !name.startsWith('0.1.0');
+      const source = recomputed ? `--coordinator ${fleet.url}` : '--rounds-only';
+      const verdict = await fleet.operate(`priors verify pack.json --authority fleet/authority.pub ${source}`);
+      expect(verdict).toMatchObject({ recomputed });
+    });
+
+  if (readManifest(name).options.includes('--owners'))
+    describe('when the fleet continues', () => {
+      /** A coordinator treats a loaded dump as a restored backup, so it aborts the undecided round. */
+      const published = postgres ? [1] : [1, UNDECIDED_ROUND];
+
+      // The schedule would compete with the test for the next round.
+      beforeAll(async () => {
+        await fleet.coordinator?.stop();
+        fleet.configure({ durationMs: HELD_ROUND_MS, trigger: { kind: 'manual' } });
+        await fleet.startCoordinator(database);
+        await fleet.waitForNodes();
+      });
+
+      if (!postgres) {
+        it('gives no member a false alarm', async () => {
+          for (const id of fleet.ids) expect(JSON.stringify((await fleet.status(id)).due)).not.toMatch(FALSE_ALARMS);
+        });
+
+        it('publishes the undecided round', async () => {
+          const round = await fleet.waitForRound(UNDECIDED_ROUND - 1);
+          await round.close();
+          expect(await round.waitForOutcome()).toMatchObject({ phase: 'published', contributions: fleet.ids.length });
+        });
+      }
+
+      it('publishes the remaining requests in a new round', async () => {
+        for (const id of fleet.ids) await fleet.waitUntilSettled(id, UNDECIDED_ROUND);
+        await fleet.waitForNodes();
+        const round = await fleet.runRound();
+        published.push(round);
+        for (const id of fleet.ids) {
+          const { waiting, taken } = (fleet.manifest.responses[id][STATUS] as StoredStatus).observations;
+          const observations = waiting + (postgres ? taken : 0);
+          const participation = expect.objectContaining({ round, state: 'included', observations });
+          expect((await fleet.status(id)).participations).toContainEqual(participation);
+        }
+      });
+
+      it('pools the new rounds with the stored one', async () => {
+        await waitForHistory(published.length);
+        const pooled = { rounds: published.toReversed() };
+        expect(await read(fleet.ids[0], '/v1/signal?rounds=10')).toMatchObject({ pooled });
+        const report = await read('coordinator', `/v1/clusters/${fleet.cluster}/regressions`);
+        expect(report).toMatchObject({ rounds: published, unavailable_rounds: [] });
+        expect(await read(fleet.ids[0], '/v1/regressions')).toEqual(report);
+      });
+    });
+
+  describe('when its databases are lost', () => {
+    it("restores the coordinator's backup", async () => {
+      for (const id of fleet.ids) await fleet.stopNode(id);
+      await fleet.coordinator?.stop();
+      const restored: Environment = postgres
+        ? { DATABASE_URL: postgres.create() }
+        : { SECAGG_DATA_DIR: fleet.at('restored') };
+      await fleet.restore('coordinator.backup', restored);
+      await fleet.startCoordinator(restored);
+      const transcript = `/v1/clusters/${fleet.cluster}/rounds/1/transcript`;
+      expect(await read('coordinator', transcript)).toBe(fleet.manifest.responses.coordinator[transcript]);
+    });
+
+    it("restores a node's backup", async () => {
+      const [id] = fleet.ids;
+      const restored = { SECAGG_DATA_DIR: fleet.at('restored-node') };
+      await fleet.restore('node.backup', restored);
+      await fleet.startNode(id, restored);
+      const { entries } = fleet.manifest.responses[id][CHARGES] as { entries: unknown[] };
+      const stored = entries.map((entry) => expect.objectContaining(entry));
+      expect(await read(id, CHARGES)).toMatchObject({ entries: expect.arrayContaining(stored) });
+    });
   });
 });

@@ -1,63 +1,84 @@
-// Archives the programs and the client of a commit, for compatibility tests. Run it for each
-// release, and add the commit to `RELEASES` in tools/testing/testbed/src/last-release.ts:
+// Stores a release's fleets for all later tests, and replaces the archived programs with that release's:
 //
 //   node tools/build/keep-release.mjs [COMMIT]
 //
-// Like all test bundles, the archived programs use the currently installed dependencies.
+// It needs PostgreSQL. Like all test bundles, the archived programs use the currently installed dependencies.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { root } from './declarations.mjs';
 import { NODE_BUNDLE, TOOL_BUNDLE } from './node-bundle.mjs';
 
+const PROGRAMS = ['coordinator', 'router-node', 'parent', 'cli'];
+const TESTBED = join(root, 'tools/testing/testbed');
+
 const git = (...args) => execFileSync('git', args, { cwd: root, maxBuffer: 2 ** 30 });
 
-const commit = git('rev-parse', process.argv[2] ?? 'HEAD')
-  .toString()
-  .trim();
-const directory = mkdtempSync(join(tmpdir(), 'secagg-release-'));
-execFileSync('tar', ['-x', '-C', directory], { input: git('archive', commit) });
-symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'), 'junction');
-// Earlier releases have a different directory layout.
-const findPath = (...paths) => paths.find((path) => existsSync(join(directory, path)));
-const buildKernels = findPath('tools/build/build-kernels.mjs', 'tools/build-kernels.mjs');
-execFileSync(process.execPath, [buildKernels], { cwd: directory });
+/** Returns the files of a commit's programs, by path. */
+async function bundlePrograms(commit, directory) {
+  execFileSync('tar', ['-x', '-C', directory], { input: git('archive', commit) });
+  execFileSync(process.execPath, ['tools/build/build-kernels.mjs'], { cwd: directory });
+  const files = {};
+  const outdir = join(directory, 'out');
+  for (const program of PROGRAMS) {
+    const source = join(directory, 'apps', program, 'src');
+    const entryPoints = readdirSync(source).filter((name) => name === 'main.ts' || name.endsWith('-worker.ts'));
+    const { outputFiles } = await build({
+      ...NODE_BUNDLE,
+      entryPoints: entryPoints.map((name) => join(source, name)),
+      splitting: true,
+      banner: TOOL_BUNDLE.banner,
+      outdir,
+      packages: 'external',
+      minifyWhitespace: true,
+      minifySyntax: true,
+      tsconfig: join(directory, 'tsconfig.base.json'),
+      write: false,
+    });
+    for (const { path, text } of outputFiles) files[`${program}/${path.slice(outdir.length + 1)}`] = text;
+  }
+  return files;
+}
 
-const files = {};
-const outdir = join(directory, 'out');
-async function addBundle(name, options) {
-  const { outputFiles } = await build({
-    ...NODE_BUNDLE,
-    outdir,
+function replaceArchive(name, files) {
+  const content = Buffer.from(JSON.stringify({ files }));
+  const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_SIZE_HINT]: content.length };
+  const archive = brotliCompressSync(content, { params });
+  rmSync(join(TESTBED, 'releases'), { recursive: true });
+  mkdirSync(join(TESTBED, 'releases'));
+  writeFileSync(join(TESTBED, 'releases', `${name}.json.br`), archive);
+}
+
+/** Bundles the testbed's recorder, next to the scripts that its clock preloads. */
+async function loadRecorder(directory) {
+  const outfile = join(directory, 'record-release.cjs');
+  await build({
+    entryPoints: [join(TESTBED, 'src/stored-fleets/record-release.ts')],
+    outfile,
+    bundle: true,
+    platform: 'node',
     packages: 'external',
-    minifyWhitespace: true,
-    minifySyntax: true,
-    tsconfig: join(directory, 'tsconfig.base.json'),
-    write: false,
-    ...options,
+    external: ['*.cjs'],
+    tsconfig: join(root, 'tsconfig.base.json'),
   });
-  for (const { path, text } of outputFiles) files[`${name}/${path.slice(outdir.length + 1)}`] = text;
+  for (const name of ['patch-clock.cjs', 'shift-clock-preload.cjs'])
+    cpSync(join(TESTBED, 'src', name), join(directory, name));
+  return createRequire(import.meta.url)(outfile);
 }
 
-for (const project of ['apps/coordinator', 'apps/router-node', 'apps/parent', findPath('apps/cli', 'tools/cli')]) {
-  const source = join(directory, project, 'src');
-  const entryPoints = readdirSync(source)
-    .filter((name) => name === 'main.ts' || name.endsWith('-worker.ts'))
-    .map((name) => join(source, name));
-  await addBundle(basename(project), { entryPoints, splitting: true, banner: TOOL_BUNDLE.banner });
+const commit = String(git('rev-parse', `${process.argv[2] ?? 'HEAD'}^{commit}`)).trim();
+const directory = mkdtempSync(join(tmpdir(), 'secagg-release-'));
+try {
+  symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'), 'junction');
+  const files = await bundlePrograms(commit, directory);
+  const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
+  replaceArchive(`${version}-${commit.slice(0, 8)}`, files);
+  const { recordRelease } = await loadRecorder(directory);
+  for (const file of await recordRelease(root)) console.log(`wrote ${file}`);
+} finally {
+  rmSync(directory, { recursive: true });
 }
-await addBundle('client', {
-  entryPoints: [join(directory, 'libs/client/src/index.ts')],
-  format: 'cjs',
-  outExtension: { '.js': '.cjs' },
-});
-rmSync(directory, { recursive: true });
-
-const kept = join(root, `tools/testing/testbed/releases/${commit.slice(0, 8)}.json.br`);
-const content = Buffer.from(JSON.stringify({ commit, files }));
-const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_SIZE_HINT]: content.length };
-writeFileSync(kept, brotliCompressSync(content, { params }));
-console.log(`${commit}: ${readFileSync(kept).length} bytes`);

@@ -1,29 +1,27 @@
-/** Shares fleet directories with release 0.13.0, which records a revocation only by its serial number. */
-import { execFileSync } from 'node:child_process';
+/** Uses a fleet directory in which release 0.13.0 has recorded two revocations, only by their serial numbers. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { extractRelease } from '@secagg/testbed/last-release';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { readManifest, unpackFleet } from '@secagg/testbed/stored-fleets/archive';
 import { AuthorityCopy } from './support/authority-copy';
 
-const program = extractRelease('05eb19e3')('cli');
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
-let revoked: AuthorityCopy;
-let unaware: AuthorityCopy;
+/** The directory that has revoked lima and oslo. */
+const revoked = new AuthorityCopy(join(root, 'fleet'));
+/** A copy from before the revocations, which has since rotated the key of lima and admitted oslo. */
+const unaware = new AuthorityCopy(join(root, 'unaware'));
+let clock: ShiftedClock;
 
-const runEarlier = ({ directory }: AuthorityCopy, line: string): Buffer =>
-  execFileSync(process.execPath, [program, ...line.split(' '), '--dir', directory.path]);
-
-beforeAll(async () => {
-  revoked = await AuthorityCopy.create(root, '--max-scores-per-pair', 'off');
-  revoked.admit('lima');
-  const invited = revoked.invite('oslo');
-  unaware = revoked.copy();
-  unaware.rotate('lima');
-  unaware.approve(invited);
-  runEarlier(revoked, 'fleet roster --revoke lima,oslo');
+beforeAll(() => {
+  unpackFleet('serial-revocations', root, 0);
+  clock = ShiftedClock.install();
+  clock.advance(readManifest('serial-revocations').timeMs - clock.nowMs);
 });
-afterAll(() => rmSync(root, { recursive: true }));
+afterAll(() => {
+  clock.uninstall();
+  rmSync(root, { recursive: true });
+});
 
 it("upholds the earlier release's revocations", async () => {
   const copy = revoked.copy();
@@ -38,14 +36,4 @@ it.each(['lima', 'oslo'])('retains the replacement of %s despite a later renewal
   other.rotate(id);
   copy.merge(other.documents);
   expect(copy.findKey(id)).toBe(key);
-});
-
-it('accepts a readmission by the earlier release in a copy', () => {
-  const copy = revoked.copy();
-  copy.merge(unaware.documents);
-  const other = copy.copy();
-  runEarlier(other, 'fleet issue lima --roles router');
-  runEarlier(other, 'fleet roster');
-  copy.merge(other.documents);
-  expect(copy.findKey('lima')).toBeDefined();
 });

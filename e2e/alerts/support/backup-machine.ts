@@ -37,10 +37,10 @@ export class BackupMachine {
   }
 
   /** Runs the unit's commands, and returns the error if the job has failed. */
-  async runJob(variables: Environment = {}, script = findShippedProgram('cli')): Promise<unknown> {
+  async runJob(variables: Environment = {}): Promise<unknown> {
     const args = this.readUnit('ExecStart').split(' ').slice(1);
     const env = { PATH: process.env.PATH, ...variables };
-    const failure: unknown = await run(process.execPath, [script, ...args], { env }).then(
+    const failure: unknown = await run(process.execPath, [findShippedProgram('cli'), ...args], { env }).then(
       () => undefined,
       (error: unknown) => error,
     );

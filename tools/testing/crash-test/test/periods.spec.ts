@@ -10,7 +10,7 @@ let processes: PeriodProcesses;
 afterAll(() => processes.close());
 
 it('starts the first period at the last round before the upgrade', async () => {
-  processes = await PeriodProcesses.create('basic', extractRelease('d4c6b0b7'));
+  processes = await PeriodProcesses.create('basic', extractRelease('0b262025'));
   const { fleet } = processes;
   await fleet.start();
   const before = await processes.publishRound();

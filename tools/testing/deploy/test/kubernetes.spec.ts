@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { eventually } from '@secagg/test-support/wait';
-import { RELEASES } from '@secagg/testbed/last-release';
+import { LAST_RELEASE } from '@secagg/testbed/last-release';
 import { CLI_FUNCTION, readCodeBlock, run, workspace } from '../src/files';
 import { canStartKubernetes, Kubernetes } from './support/kubernetes';
 
@@ -13,7 +13,7 @@ const readCommands = (heading: string): string =>
   `${CLI_FUNCTION}\n${readCodeBlock('reference/deploy.md', heading, 'sh')}`;
 
 /** A shallow clone lacks the chart of the last release. */
-const hasHistory = run('git', ['-C', workspace, 'cat-file', '-e', RELEASES[0]]).status === 0;
+const hasHistory = run('git', ['-C', workspace, 'cat-file', '-e', LAST_RELEASE.commit]).status === 0;
 
 /** The expected number of pods, by name prefix. */
 const PODS = {
@@ -211,7 +211,9 @@ const PODS = {
 
   (hasHistory ? describe : describe.skip)('with the chart of the last release', () => {
     beforeAll(() =>
-      kubernetes.sh(`mkdir released && git -C "${workspace}" archive ${RELEASES[0]}:deploy/helm | tar -xC released`),
+      kubernetes.sh(
+        `mkdir released && git -C "${workspace}" archive ${LAST_RELEASE.commit}:deploy/helm | tar -xC released`,
+      ),
     );
 
     it.each(['example', 'existing-deployment', 'maintainer', 'member', 'operator', 'shared-node'])(

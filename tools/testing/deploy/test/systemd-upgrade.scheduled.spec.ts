@@ -1,15 +1,16 @@
 /**
- * Installs releases with their own recipes, on machines with a real systemd, and upgrades them in place as the manual
- * describes. The tests of a release share one fleet, and run in order.
+ * Installs the last release with its own recipe, on machines with a real systemd, and upgrades it in place as the
+ * manual describes. The tests share one fleet, and run in order.
  */
 import { chmodSync, cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type PublishedSignal } from '@secagg/client';
+import { LAST_RELEASE } from '@secagg/testbed/last-release';
 import { extractArchive } from '@secagg/testbed/release-archive';
 import { workspace } from '../src/files';
 import { exec } from './support/buildah';
 import { describeWithSystemd } from './support/machines';
-import { type Release, RELEASES } from './support/released-recipes';
+import { RELEASED_RECIPE } from './support/released-recipes';
 import {
   FLEET_DIRECTORY,
   HOST,
@@ -25,10 +26,10 @@ const PROFILE = '/etc/profile.d/secagg.sh';
 const { version } = JSON.parse(readFileSync(join(workspace, 'package.json'), 'utf8')) as { version: string };
 
 /** Creates /mnt/released, which is the installed package with the release's archived programs and units, and /mnt/units. */
-async function prepareRelease(release: Release, shared: string): Promise<void> {
+async function prepareRelease(shared: string): Promise<void> {
   await exec('cp', ['-a', join(shared, 'package'), join(shared, 'released')]);
   const dist = join(shared, 'released/lib/node_modules/secagg/dist');
-  const findProgram = extractArchive(release.commit, workspace, shared);
+  const findProgram = extractArchive(workspace, shared);
   for (const [name, path] of [
     ['cli', 'tools/cli'],
     ['coordinator', 'apps/coordinator'],
@@ -42,20 +43,17 @@ async function prepareRelease(release: Release, shared: string): Promise<void> {
   for (const name of ['@opentelemetry/api', 'csv-parse', 'kysely'])
     cpSync(join(workspace, 'node_modules', name), join(dist, '../node_modules', name), { recursive: true });
   chmodSync(join(dist, 'tools/cli/main.js'), 0o755);
-  const units = join(workspace, 'tools/testing/testbed/released-units', release.version);
+  const units = join(workspace, 'tools/testing/testbed/released-units', LAST_RELEASE.version);
   for (const path of [join(shared, 'units'), join(dist, '../deploy/systemd'), join(dist, '../deploy/nginx')])
     cpSync(units, path, { recursive: true });
 }
 
 jest.setTimeout(2_700_000);
 
-describeWithSystemd().each(RELEASES)('an installation of $version', (release) => {
+describeWithSystemd()(`an installation of ${LAST_RELEASE.version}`, () => {
   const { fleet, step } = useDeployment();
   let first: PublishedSignal;
-  /** Earlier releases made every login shell trust the fleet's certificate authority. */
-  const hasGlobalTrust = release.version < '0.17.0';
   const run = (machine: string, script: string): Promise<string> => fleet.machines.run(machine, script);
-  const [findIgnoredRestore] = readBlocks(UPGRADE, 'A server from before 0.15.0');
 
   /** Returns the output, with its warnings. */
   const upgrade = (machine: string): Promise<string> =>
@@ -71,33 +69,21 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
     return [...new Set(versions.map(String))];
   }
 
-  beforeAll(() => prepareRelease(release, fleet.machines.shared));
+  beforeAll(() => prepareRelease(fleet.machines.shared));
 
   step('publishes a round before the upgrade', async () => {
-    for (const machine of MACHINES) await run(machine, release.install);
-    await run('maintainer', release.maintainer);
+    for (const machine of MACHINES) await run(machine, RELEASED_RECIPE.install);
+    await run('maintainer', RELEASED_RECIPE.maintainer);
     fleet.copy('maintainer', `${FLEET_DIRECTORY}/parties/coordinator`, 'server');
-    await run('server', release.server);
+    await run('server', RELEASED_RECIPE.server);
     await waitFor('the coordinator', () => run('server', 'curl -fsS 127.0.0.1:9400/healthz'));
     for (const member of MEMBERS) {
-      fleet.copy('maintainer', `${FLEET_DIRECTORY}/${release.invitation(member)}`, member);
-      await run(member, release.member(member));
+      fleet.copy('maintainer', `${FLEET_DIRECTORY}/invitations/${member}.txt`, member);
+      await run(member, RELEASED_RECIPE.member(member));
     }
     first = await fleet.expectNewRound();
-    expect(await readVersions()).toEqual([release.version]);
+    expect(await readVersions()).toEqual([LAST_RELEASE.version]);
   });
-
-  if (!release.hasInstaller)
-    step('finds a restore by the runbook of 0.14.0, and only then', async () => {
-      expect(await run('server', findIgnoredRestore)).toBe('');
-      await run(
-        'server',
-        `/opt/secagg/bin/secagg backup /var/lib/secagg-coordinator /root/coordinator.backup
-      cd /etc/secagg && /opt/secagg/bin/secagg restore /root/coordinator.backup data`,
-      );
-      expect(await run('server', findIgnoredRestore)).toBe('/etc/secagg/data/coordinator.db');
-      await run('server', 'mv /etc/secagg/data .');
-    });
 
   step('retains its data, and publishes a round after the upgrade', async () => {
     const listEnabled = (): Promise<string> => run('server', 'ls /etc/systemd/system/*.wants | grep secagg');
@@ -106,12 +92,11 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
     await upgrade('server');
     expect(await listEnabled()).toBe(enabled);
     expect(await run('server', 'cat /etc/nginx/conf.d/secagg.conf')).toContain('proxy_max_temp_file_size');
-    if (!release.hasInstaller) await run('server', readBlocks(UPGRADE, 'A server from before 0.16.0')[0]);
     for (const member of MEMBERS) {
-      expect((await upgrade(member)).includes('NODE_EXTRA_CA_CERTS')).toBe(hasGlobalTrust);
+      expect(await upgrade(member)).not.toContain('NODE_EXTRA_CA_CERTS');
       await waitFor(`${member} to be ready`, () => run(member, 'curl -fsS 127.0.0.1:9500/readyz'));
     }
-    expect((await upgrade('maintainer')).includes('NODE_EXTRA_CA_CERTS')).toBe(hasGlobalTrust);
+    expect(await upgrade('maintainer')).not.toContain('NODE_EXTRA_CA_CERTS');
     await fleet.expectNewRound();
     await fleet.expectHealthy(first);
     expect(await readVersions()).toEqual([version]);
@@ -147,10 +132,7 @@ describeWithSystemd().each(RELEASES)('an installation of $version', (release) =>
     const before = await hashAll();
     await fleet.operate('secagg service install maintainer fleet --ca /root/ca.pem');
     await fleet.followSection('server', RUN, 'Start the coordinator');
-    await run(
-      'berlin',
-      `secagg service install node https://${HOST} @${basename(release.invitation('berlin'))} --ca ca.pem`,
-    );
+    await run('berlin', `secagg service install node https://${HOST} @berlin.txt --ca ca.pem`);
     expect(await hashAll()).toEqual(before);
     await fleet.expectNewRound();
     await fleet.expectHealthy(first);

@@ -1,31 +1,37 @@
-/** Reads the archives that `tools/build/keep-release.mjs` writes. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** Reads the programs of the last release, which `tools/build/keep-release.mjs` has archived. */
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 
 export interface Release {
+  readonly version: string;
   readonly commit: string;
-  /** File contents by path. The first path segment is the program's name. */
-  readonly files: Readonly<Record<string, string>>;
 }
 
 export type FindProgram = (program: 'coordinator' | 'router-node' | 'parent' | 'cli') => string;
 
-function readArchive(release: string, workspace: string): Release {
-  const archive = readFileSync(join(workspace, `tools/testing/testbed/releases/${release}.json.br`));
-  return JSON.parse(brotliDecompressSync(archive).toString()) as Release;
+const DIRECTORY = 'tools/testing/testbed/releases';
+
+/** The only archive is named `VERSION-COMMIT.json.br`. */
+export function findRelease(workspace: string): Release {
+  const names = readdirSync(join(workspace, DIRECTORY)).filter((name) => name.endsWith('.json.br'));
+  const [, version, commit] = /^([\d.]+)-([0-9a-f]+)\.json\.br$/.exec(names.join()) ?? [];
+  if (!commit) throw new Error(`expected the archive of one release in ${DIRECTORY}, found: ${names.join(', ')}`);
+  return { version, commit };
 }
 
 /**
- * Extracts a release, and returns a function that gives a program's main script.
+ * Extracts the release, and returns a function that gives a program's main script.
  * @param parent a directory in which the programs' imports resolve
  */
 export function extractArchive(
-  release: string,
   workspace: string,
   parent: string = join(workspace, 'node_modules/.cache/secagg-tests/releases'),
 ): FindProgram {
-  const { commit, files } = readArchive(release, workspace);
+  const { version, commit } = findRelease(workspace);
+  const archive = readFileSync(join(workspace, DIRECTORY, `${version}-${commit}.json.br`));
+  // The first segment of each path is the program's name.
+  const { files } = JSON.parse(brotliDecompressSync(archive).toString()) as { files: Record<string, string> };
   const directory = join(parent, `${commit}-${process.pid}`);
   for (const [path, text] of Object.entries({ ...files, 'package.json': '{ "type": "module" }' })) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });

@@ -67,6 +67,11 @@ export class ShiftedClock {
     loadPatch().restoreClock();
   }
 
+  /** How far this clock is ahead of the real one. */
+  get offsetMs(): number {
+    return this.shiftMs;
+  }
+
   get nowMs(): number {
     return readRealClock() + this.shiftMs;
   }

@@ -40,7 +40,7 @@ export class DatabaseClock {
   }
 
   setShift(shiftMs: number): void {
-    writeFileSync(`${this.file}.next`, `+${shiftMs / 1000}\n`);
+    writeFileSync(`${this.file}.next`, `${shiftMs < 0 ? '' : '+'}${shiftMs / 1000}\n`);
     chmodSync(`${this.file}.next`, 0o644);
     renameSync(`${this.file}.next`, this.file);
   }

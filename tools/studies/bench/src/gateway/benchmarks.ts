@@ -14,8 +14,6 @@ import { type Gateway, useGateway } from './gateway';
 import { type GatewayRound, measureRound } from './round';
 import { GatewayTraffic } from './traffic';
 
-/** Release 0.12.0, the last without quotas. */
-const RELEASE = 'e66573f6';
 const PREFIX = SCALE === 1 ? 'gateway' : 'gateway_trial';
 const REPORTS = 1_000_000 / SCALE;
 /** The two nodes alternate after this many reports, so that changes in the machine's speed affect both. */
@@ -49,11 +47,11 @@ async function recordRound({ note }: Bench, name: string, gateway: Gateway): Pro
   return round;
 }
 
-/** Returns the CPU time per report relative to the release, which has its own recommended fleet. */
+/** Returns the CPU time per report relative to the last release, which has its own fleet. */
 async function compareWithRelease(bench: Bench, current: Gateway): Promise<number> {
   const { scripts, note } = bench;
-  const routerNode = extractArchive(RELEASE, join(scripts.bench, '../../../..'))('router-node');
-  const options = { traffic: new GatewayTraffic(UNEVEN_WEIGHTS), quotas: false };
+  const routerNode = extractArchive(join(scripts.bench, '../../../..'))('router-node');
+  const options = { traffic: new GatewayTraffic(UNEVEN_WEIGHTS), quotas: true };
   try {
     return await useGateway({ ...scripts, routerNode }, options, async (release) => {
       const [cpuMs, releaseCpuMs] = await sendAlternately([current, release], BATCH_SIZE);

@@ -1,4 +1,4 @@
-/** The benchmarks of a node with a full store: its use of the disk, and its CPU time and memory relative to 0.10.0. */
+/** The benchmarks of a node with a full store: its use of the disk, and its costs relative to the last release. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { extractArchive } from '@secagg/testbed/release-archive';
@@ -8,8 +8,6 @@ import { type BusyNode, SCALE, useBusyNode } from './busy-node';
 import { type Cost, measureInterleaved, measureSingleReports } from './cycles';
 import { OBSERVATIONS, SPANS, type Workload } from './workloads';
 
-/** The archived release that alternates with the current code. The default is 0.10.0. */
-const RELEASE = process.env.BENCH_RELEASE ?? 'fa8a1713';
 /** The name of a scaled-down run differs, so that its results cannot be mistaken for those of a full store. */
 const PREFIX = SCALE === 1 ? 'node' : 'node_trial';
 
@@ -34,10 +32,10 @@ function measureRecommended(bench: Bench, workload: Workload): Promise<Cost> {
   });
 }
 
-/** Both nodes have the default limits, because the earliest releases cannot join a fleet with signed pairs. */
+/** Both nodes have the default limits. */
 async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ cpu: number; memory: number }> {
   const { scripts } = bench;
-  const routerNode = extractArchive(RELEASE, join(scripts.bench, '../../../..'))('router-node');
+  const routerNode = extractArchive(join(scripts.bench, '../../../..'))('router-node');
   try {
     return await useBusyNode(scripts, workload, 'current', (current) =>
       useBusyNode({ ...scripts, routerNode }, workload, 'release', async (release) => {
@@ -52,7 +50,7 @@ async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ c
   }
 }
 
-function defineRows(workload: Workload, cpuTargets: { target: number; stretch: number }): Benchmark[] {
+function defineRows(workload: Workload): Benchmark[] {
   const recommended = shareRun((bench) => measureRecommended(bench, workload));
   const compared = shareRun((bench) => compareWithRelease(bench, workload));
   const disk = `${PREFIX}_disk_${workload.name}`;
@@ -70,7 +68,7 @@ function defineRows(workload: Workload, cpuTargets: { target: number; stretch: n
       stretch: 200,
       measure: async (bench) => (await recommended(bench)).storeMb,
     },
-    { name: `${relative}_cpu_ratio`, ...cpuTargets, measure: async (bench) => (await compared(bench)).cpu },
+    { name: `${relative}_cpu_ratio`, target: 1.1, stretch: 1, measure: async (bench) => (await compared(bench)).cpu },
     {
       name: `${relative}_memory_ratio`,
       target: 1.25,
@@ -80,7 +78,4 @@ function defineRows(workload: Workload, cpuTargets: { target: number; stretch: n
   ];
 }
 
-export const ingestionBenchmarks: readonly Benchmark[] = [
-  ...defineRows(SPANS, { target: 0.8, stretch: 0.7 }),
-  ...defineRows(OBSERVATIONS, { target: 1, stretch: 0.9 }),
-];
+export const ingestionBenchmarks: readonly Benchmark[] = [...defineRows(SPANS), ...defineRows(OBSERVATIONS)];

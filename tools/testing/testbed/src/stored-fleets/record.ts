@@ -3,7 +3,7 @@
  * published round 1, every node has contributed to the undecided round 2, and further requests are waiting.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -23,12 +23,6 @@ export interface Recipe {
   readonly pair: Manifest['pair'];
   /** The options of `fleet init`, apart from the coordinator. */
   readonly options: string;
-  /** The fields that the operator adds to the cluster's plan. */
-  readonly plan?: object;
-  /** The settings that each owner adds to the node's file. */
-  readonly nodeSettings?: object;
-  /** Sends a node's reports in another way than as observations. */
-  readonly report?: (post: (path: string, body: object) => Promise<unknown>, count: number) => Promise<void>;
   /** Stores the coordinator's data in this empty PostgreSQL database. The fleet must have no periods. */
   readonly databaseUrl?: string;
 }
@@ -81,43 +75,35 @@ class Recorder {
   }
 
   private async createFleet(): Promise<void> {
-    const { options, plan } = this.recipe;
+    const { options } = this.recipe;
     this.cluster = String((await this.run(`fleet init acme --coordinator ${this.url} ${options}`)).cluster);
     this.token = String((await this.run('login add reader --role operator --file logins')).token);
-    if (plan) this.writePlan('coordinator.json', plan);
   }
 
   /** The stored configuration retains its schedule, so the recording starts its rounds under a copy. */
   private async startCoordinator(): Promise<void> {
     const { databaseUrl } = this.recipe;
     const database = databaseUrl ? { databaseUrl, dataDir: undefined } : {};
-    this.writePlan('manual.json', { trigger: { kind: 'manual' } }, database);
+    const directory = join(this.root, COORDINATOR_DIRECTORY);
+    const saved = JSON.parse(readFileSync(join(directory, 'coordinator.json'), 'utf8')) as { clusters: object[] };
+    const clusters = [{ ...saved.clusters[0], trigger: { kind: 'manual' } }];
+    writeFileSync(join(directory, 'manual.json'), JSON.stringify({ ...saved, ...database, clusters }));
     const environment = { SECAGG_LOGINS_FILE: join(this.root, 'logins') };
     await this.start('coordinator', `${COORDINATOR_DIRECTORY}/manual.json`, environment);
   }
 
   private async startNodes(): Promise<void> {
-    const { nodes, nodeSettings } = this.recipe;
-    for (const id of nodes) await this.run(`join ${this.url} ${await this.invite(id)} --dir ${id}`);
+    const { nodes } = this.recipe;
+    for (const id of nodes) await this.run(`join ${this.url} @fleet/invitations/${id}.txt --dir ${id}`);
     await this.run('routers approve --all');
     for (const id of nodes) {
       const file = `${id}/router-node.json`;
-      if (nodeSettings) this.writeJson(file, { ...this.readJson(file), ...nodeSettings });
       const url = await this.start('router-node', file, { ...HELD_SLOT, SECAGG_PORT: '0' });
       this.nodes.set(id, { url, directory: join(this.root, id) });
     }
     const hasEpoch = () => fetchResponse(`${this.url}/v1/epochs/current`, this.token).then(Boolean, () => false);
     await eventually('a committee', hasEpoch, WAIT_LIMIT_MS);
     await this.waitForPolls();
-  }
-
-  private async invite(id: string): Promise<string> {
-    const file = [`fleet/invitations/${id}.txt`, 'fleet/invitations.txt'].find((name) =>
-      existsSync(join(this.root, name)),
-    );
-    if (file) return `@${file}`;
-    const { invitations } = await this.run(`routers invite ${id}`);
-    return (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
   }
 
   /** Waits until every node is active. After a skip of the clock, a node is inactive until its next poll. */
@@ -131,16 +117,13 @@ class Recorder {
   }
 
   private async report(count: number): Promise<void> {
+    const createRow = (i: number) => ({ ...this.recipe.pair, success: i % 10 > 0, latency_s: 1 + (i % 3) });
+    const body = JSON.stringify(Array.from({ length: count }, (_, i) => createRow(i)));
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
     for (const { url, directory } of this.nodes.values()) {
-      const post = async (path: string, body: object): Promise<unknown> => {
-        const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-        const response = await fetchWithToken(directory, url + path, request);
-        if (!response.ok) throw new Error(`${path} responded with status ${response.status}: ${await response.text()}`);
-        return response.json();
-      };
-      const createRow = (i: number) => ({ ...this.recipe.pair, success: i % 10 > 0, latency_s: 1 + (i % 3) });
-      const rows = Array.from({ length: count }, (_, i) => createRow(i));
-      await (this.recipe.report?.(post, count) ?? post('/v1/observations', rows));
+      const response = await fetchWithToken(directory, `${url}/v1/observations`, request);
+      const text = await response.text();
+      if (!response.ok) throw new Error(`cannot report requests: status ${response.status}: ${text}`);
     }
   }
 
@@ -213,20 +196,6 @@ class Recorder {
   private async exec(command: string, args: readonly string[]): Promise<string> {
     const env = { PATH: process.env.PATH, DATABASE_URL: this.recipe.databaseUrl, ...this.clock.environment };
     return (await promisify(execFile)(command, args, { cwd: this.root, env })).stdout;
-  }
-
-  private writePlan(name: string, plan: object, config: object = {}): void {
-    const saved = this.readJson(`${COORDINATOR_DIRECTORY}/coordinator.json`) as { clusters: object[] };
-    const clusters = [{ ...saved.clusters[0], ...plan }];
-    this.writeJson(`${COORDINATOR_DIRECTORY}/${name}`, { ...saved, ...config, clusters });
-  }
-
-  private readJson(file: string): object {
-    return JSON.parse(readFileSync(join(this.root, file), 'utf8')) as object;
-  }
-
-  private writeJson(file: string, value: object): void {
-    writeFileSync(join(this.root, file), JSON.stringify(value, undefined, 2));
   }
 }
 
