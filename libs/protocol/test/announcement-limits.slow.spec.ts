@@ -78,7 +78,7 @@ function listPolicyBounds({ config, epoch }: Round): Bound[] {
     ['deadline are out of order', (excess) => ({ round: { send_from_ms: config.deadline_ms - 1 + excess } })],
     ['end of the epoch', (excess) => ({ round: { deadline_ms: epoch.body.not_after_ms + excess } })],
     ['delta is larger', (excess) => ({ cluster: { min_delta_inverse: 1_000_000 + excess } })],
-    ['minimum group size', (excess) => ({ cluster: { min_participants_per_group: 4 + excess } })],
+    ['minimum number of routers', (excess) => ({ cluster: { min_participants_per_group: 4 + excess } })],
     ['more groups', (excess) => ({ round: { groups: 1 + excess }, cluster: { max_groups: 1 } })],
     ['at least 2 assumed colluders', (excess) => ({ cluster: { min_assumed_colluders: 1 + excess } })],
     ['corrupt committee members', (excess) => ({ privacy: { assumed_colluders: 1 - excess } })],
