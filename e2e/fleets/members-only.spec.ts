@@ -84,7 +84,7 @@ it('admits a pending node after a restore, and reports its revocation', async ()
   await waitForReason(node, 'not_on_roster');
   expect(await maintain(fleet)).toContain('approved f');
   await eventually('a recorded poll', async () =>
-    (await runWith('SECAGG_FLEET_DIR', 'fleet', 'status', '--json')).includes('"not_upgraded": []'),
+    /"party": "f",[^}]*"version": "\d/.test(await runWith('SECAGG_FLEET_DIR', 'fleet', 'status', '--json')),
   );
   await fleet.json('routers revoke f');
   await waitForReason(node, 'certificate_revoked');

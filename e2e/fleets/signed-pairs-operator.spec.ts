@@ -82,17 +82,6 @@ it('only logs a configured model that the policy has removed', async () => {
   expect(await findDue('unsigned_models')).toBeUndefined();
 });
 
-it('names the nodes that have not shown support for pairs', async () => {
-  for (const router of ['router-0', 'router-1'])
-    await running.client.openRound(cluster, { after: 0, router, waitMs: 0 });
-  const headers = { 'user-agent': 'secagg/0.6.0' };
-  await fetch(`${running.origin}/v1/clusters/${cluster}/rounds/open?router=router-1&wait_ms=0`, { headers });
-  expect(await running.client.overview()).toMatchObject({
-    not_upgraded: ['router-2', 'router-3'],
-    not_upgraded_for_pairs: ['router-1', 'router-2', 'router-3'],
-  });
-});
-
 describe('when a router sends invalid proofs from the second round', () => {
   let first: OpenRound;
 

@@ -119,8 +119,7 @@ describe('a fleet without quotas', () => {
   it('names the parties that a switch could not check', async () => {
     const warnings = await (await create(`${OPTIONS} ${WITHOUT_QUOTAS}`)).run(`${POLICY} --quotas on`);
     expect(warnings).toContain('discards the current period');
-    expect(warnings).toContain('auditors and parents before 0.13.0 reject');
-    expect(warnings).toContain('could not check the releases of the coordinator and the nodes');
+    expect(warnings).toContain('could not check the releases of the nodes');
   });
 
   it('gets the cap on presence of a new fleet with quotas', async () => {

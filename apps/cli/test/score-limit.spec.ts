@@ -109,7 +109,7 @@ describe('a fleet without the limit', () => {
 
   it('names the required release if it cannot check the nodes', async () => {
     const fleet = await create('--owners several --models m --max-scores-per-pair off');
-    expect(await fleet.run(`${POLICY} --max-scores-per-pair 250`)).toMatch(/before 0\.18\.0[^]*run 0\.18\.0 or later/);
+    expect(await fleet.run(`${POLICY} --max-scores-per-pair 250`)).toContain('runs 0.18.0 or later');
     expect(fleet.readPairs()?.max_scores).toBe(250);
   });
 });

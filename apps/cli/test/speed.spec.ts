@@ -49,11 +49,7 @@ describe('an existing fleet without speed', () => {
     const { warnings } = await run('fleet policy --cluster eu --measures speed,success,latency');
     expect(readPolicy().clusters[0].layout).toMatchObject({ version: 2, measures: ['success', 'latency', 'speed'] });
     expect(readPolicy().protocol_versions).toContain(5);
-    for (const text of [
-      'maintainers, auditors and parents before 0.8.0 reject',
-      'lengths of answers',
-      'cannot be pooled',
-    ])
+    for (const text of ['lengths of answers', 'cannot be pooled'])
       expect(warnings).toContainEqual(expect.stringContaining(text));
     for (const statement of readStatements()) expect(statement).toContain('output tokens per second');
   });

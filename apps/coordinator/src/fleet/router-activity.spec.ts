@@ -27,7 +27,7 @@ it('counts active routers per cluster across replicas', () => {
     to.merge(from.serialize(20));
   for (const activity of [one, other]) {
     expect([activity.countActive(20), activity.countActive(20, 'a'), activity.countActive(20, 'b')]).toEqual([3, 2, 1]);
-    expect(activity.get('r2')).toMatchObject({ lastMs: 10, version: '1.2.3', roundVersion: 4 });
+    expect(activity.get('r2')).toMatchObject({ lastMs: 10, version: '1.2.3' });
     expect(activity.countActive(15 + ACTIVE_WINDOW_MS)).toBe(1);
   }
 });

@@ -2,7 +2,7 @@
  * Records in memory what each router on the roster has done since this process started: its last poll, its mark and its
  * rejected contributions. The operator's reports use all of this, and the schedule uses the marks.
  *
- * A poll names its router, but older nodes do not sign their polls, so an attacker can forge such a poll. Unsigned
+ * A poll names its router, but a fleet that anyone can read accepts unsigned polls, which an attacker can forge. Unsigned
  * polls and rejections are therefore only hints. Once a router signs a poll, unsigned polls in its name are ignored for
  * `ACTIVE_WINDOW_MS`. The route applies this rule to its own polls (routes/rounds.ts), and `merge` applies it to the
  * polls that other replicas have served.
@@ -10,7 +10,7 @@
 import { type SecaggError } from '@secagg/schema';
 import { MINUTE_MS, problems } from '@secagg/schema/internal';
 import { extendSeries, type MarkSeries, type PolledMark, selectMark } from './polled-marks';
-import { parseUserAgent, type UserAgent } from './user-agent';
+import { parseRelease, type UserAgent } from './user-agent';
 
 /** A node counts as active for this long after a poll. Must exceed the longest long poll. */
 export const ACTIVE_WINDOW_MS = 2 * MINUTE_MS;
@@ -24,8 +24,6 @@ interface Activity {
   readonly cluster?: string;
   /** The node's software version. A poll that states no version leaves it unchanged. */
   readonly version?: string;
-  /** The highest round version that the node supports. Nodes that predate version 4 do not report it. */
-  readonly roundVersion?: number | undefined;
   /** The local limit check that made the node decline the last round. A node that declines sends no contribution. */
   readonly declines?: string | undefined;
   /** The earliest start of a period that the node accepts (polled-marks.ts). */
@@ -47,7 +45,7 @@ type SerializedActivity = [
   version?: string | null,
   declines?: string | null,
   mark?: PolledMark | null,
-  roundVersion?: number | null,
+  unused?: number | null,
   signedMs?: number | null,
 ];
 
@@ -59,12 +57,11 @@ export class RouterActivity {
   }
 
   recordPoll(router: string, cluster: string, userAgent: UserAgent, nowMs: number, declines?: string): void {
-    const { version, roundVersion } = parseUserAgent(userAgent);
+    const version = parseRelease(userAgent);
     this.update(router, {
       lastMs: nowMs,
       cluster,
       declines,
-      roundVersion,
       ...(version !== undefined && { version }),
     });
   }
@@ -79,7 +76,7 @@ export class RouterActivity {
     else this.update(router, { signedMs: nowMs, mark: undefined, lastMs: undefined });
   }
 
-  /** Returns whether unsigned polls in a router's name are ignored. This expires, so that a node can be downgraded. */
+  /** Returns whether unsigned polls in a router's name are ignored. */
   isSigning(router: string, nowMs: number): boolean {
     const { signedMs } = this.get(router);
     return signedMs !== undefined && Math.abs(nowMs - signedMs) <= ACTIVE_WINDOW_MS;
@@ -120,8 +117,8 @@ export class RouterActivity {
   /** Serialises the active routers for other replicas, each as a {@link SerializedActivity}. */
   serialize(nowMs: number): string[] {
     return this.listActive(nowMs).map(([router, activity]) => {
-      const { lastMs, cluster, version, declines, mark, roundVersion, signedMs } = activity;
-      return JSON.stringify([router, lastMs, cluster, version, declines, mark, roundVersion, signedMs]);
+      const { lastMs, cluster, version, declines, mark, signedMs } = activity;
+      return JSON.stringify([router, lastMs, cluster, version, declines, mark, null, signedMs]);
     });
   }
 
@@ -132,7 +129,7 @@ export class RouterActivity {
 
   /** Adopts the entry's signature, mark and poll, each only if it is newer than the stored one. */
   private mergeEntry(entry: SerializedActivity): void {
-    const [router, lastMs, cluster, version, declines, mark, roundVersion, signedMs] = entry;
+    const [router, lastMs, cluster, version, declines, mark, , signedMs] = entry;
     // The other replica records only signed polls during the window that follows a signature.
     const isSigned = typeof signedMs === 'number' && lastMs - signedMs <= ACTIVE_WINDOW_MS;
     if (!isSigned && this.isSigning(router, lastMs)) return;
@@ -145,7 +142,6 @@ export class RouterActivity {
         lastMs,
         cluster,
         declines: declines ?? undefined,
-        roundVersion: roundVersion ?? undefined,
         ...(version ? { version } : {}),
       });
     }

@@ -2,7 +2,6 @@
 import { type Condition } from '@secagg/conditions';
 import { type ClusterBudget, type Overview } from '@secagg/coordinator-api';
 import { type CoordinatorState, documentsReport, listAbsent, pastRounds } from '@secagg/protocol/internal';
-import { LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster, listDue } from '../conditions/render';
@@ -20,7 +19,6 @@ import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { checkEvidence } from './recent-evidence';
 import { checkRoundAttendance } from '../fleet/round-attendance';
 import { eligibleRouters, listRosterRouters } from '../fleet/routers';
-import { isAtLeast, QUOTAS_RELEASE, SCORE_LIMIT_RELEASE } from '../fleet/user-agent';
 
 /** Two rounds cover both the latest round and the last finished round. */
 const RECENT_ROUNDS = 2;
@@ -42,7 +40,7 @@ export async function buildOverview(
   const clusters = await Promise.all(
     health.clusters.map((cluster) => describeCluster(state, sources, cluster, withParties, nowMs)),
   );
-  const routers = listRosterRouters(view).length;
+  const roster = new Set(listRosterRouters(view));
   const needed = Math.max(1, ...health.clusters.map((cluster) => cluster.needed));
   const conditions = [
     ...health.conditions,
@@ -55,10 +53,9 @@ export async function buildOverview(
   if (!sources.config.localFleet) conditions.push(...checkCommitteeSize(view));
   const contacts = listNodes(view).map((party) => {
     const { lastMs, isConnected } = sources.contacts.get(party, nowMs);
-    return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null };
+    const version = roster.has(party) ? (sources.routerActivity.get(party).version ?? null) : undefined;
+    return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null, version };
   });
-  const listOlderRouters = (release: string): string[] =>
-    listRosterRouters(view).filter((id) => !isAtLeast(sources.routerActivity.get(id).version, release));
   return {
     id: context.identity.id,
     fleet: view.fleet,
@@ -68,18 +65,9 @@ export async function buildOverview(
       ...documentsReport(state, nowMs),
       ends: iso(Math.min(view.policy.not_after_ms, view.roster.not_after_ms)),
     },
-    routers,
+    routers: roster.size,
     ...(withParties && { contacts }),
     readers: view.policy.readers ?? 'anyone',
-    not_upgraded: listOlderRouters('0.6.0'),
-    not_upgraded_for_pairs: listRosterRouters(view).filter(
-      (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < PAIRS_ROUND_VERSION,
-    ),
-    not_upgraded_for_layout_v2: listRosterRouters(view).filter(
-      (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < LAYOUT_V2_ROUND_VERSION,
-    ),
-    not_upgraded_for_quotas: listOlderRouters(QUOTAS_RELEASE),
-    not_upgraded_for_score_limit: listOlderRouters(SCORE_LIMIT_RELEASE),
     committee,
     epoch: epoch && {
       ...epoch,

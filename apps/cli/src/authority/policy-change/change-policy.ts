@@ -37,7 +37,7 @@ import {
   findLocalPlan,
   readConfiguredBounds,
 } from '../policy/signed-terms/configured-terms';
-import { warnAboutNewTerms, warnAboutReleases } from '../policy/signed-terms/describe';
+import { warnAboutNewTerms } from '../policy/signed-terms/describe';
 import { needsSignedLayout } from '../policy/signed-terms/options';
 import { addClusterDefaults } from './new-cluster';
 import { dropRemovedModes } from './removed-modes';
@@ -89,7 +89,6 @@ export function applyPolicyOptions(given: PolicyChangeOptions): PolicyChange {
     ...warnAboutNames('task', options.tasks),
     ...(hasRoster && affectsMembership(options) ? warnAboutMembership(directory, next.terms, candidates) : []),
     ...(changed ? warnAboutNewTerms(current.cluster, changed) : []),
-    ...warnAboutReaders(current.policy, options),
     ...(options.threshold === undefined ? [] : warnAboutMinimums(directory, current.policy, next)),
     ...warnAboutSlowSchedule(completed.everyS, plan),
   ];
@@ -177,11 +176,6 @@ const affectsMembership = ({
   minParticipants,
 }: NextPolicyOptions): boolean =>
   [candidates, committee, threshold, members, minParticipants].some((value) => value !== undefined);
-
-function warnAboutReaders(before: FleetPolicy | undefined, { readers }: NextPolicyOptions): string[] {
-  const restrictsReading = before !== undefined && !before.readers && readers === 'members';
-  return restrictsReading ? [warnAboutReleases('before 0.7.0')] : [];
-}
 
 /** The committee's threshold applies to every cluster, but `describePolicy` reviews only the selected one. */
 function warnAboutMinimums(directory: FleetDirectory, before: FleetPolicy | undefined, next: NextPolicy): string[] {

@@ -82,7 +82,7 @@ async function consultCoordinator(options: UpgradeOptions, clusterId: string): P
       // The later requests would retry for a long time on a machine without a network.
       await client.overview({ attempts: 1 });
       const plan = await fetchRunningPlan(client, record.clusters[clusterId].hash);
-      const oldNodes = await describeOldNodes(client, '0.18.0');
+      const oldNodes = await describeOldNodes(client);
       if (oldNodes && !force && !dryRun)
         throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
       return { clusterId, plan, warnings: oldNodes ? [oldNodes] : [] };

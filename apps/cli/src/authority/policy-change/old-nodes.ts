@@ -1,38 +1,32 @@
-/** Finds the nodes whose release may be too old for the terms that a command is about to sign. */
+/** Finds the nodes whose release may be too old for a policy, from the versions that the coordinator has recorded. */
 import { type CoordinatorClient, type Overview } from '@secagg/client';
-import { CommandError } from '../../base/output';
 
-/** For each release, the field of the coordinator's overview that lists the nodes that may be older. */
-const OLD_NODES_FIELD = {
-  '0.6.0': 'not_upgraded',
-  '0.7.0': 'not_upgraded_for_pairs',
-  '0.8.0': 'not_upgraded_for_layout_v2',
-  '0.13.0': 'not_upgraded_for_quotas',
-  '0.18.0': 'not_upgraded_for_score_limit',
-} as const;
+/** The oldest release that reads every policy that this one can sign. A party rejects a policy with an unknown field. */
+export const POLICY_RELEASE = '0.18.0';
 
-export type RequiredRelease = keyof typeof OLD_NODES_FIELD;
-
-/**
- * Lists the routers that may be older than `release`.
- * @throws CommandError if the coordinator itself is older than `release`
- */
-export function listOldNodes(overview: Overview, release: RequiredRelease): readonly string[] {
-  const oldNodes = overview[OLD_NODES_FIELD[release]];
-  // A coordinator from before the release does not know the field.
-  if (!oldNodes) throw new CommandError(`the coordinator is too old; upgrade it to ${release} or later first`);
-  return oldNodes;
+export interface OldNodes {
+  /** The routers whose last poll stated an earlier release. */
+  readonly old: readonly string[];
+  /** The routers that have stated no release since the coordinator started. */
+  readonly unknown: readonly string[];
 }
 
-/**
- * Returns a message that names the nodes that may be older than `release`, or undefined if there are none.
- * @throws CommandError if the coordinator itself is older than `release`
- */
-export async function describeOldNodes(
-  client: CoordinatorClient,
-  release: RequiredRelease,
-): Promise<string | undefined> {
-  const oldNodes = listOldNodes(await client.overview(), release);
-  if (oldNodes.length === 0) return undefined;
-  return `these nodes are older than ${release}, or have not connected since the coordinator started: ${oldNodes.join(', ')}`;
+/** Returns undefined if the overview does not show the routers' releases. */
+export function findOldNodes({ contacts = [], routers }: Overview): OldNodes | undefined {
+  const versioned = contacts.filter(({ version }) => version !== undefined);
+  if (versioned.length < routers) return undefined;
+  const isOld = (version: string): boolean => version.localeCompare(POLICY_RELEASE, 'en', { numeric: true }) < 0;
+  return {
+    old: versioned.filter(({ version }) => version && isOld(version)).map(({ party }) => party),
+    unknown: versioned.filter(({ version }) => !version).map(({ party }) => party),
+  };
+}
+
+/** Returns a message that names the nodes that may be too old, or undefined if there are none. */
+export async function describeOldNodes(client: CoordinatorClient): Promise<string | undefined> {
+  const nodes = findOldNodes(await client.overview());
+  if (!nodes) return `the coordinator does not report whether its nodes run ${POLICY_RELEASE} or later`;
+  const names = [...nodes.old, ...nodes.unknown].sort();
+  if (names.length === 0) return undefined;
+  return `these nodes are older than ${POLICY_RELEASE}, or have not connected since the coordinator started: ${names.join(', ')}`;
 }

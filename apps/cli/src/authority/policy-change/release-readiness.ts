@@ -12,49 +12,48 @@ import { withCoordinator } from '../../requests/clients';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
 import { type PolicyChangeOptions } from './change-policy';
-import { listOldNodes, type RequiredRelease } from './old-nodes';
+import { findOldNodes, POLICY_RELEASE } from './old-nodes';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 
 /**
  * Returns warnings about the parties that it could not check. A dry run also reports old nodes as a warning.
- * @throws CommandError if the options add a term for which the coordinator or a connected node is too old
+ * @throws CommandError if the options add a term and a node is known to be too old for it
  */
 export async function checkReleaseReadiness(options: PolicyChangeOptions): Promise<string[]> {
-  const release = findRequiredRelease(options);
-  if (!release) return [];
+  if (!addsTerm(options)) return [];
   const overview = await fetchOverview(options.dir);
-  if (typeof overview === 'string')
+  const nodes = typeof overview === 'string' ? undefined : findOldNodes(overview);
+  if (!nodes) {
+    const cause = typeof overview === 'string' ? overview : 'the coordinator does not report them';
     return [
-      `could not check the releases of the coordinator and the nodes (${overview}); make sure that they run ` +
-        `${release} or later before you publish this policy`,
+      `could not check the releases of the nodes (${cause}); make sure that every party runs ${POLICY_RELEASE} or ` +
+        'later before you publish this policy',
     ];
+  }
 
-  const suspected = listOldNodes(overview, release);
-  const absent = new Set(overview.contacts?.filter(({ in_contact }) => in_contact === false).map(({ party }) => party));
-  const old = suspected.filter((id) => !absent.has(id));
-  const unchecked = suspected.filter((id) => absent.has(id));
+  const { old, unknown } = nodes;
   const warnings: string[] = [];
   if (old.length > 0) {
-    const problem = `these nodes are older than ${release}, or are still connecting: ${old.join(', ')}`;
+    const problem = `these nodes are older than ${POLICY_RELEASE}: ${old.join(', ')}`;
     if (!options.dryRun) throw new CommandError(`${problem}; upgrade or revoke them, and repeat the command`);
     warnings.push(problem);
   }
-  if (unchecked.length > 0)
+  if (unknown.length > 0)
     warnings.push(
-      `could not check these nodes, because they are not connected: ${unchecked.join(', ')}; they miss every round ` +
-        `unless they run ${release} or later`,
+      `could not check these nodes, because they are not connected: ${unknown.join(', ')}; they miss every round ` +
+        `unless they run ${POLICY_RELEASE} or later`,
     );
   return warnings;
 }
 
-/** Returns undefined if the options add no such term, or if the cluster has no signed pairs and so rejects them. */
-function findRequiredRelease(options: PolicyChangeOptions): RequiredRelease | undefined {
+/** Returns false if the options add no such term, or if the cluster has no signed pairs and so rejects them. */
+function addsTerm(options: PolicyChangeOptions): boolean {
   const { dir: directory, cluster: id, quotas, maxScoresPerPair: scores } = options;
-  if (id === undefined || (quotas !== 'on' && typeof scores !== 'number')) return undefined;
+  if (id === undefined || (quotas !== 'on' && typeof scores !== 'number')) return false;
   const pairs = findSignedCluster(directory, directory.record().clusters[id]?.hash)?.layout?.pairs;
-  if (!pairs) return undefined;
-  if (typeof scores === 'number' && pairs.max_scores === undefined) return '0.18.0';
-  return quotas === 'on' && pairs.quota === undefined ? '0.13.0' : undefined;
+  if (!pairs) return false;
+  if (typeof scores === 'number' && pairs.max_scores === undefined) return true;
+  return quotas === 'on' && pairs.quota === undefined;
 }
 
 /** Returns the cause if the overview is unavailable. */

@@ -57,19 +57,15 @@ export const EPSILON_IS_A_LIMIT =
   'plan with secagg cluster apply';
 
 /**
- * Warns that parties of the given releases reject the policy. It singles out the maintainer, because no command can
- * check the maintainer's release, and rounds continue for days after it has stopped renewing.
- */
-export const warnAboutReleases = (releases: string): string =>
-  `nodes, committee members, maintainers, auditors and parents ${releases} reject this policy; upgrade the ` +
-  'maintainer too, because rounds stop when its last freshness statement expires';
-
-/**
  * States what the other parties must do or know after a cluster's terms change.
  * @param before The cluster's previous terms, or undefined if the cluster is new.
  */
 export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: ClusterPolicy): string[] {
-  const warnings = warnAboutUpgrades(before?.layout, after.layout);
+  const warnings: string[] = [];
+  if (after.layout?.pairs && !after.layout.pairs.quota && !before?.layout?.pairs)
+    warnings.push(
+      `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
+    );
   if (before) warnings.push(...warnAboutChangedSharing(before, after));
   const addsPeriods = after.periods !== undefined && before?.periods === undefined;
   if (addsPeriods && after.layout?.input === 'signals')
@@ -135,29 +131,6 @@ function warnAboutConsent(before: ClusterPolicy, after: ClusterPolicy): string[]
     warnings.push(
       "members must consent to another privacy unit: a node declines rounds whose unit is not its owner's " +
         `privacyUnit, so each owner must set it to ${after.privacy_units.join(' or ')}, and restart the node`,
-    );
-  return warnings;
-}
-
-/** Names the releases that do not know the parts that a layout gains. */
-function warnAboutUpgrades(before: ClusterPolicy['layout'], after: ClusterPolicy['layout']): string[] {
-  if (!after) return [];
-  const warnings: string[] = [];
-  if (after.pairs && !before?.pairs) {
-    warnings.push(warnAboutReleases('whose release has no --owners'));
-    if (!after.pairs.quota)
-      warnings.push(
-        `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
-      );
-  } else if (!before) {
-    warnings.push(warnAboutReleases('before 0.6.0'));
-  }
-  if (after.version && !before?.version) warnings.push(warnAboutReleases('before 0.8.0'));
-  const addsScoreLimit = after.pairs?.max_scores !== undefined && before?.pairs?.max_scores === undefined;
-  if (addsScoreLimit || (after.pairs?.quota && !before?.pairs?.quota))
-    warnings.push(
-      `${warnAboutReleases(addsScoreLimit ? 'before 0.18.0' : 'before 0.13.0')}. Check all of them except the routers yourself, and also any client that ` +
-        'decodes the policy',
     );
   return warnings;
 }
