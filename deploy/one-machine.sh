@@ -11,8 +11,6 @@ export SECAGG_MONITOR_HOST=127.0.0.1 SECAGG_MONITOR_TOKEN_FILE=$PWD/fleet/monito
 # The coordinator would otherwise reject its `data` directory as ambiguous, because there is also one here.
 data=fleet/parties/coordinator/data
 mkdir -p -m 700 $data
-# A fleet from before version 0.6 has its data here instead.
-if [ -d data/coordinator ]; then data=data/coordinator; fi
 SECAGG_CONFIG=fleet/parties/coordinator/coordinator.json SECAGG_LOGINS_FILE=fleet/parties/coordinator/logins \
   SECAGG_DATA_DIR=$data SECAGG_PORT=8400 SECAGG_MONITOR_PORT=9400 secagg coordinator > coordinator.log &
 

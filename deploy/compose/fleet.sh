@@ -11,44 +11,8 @@ url=${2:-http://127.0.0.1:8400}
 coordinator=$directory/parties/coordinator
 umask 077
 
-# Before version 0.6, this script issued the nodes' keys, and the coordinator had no configuration in the directory.
-has_issued_keys() { [ -e "$directory/parties/router-0/store.key" ]; }
-
-# Adds that configuration, with the plan that this script has always used. No keys or data are moved.
-upgrade_trial() {
-  $SECAGG fleet coordinator "$url" --allow-http --dir "$directory"
-  for file in policy.cbor roster.cbor freshness.cbor logins; do ln -sf "../../$file" "$coordinator/$file"; done
-  cat > "$coordinator/coordinator.json.new" << 'END'
-{
-  "identityKeyFile": "identity.key",
-  "authorityKeyFile": "authority.pub",
-  "policyFile": "policy.cbor",
-  "rosterFile": "roster.cbor",
-  "freshnessFile": "freshness.cbor",
-  "clusters": [
-    {
-      "cluster": "128c8605f9adf78804d41607bbf54e7c614fd40b5b54e2fc5e241a0aa6bd762c",
-      "models": ["small", "large"],
-      "tasks": ["writing", "general"],
-      "minParticipantsPerGroup": 3,
-      "maxParticipants": 4,
-      "fields": { "latencyBoundSeconds": 10 },
-      "privacy": { "epsilon": 0.034 },
-      "sendDelayMs": 6000,
-      "durationMs": 60000,
-      "trigger": { "kind": "interval", "everyMs": 120000, "maxSkippedIntervals": 0 }
-    }
-  ]
-}
-END
-  mv "$coordinator/coordinator.json.new" "$coordinator/coordinator.json"
-  echo "upgraded the local fleet in $directory; it retains its keys, plan and data" >&2
-}
-
 # Reuse the existing fleet after a restart.
-if has_issued_keys; then
-  [ -e "$coordinator/coordinator.json" ] || upgrade_trial
-elif [ ! -d "$directory/invitations" ] && [ ! -e "$directory/invitations.txt" ]; then
+if [ ! -d "$directory/invitations" ] && [ ! -e "$directory/invitations.txt" ]; then
   # A round every two minutes fits the default budget at this epsilon. At that noise, the minimum of routers per pair
   # needs about 4,600 requests from each of three routers, which exceeds the default limit per pair.
   $SECAGG fleet init trial --dev --dir "$directory" --cluster trial --salt trial \
@@ -76,10 +40,5 @@ if [ $# -ge 3 ]; then
   create_token "$directory/token.key"
   cp "$directory/token.key" "$3/invitations"
   cp "$coordinator"/* "$3/coordinator"
-  if has_issued_keys; then
-    mkdir -p "$3/invitations/parties"
-    cp -R "$directory"/parties/router-* "$3/invitations/parties"
-  else
-    cp -R "$directory"/invitations* "$3/invitations"
-  fi
+  cp -R "$directory"/invitations* "$3/invitations"
 fi

@@ -31,7 +31,7 @@ function request() {
   return { model, task, success: Math.random() < rate, latency_s: latency * (0.5 + Math.random()) };
 }
 
-/** The file is missing until the node has joined, and if an earlier release has set up the node without a token. */
+/** The file is missing until the node has joined. */
 const authorize = (tokenFile) =>
   tokenFile && existsSync(tokenFile) ? { authorization: `Bearer ${readFileSync(tokenFile, 'utf8').trim()}` } : {};
 

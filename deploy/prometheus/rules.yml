@@ -242,7 +242,7 @@ groups:
           summary: "The fleet's next result is overdue on {{ $labels.instance }}. Run `secagg status`."
 
       - alert: SecaggSignalOld
-        # A node allows for a long period. Nodes before 0.18.0 do not export that limit.
+        # A node allows for a long period.
         expr: |
           time() - secure_agg_signal_timestamp_seconds{job="secagg-router-node"} > 3 * 86400
             unless time() - secure_agg_signal_timestamp_seconds <= router_result_max_age_seconds

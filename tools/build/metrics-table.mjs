@@ -34,14 +34,7 @@ async function text() {
   const metrics = [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   const unlisted = metrics.filter(({ of }) => !(of in TITLES));
   if (unlisted.length > 0) throw new Error(`TITLES has no entry for the metrics of: ${unlisted[0].of}`);
-  const [deprecated, current] = [true, false].map((is) =>
-    metrics.filter(({ help }) => help.startsWith('Deprecated') === is),
-  );
-  const former = deprecated.map(({ name }) => `\`${name}\``).join(', ');
-  return (
-    `${sections(TITLES, current, (own) => own.map(formatItem).join('\n'))}\n\n` +
-    `These deprecated names lack the \`_total\` suffix of their replacements: ${former}.`
-  );
+  return sections(TITLES, metrics, (own) => own.map(formatItem).join('\n'));
 }
 
 // Helm reads only files inside the chart, and a symbolic link does not survive every checkout.

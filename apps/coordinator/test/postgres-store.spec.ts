@@ -244,16 +244,6 @@ const LEASE_MS = 60_000;
     expect(await two.shareWaiting('a', ['r3'], windowMs)).toEqual([]);
   });
 
-  it('detects an older replica that does not share member activity', async () => {
-    const [one, two] = stores;
-    await one.shareWaiting('members', [], 60_000);
-    expect(await one.hasOlderReplica(60_000)).toBe(false);
-    await two.shareWaiting('a', ['r1'], 60_000);
-    expect(await one.hasOlderReplica(60_000)).toBe(true);
-    await two.shareWaiting('members', [], 60_000);
-    expect(await one.hasOlderReplica(60_000)).toBe(false);
-  });
-
   it('rewrites the list of waiting routers only when it changes', async () => {
     const [one, two] = stores;
     await one.shareWaiting('a', ['r1', 'r2'], 60_000);

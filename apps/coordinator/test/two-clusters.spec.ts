@@ -62,7 +62,7 @@ async function round(cluster: string, participants: number): Promise<void> {
 it('counts each cluster separately and adds no labels for unknown clusters', async () => {
   const counts = (found: Map<string, string | undefined>, cluster: string) =>
     [
-      'federated_rounds_completed',
+      'federated_rounds_completed_total',
       'federated_reward_batches_total',
       'federation_round_duration_seconds_count',
       'secure_agg_participants',

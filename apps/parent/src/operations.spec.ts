@@ -11,15 +11,6 @@ import { createOperations } from './operations';
 import { ParentStore } from './store';
 
 const TOKEN = 'the-token-of-the-parent';
-const COUNTED_ROUND = {
-  fleet: 'acme',
-  cluster: 'ab'.repeat(16),
-  round: 1,
-  decision_hash: new Uint8Array(32),
-  participants: 5,
-  noise_variance_numerator: 0,
-  noise_variance_denominator: 1,
-};
 const identity = { id: partyId.parse('parent'), secretKey: systemRandom(32) };
 const reader = { name: 'reader', role: 'viewer' as const, tokenHash: hashToken(TOKEN) };
 const required = new Logins(() => [reader], identity.secretKey, Date.now);
@@ -64,29 +55,4 @@ describe('when two cohorts have problems', () => {
   ])('shows the details %s', async (_, logins, call) => {
     expect(await fetchReadiness(logins, call)).toContain('acme: router-7');
   });
-});
-
-it.each(
-  [
-    [undefined, 2],
-    ['secagg/0.7.0 secagg-round/4', 2],
-    ['secagg/0.8.0 secagg-round/5', 1],
-    ['curl/8.5.0', 1],
-  ].flatMap((client) => ['presence', 'speed_knot'].map((field) => [...client, field])),
-)('skips new totals only for earlier releases (%s, %i, %s)', async (userAgent, expected, field) => {
-  const totals = {
-    fleets: () => [],
-    nextTotal: (after: number) => after + 1,
-    getSums: jest.fn((totalMs: number) => {
-      const names =
-        totalMs === 1
-          ? ['samples', 'successes', ...Array(field === 'presence' ? 1 : 14).fill(field)]
-          : ['samples', 'successes'];
-      const fields = names.map((name) => ({ name, scale: 100, bound_units: 100, centre_units: 0 }));
-      return { keys: ['m:t'], fields, sums: names.map(() => 0), rounds: [COUNTED_ROUND] };
-    }),
-  };
-  const [getTotal] = createOperations(identity, totals as unknown as ParentStore, [], createParentMetrics());
-  await getTotal.handle({ headers: { 'user-agent': userAgent }, query: { after: 0, without: '' } } as unknown as Call);
-  expect(totals.getSums).toHaveBeenLastCalledWith(expected, '');
 });

@@ -27,8 +27,6 @@ import { SecaggError, type Signed } from '@secagg/schema';
 import {
   cohortRoundMessage,
   fleetId,
-  hasVersion2Fields,
-  LAYOUT_V2_ROUND_VERSION,
   type NotReady,
   signedMessage,
   totalMessage,
@@ -49,12 +47,6 @@ export function createOperations(
   // Include former cohorts whose rounds are still stored.
   const fleets = new Set([...store.fleets(), ...cohorts.map(({ config }) => config.fleet)]);
   const totals = new SignedTotals((totalMs, without) => signTotal(identity, totalMs, store.getSums(totalMs, without)));
-  const versions = new Map<number, boolean>();
-  const isVersion2 = (totalMs: number, without: string): boolean => {
-    const result = versions.get(totalMs) ?? hasVersion2Fields(store.getSums(totalMs, without).fields);
-    versions.set(totalMs, result);
-    return result;
-  };
   const operations = [
     defineOperation({
       id: 'get-total',
@@ -67,13 +59,10 @@ export function createOperations(
         without: fleetId.default('').describe("A fleet whose rounds to exclude, normally the caller's own."),
       },
       replies: { 200: describeReply(signedCbor(totalMessage), 'The signed total'), 204: 'No later total exists yet' },
-      async handle({ headers, query: { after, without: fleet } }) {
+      async handle({ query: { after, without: fleet } }) {
         // Callers from outside the cohorts all get the same total, so they share a cache entry.
         const without = fleets.has(fleet) ? fleet : '';
-        let found = store.nextTotal(after, without);
-        // An earlier release cannot decode such a total, and would never advance beyond it.
-        while (found !== undefined && predatesVersion2(headers['user-agent']) && isVersion2(found, without))
-          found = store.nextTotal(found, without);
+        const found = store.nextTotal(after, without);
         return found === undefined ? noContent : messageReply(signedMessage, totals.get(found, without));
       },
     }),
@@ -123,12 +112,6 @@ export function createOperations(
     }),
   ];
   return [...operations, getOpenApi('Secagg parent', operations)];
-}
-
-/** Returns whether a client may be a release of Secagg that does not know version 2 of the signed layout. */
-function predatesVersion2(userAgent: unknown = 'secagg/unknown'): boolean {
-  const match = /^secagg\/\S+(?: secagg-round\/(\d+))?/.exec(String(userAgent));
-  return match !== null && Number(match[1] ?? 0) < LAYOUT_V2_ROUND_VERSION;
 }
 
 export const listProblems = (store: ParentStore, cohorts: readonly Cohort[]): NotReady[] =>

@@ -36,7 +36,7 @@ class SecaggRouter(CustomLogger):  # type: ignore[misc]
         self.authenticator = Authenticator()
         self.denials = Denials()
         self.ranker = Ranker(self.settings)
-        self.reporter = Reporter(self.settings, self.ranker)
+        self.reporter = Reporter(self.settings)
         self.judge = Judge(self.settings)
         self.planner = Planner(self.settings, self.ranker, self.judge)
         atexit.register(self.reporter.sender.flush)

@@ -46,7 +46,7 @@ def _is_free(entry: Json, deployment: Json) -> bool:
 
 
 def describe_entry(payload: Json) -> Json:
-    """Returns the prices that LiteLLM has applied. Nodes of earlier releases accept a cost of 0 only with a mode."""
+    """Returns the prices that LiteLLM has applied."""
     entry = as_object(as_object(payload.get("model_map_information")).get("model_map_value"))
     is_free = _is_free(entry, find_deployment(payload.get("model_id")))
-    return {**{name: entry.get(name) for name in PRICE_FIELDS}, "mode": "chat" if is_free else None, "is_free": is_free}
+    return {**{name: entry.get(name) for name in PRICE_FIELDS}, "is_free": is_free}

@@ -56,7 +56,7 @@ class ProblemReporter:
     def _run(self, settings: Settings) -> None:
         while True:
             warnings = self.take()
-            # The proxy's log has the same problems, and nodes of earlier releases lack this route.
+            # The proxy's log has the same problems.
             with suppress(Exception):
                 if warnings:
                     content = encode_json({"client": "litellm", "warnings": warnings})

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import re
 import time
 from contextlib import suppress
 
 import aiohttp
 
 from .diagnostics import explain_error, log, warn_once
-from .prices import Price
 from .problems import problems
 from .settings import KEEP_ALIVE_S, Settings
 from .values import Json, decode_object, encode_json
@@ -19,13 +17,6 @@ from .values import Json, decode_object, encode_json
 RANK_PAUSE_S = 1.0
 # The first request may take longer, because neither the connection nor the node is warm.
 FIRST_RANK_TIMEOUT_S = 1.0
-# Fields that nodes of earlier releases reject, and how long to omit them after such a rejection.
-NEWER_FIELDS = (
-    *("caller", "conversation", "default_model", "billing_class"),
-    *("prefer", "prices", "input_tokens", "max_output_tokens", "can_score", "score_cost_usd"),
-)
-PRICE_DETAILS = ("cache_read_usd_per_token", "cache_write_usd_per_token", "tiers")
-OLD_NODE_RETRY_S = 60.0
 CATALOGUE_CACHE_S = 60.0
 RANKING_PROBLEMS = {
     "ranking_timeout": (
@@ -41,12 +32,9 @@ class Ranker:
         self._settings = settings
         self._session: aiohttp.ClientSession | None = None
         self._paused_until = 0.0
-        self._omitted_until: dict[str, float] = {}
         self._is_unreachable = False
         self._is_warm = False
         self._has_guessed = False
-        # Nodes of the first release, which return no reason, count an abandoned call as the model's failure.
-        self.understands_abandonment = False
         self._problem = "ranking_failed"
         self._catalogue: list[str] | None = None
         self._catalogue_task: asyncio.Task[None] | None = None
@@ -77,8 +65,6 @@ class Ranker:
         if self._is_unreachable:
             log.warning("the router-node is ranking again")
         self._is_unreachable = False
-        if answer is not None:
-            self.understands_abandonment = "reason" in answer
         # The node itself reports the requests that it rejects.
         return "ranking_rejected" if answer is None else answer
 
@@ -108,15 +94,6 @@ class Ranker:
 
     async def _post(self, request: Json) -> Json | None:
         settings = self._settings
-        now = time.monotonic()
-        request = {name: value for name, value in request.items() if self._omitted_until.get(name, 0) <= now}
-        if self._omitted_until.get("prefer", 0) > now:
-            # Such a node ranks by success rate, and explores only on request.
-            request.setdefault("exploration", "thompson")
-        has_details = self._omitted_until.get("price details", 0) <= now
-        if not has_details and "prices" in request:
-            prices = request["prices"].items()
-            request["prices"] = {model: {name: price[name] for name in Price._fields} for model, price in prices}
         seconds = settings.timeout_s if self._is_warm else max(settings.timeout_s, FIRST_RANK_TIMEOUT_S)
         timeout = aiohttp.ClientTimeout(total=seconds)
         async with self._get_session().post(
@@ -126,14 +103,6 @@ class Ranker:
         if response.status not in (400, 413, 422):
             response.raise_for_status()
             return decode_object(content)
-        named = re.findall(rb"\w+", content.partition(b"Unrecognized key")[2])
-        unknown = [name for name in NEWER_FIELDS if name in request and name.encode() in named]
-        if has_details and any(name.encode() in named for name in PRICE_DETAILS):
-            unknown.append("price details")
-        if unknown:
-            warn_once(f"the router-node is too old to use {', '.join(unknown)} when it ranks models: upgrade it")
-            self._omitted_until.update(dict.fromkeys(unknown, time.monotonic() + OLD_NODE_RETRY_S))
-            return await self._post(request)
         # One caller's invalid task name must not pause ranking for the other callers.
         warn_once(
             f"the router-node rejected a ranking request with status {response.status}: see its status for the cause"

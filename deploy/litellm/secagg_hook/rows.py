@@ -92,7 +92,7 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
 
 
 def build_judge_row(payload: Json, graded: Choice) -> Json:
-    """Reports only the cost of a call to the judge. Nodes of earlier releases skip a row with this call type."""
+    """Reports only the cost of a call to the judge."""
     return {
         "call_type": "secagg_judge",
         "model": payload.get("model_group") or payload.get("model"),
@@ -158,8 +158,7 @@ def restore_finish_reasons(row: Json, attempt: Attempt) -> None:
 def _describe_formats(parameters: Json) -> Json:
     """Returns the type of the requested format, in the parameter of each API."""
     native = {name: as_object(as_object(parameters.get(name)).get("format")) for name in ("text", "output_config")}
-    # Nodes of earlier releases read only `response_format`.
-    requested = as_object(parameters.get("response_format")) or native["text"]
+    requested = as_object(parameters.get("response_format"))
     formats = {name: {"format": {"type": value.get("type")}} for name, value in native.items() if value}
     return {"response_format": {"type": requested.get("type")}, **formats}
 

@@ -39,10 +39,7 @@ class Mock(BaseHTTPRequestHandler):
         if self.path == "/v1/rank":
             rig.rankings.append(body)
             best = rig.best if rig.best in body["candidates"] else body["candidates"][0]
-            if rig.is_old and any(len(price) > 2 for price in body["prices"].values()):
-                self.reply({"detail": 'prices.x: Unrecognized key: "cache_read_usd_per_token"'}, status=422)
-            else:
-                self.reply({"best": best, "task": "chat", "reason": "ranked", **rig.answer})
+            self.reply({"best": best, "task": "chat", "reason": "ranked", **rig.answer})
         elif self.path == "/v1/warnings":
             rig.warnings.extend(body["warnings"])
             self.reply({})
@@ -97,7 +94,7 @@ class ProxyRig:
 
     def reset(self):
         self.best, self.answer, self.silent, self.catalogue = "large", {}, set(), []
-        self.is_old, self.usage, self.failing, self.finish_reasons = False, {}, set(), {}
+        self.usage, self.failing, self.finish_reasons = {}, set(), {}
         # Every body that the node has received, and a function that replaces the provider's responses.
         self.node_bytes, self.script = b"", None
         self.rankings, self.rows, self.warnings, self.calls = [], [], [], []

@@ -214,22 +214,13 @@ def test_timeout_without_fallback_is_an_error_that_litellm_logs(rig, configure, 
     rig.wait_for(lambda: any(getattr(event.get("exception"), "status_code", 0) == 408 for event in events))
 
 
-def test_waiting_call_is_reported_as_pending(rig, expire_timers, monkeypatch):
-    monkeypatch.setattr(rig.hook.ranker, "understands_abandonment", True)
+def test_waiting_call_is_reported_as_pending(rig, expire_timers):
     rig.silent = {"large"}
     expire_timers(30)
     task = rig.loop.create_task(rig.send("large", metadata={"tags": ["pending"]}))
     [row] = rig.wait_for_rows("pending")
     task.cancel()
     assert (row["secagg"]["outcome"], row["error_information"]["error_code"]) == ("pending", 499)
-
-
-def test_first_release_of_the_node_receives_no_abandoned_call(rig, monkeypatch):
-    monkeypatch.setattr(rig.hook.ranker, "understands_abandonment", False)
-    rig.silent = {"large"}
-    assert rig.call("large", timeout=0.01, metadata={"tags": ["first"]}).status_code == 408
-    rig.call("small", metadata={"tags": ["first"]})
-    assert [row["model_group"] for row in rig.wait_for_rows("first")] == ["small"]
 
 
 def test_unsupported_parameter_value_skips_the_model_without_blame(rig):
@@ -422,13 +413,6 @@ def test_reports_cached_and_reasoning_tokens(rig):
     usage = rig.wait_for_rows("cached")[0]["metadata"]["usage_object"]
     assert usage["prompt_tokens_details"]["cached_tokens"] == 7
     assert usage["completion_tokens_details"]["reasoning_tokens"] == 1
-
-
-def test_omits_price_details_for_a_node_that_rejects_them(rig, monkeypatch):
-    monkeypatch.setattr(rig.hook.ranker, "_omitted_until", {})
-    rig.is_old = True
-    assert [read_choice(rig.call()) for _ in range(2)] == [(200, "large", "ranked")] * 2
-    assert [len(ranking["prices"]["reasoner"]) for ranking in rig.rankings] == [3, 2, 2]
 
 
 @pytest.fixture

@@ -165,7 +165,6 @@ def test_redacted_stream_with_an_error_sends_no_text(rig, switch_on, path):
 @pytest.mark.parametrize("switch", SWITCHES)
 def test_redacted_call_that_is_still_waiting_sends_no_text(rig, switch_on, monkeypatch, switch):
     options = switch_on(**SWITCHES[switch])
-    monkeypatch.setattr(rig.hook.ranker, "understands_abandonment", True)
     monkeypatch.setattr("secagg_hook.submission.PENDING_REPORTS_S", [0.05 * i for i in range(1, 2400)])
     rig.silent.add("small")
     call = rig.loop.create_task(rig.send("small", SECRET, **options))

@@ -19,7 +19,7 @@ PAYLOAD = {"status": "success", "response_cost": 0.25, "prompt_tokens": 9, "comp
 
 def report(fields, **event):
     """Returns the row of a log event."""
-    rows, reporter = [], Reporter(Settings(), None)
+    rows, reporter = [], Reporter(Settings())
     reporter.sender = SimpleNamespace(add=lambda row, is_urgent: rows.append(row))
     reporter.add_event({"standard_logging_object": {**PAYLOAD, **fields}, **event})
     return rows[0]
@@ -124,7 +124,7 @@ from secagg_hook.redaction import RequestRedaction, current_request
 from secagg_hook.reporter import Reporter
 from secagg_hook.settings import Settings
 
-reporter = Reporter(Settings(), None)
+reporter = Reporter(Settings())
 reporter.sender = types.SimpleNamespace(add=lambda row, is_urgent: print(json.dumps(row)))
 
 async def log():

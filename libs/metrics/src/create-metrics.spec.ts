@@ -18,10 +18,6 @@ const COMMON = {
   secure_agg_build_info: 'gauge',
   secure_agg_failures_total: 'counter',
   federated_rounds_completed_total: 'counter',
-  // These deprecated names remain for one release.
-  federated_rounds_completed: 'gauge',
-  federation_failed_authentications: 'gauge',
-  federation_malformed_messages: 'gauge',
   federated_reward_batches_total: 'counter',
   federation_round_duration_seconds: 'histogram',
   secure_agg_contribution_validation_seconds: 'histogram',
@@ -339,19 +335,6 @@ describe('events', () => {
   });
 });
 
-it('exposes deprecated names with the same values as their replacements', async () => {
-  const metrics = coordinator();
-  metrics.clustersKnown(['ab', 'cd']);
-  metrics.roundCompleted('ab', 1, 5, 1);
-  metrics.messageRefused('bad_signature');
-  const text = await metrics.exposition();
-  for (const cluster of ['ab', 'cd'])
-    for (const name of ['federated_rounds_completed', 'federated_rounds_completed_total'])
-      expect(sample(text, `${name}{cluster="${cluster}"}`)).toBe(cluster === 'ab' ? 1 : 0);
-  expect(sample(text, 'federation_failed_authentications')).toBe(1);
-  expect(sample(text, 'federation_malformed_messages')).toBe(0);
-});
-
 it.each([coordinator(), createMetrics({ app: 'coordinator' }), router()])(
   'describes every metric that it exposes',
   async (metrics) => {
@@ -363,9 +346,6 @@ it.each([coordinator(), createMetrics({ app: 'coordinator' }), router()])(
   },
 );
 
-it('warns that an unknown app gets the metrics of a node', () => {
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation();
-  expect(createMetrics({ app: 'node' as 'router-node', processMetrics: false })).toHaveProperty('contributionSent');
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining("{ app: 'router-node' }"), expect.anything());
-  warn.mockRestore();
+it('rejects an unknown app', () => {
+  expect(() => createMetrics({ app: 'node' as 'router-node' })).toThrow("or 'router-node', got node");
 });

@@ -50,8 +50,8 @@ const OPTIONS: OptionList<MetricsOptions<'coordinator'>> = { app: 'plain', regis
 
 /**
  * Creates the Prometheus metrics of a coordinator or a node, with one function for each event.
- * @throws SecaggError `invalid` if `registry` already contains the metrics of another service. The event functions
- * throw the same error for an argument that they cannot record.
+ * @throws SecaggError `invalid` if `app` is unknown, or if `registry` already contains the metrics of another
+ * service. The event functions throw the same error for an argument that they cannot record.
  * @example
  * ```ts
  * import { createMetrics } from '@secagg/metrics';
@@ -67,11 +67,8 @@ export function createMetrics(options: MetricsOptions<'router-node'>): RouterNod
 export function createMetrics(options: MetricsOptions<'coordinator' | 'router-node'>) {
   checkOptions('createMetrics', options, OPTIONS);
   const { app, registry, processMetrics = registry === undefined } = options;
-  // Earlier releases accepted any name, so a program that passes `node` must keep working.
   if (app !== 'coordinator' && app !== 'router-node')
-    process.emitWarning("createMetrics assumes a node; pass { app: 'coordinator' } or { app: 'router-node' }", {
-      code: 'secagg_unknown_option',
-    });
+    throw new SecaggError('invalid', `invalid option app: expected 'coordinator' or 'router-node', got ${String(app)}`);
   const metrics = app === 'coordinator' ? coordinatorMetrics(processMetrics) : routerNodeMetrics(processMetrics);
   if (registry) metrics.addTo(registry);
   return withCodedErrors(metrics);
@@ -343,8 +340,6 @@ function failureCounters(instruments: Instruments): (code: ProblemCode | 'unauth
     'federation_malformed_messages_total',
     'Messages that could not be decoded or had a field out of range',
   );
-  instruments.keepOldName('federation_failed_authentications', authentication);
-  instruments.keepOldName('federation_malformed_messages', malformed);
   for (const { metric: reason } of Object.values(problems)) failures.inc({ reason }, 0);
   return (code) => {
     failures.inc({ reason: getReason(code) });

@@ -66,23 +66,6 @@ export class Instruments {
     return new Histogram({ name, help, buckets, labelNames, registers: this.registers });
   }
 
-  /**
-   * Exposes a counter under its earlier name without `_total`, for one release. The alias is a gauge, because a
-   * counter's name must end in `_total`. Functions such as `increase` still work on it.
-   */
-  keepOldName<Label extends string>(name: string, counter: Counter<Label>, labelNames: Label[] = []): void {
-    new Gauge({
-      name,
-      help: `Deprecated: use ${name}_total`,
-      labelNames,
-      registers: this.registers,
-      async collect() {
-        this.reset();
-        for (const { labels, value } of (await counter.get()).values) this.set(labels as Record<Label, string>, value);
-      },
-    });
-  }
-
   /** Adds the metrics to an application's registry, except the process metrics. See {@link shareMetrics}. */
   share(registry: ApplicationRegistry, refresh?: () => unknown): () => void {
     const names = this.describe().flatMap(({ name }) => (/^(process|nodejs)_/.test(name) ? [] : [name]));

@@ -28,7 +28,6 @@ export function roundMetrics(instruments: Instruments) {
     'federated_rounds_completed_total',
     'Rounds with a published (coordinator) or verified (node) result',
   );
-  instruments.keepOldName('federated_rounds_completed', completed, ['cluster']);
   const participants = instruments.gauge('secure_agg_participants', 'Contributions in the last completed round', [
     'cluster',
   ]);

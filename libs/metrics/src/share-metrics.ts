@@ -26,10 +26,7 @@ export function shareMetrics(
 ): () => void {
   if (typeof registry?.registerMetric !== 'function')
     throw createTypeError('registry', 'a prom-client Registry', registry);
-  // OpenMetrics names a counter's family without `_total`, which would duplicate the family of its deprecated alias.
-  const isDuplicate = (name: string) => registry.contentType.includes('openmetrics') && metrics.has(`${name}_total`);
-  const shared = [...metrics].filter(([name]) => !isDuplicate(name));
-  const names = shared.map(([name]) => getPrefix(name) + name);
+  const names = [...metrics.keys()].map((name) => getPrefix(name) + name);
   const conflict = names.find((name) => registry.getSingleMetric(name) !== undefined);
   if (conflict !== undefined)
     throw new SecaggError(
@@ -44,7 +41,7 @@ export function shareMetrics(
       .then(refresh)
       .catch(() => undefined)
       .finally(() => (refreshing = undefined)));
-  for (const [name, metric] of shared) registry.registerMetric(createView(name, metric, refreshOnce) as never);
+  for (const [name, metric] of metrics) registry.registerMetric(createView(name, metric, refreshOnce) as never);
   return () => {
     for (const name of names.splice(0)) registry.removeSingleMetric(name);
   };

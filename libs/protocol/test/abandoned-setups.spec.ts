@@ -12,7 +12,6 @@ beforeEach(() => {
 function listWork(nowMs = now): string[] {
   const { state, context } = fleet.coordinator;
   const { items } = workFor(state, context, fleet.members[0].identity.id, nowMs, {
-    signedAborts: true,
     outcomes: true,
   });
   return items.map(({ kind }) => kind);

@@ -82,7 +82,6 @@ function shownInstead({ fleet, scenario }: ReturnType<typeof toAbort>, item: Par
 it('sends every member the same signed abort request', () => {
   const { fleet, scenario, shown } = toAbort();
   const [item] = shown(fleet.members[0]);
-  expect(item.reason).toBeUndefined();
   expect(abortRequestMessage.decode((item.request as Signed).body)).toEqual({
     ...roundBinding(scenario.round.verified),
     reason: 'insufficient_participants',
@@ -138,23 +137,6 @@ it.each<[string, string, (round: ReturnType<typeof toAbort>) => Partial<AbortIte
   // The genuine request is still accepted afterwards.
   round.scenario.finish();
   expect(round.scenario.round.phase).toBe('aborted');
-});
-
-it('sends only the reason to a member running an earlier release', () => {
-  const { fleet, coordinator, scenario } = toAbort();
-  const { items } = workFor(coordinator.state, coordinator.context, fleet.members[0].identity.id, scenario.closeMs, {
-    signedAborts: false,
-    outcomes: false,
-  });
-  expect(items).toEqual([
-    {
-      kind: 'abort',
-      cluster: scenario.config.cluster,
-      round: scenario.config.round,
-      announcement: scenario.round.verified.announcement,
-      reason: 'insufficient_participants',
-    },
-  ]);
 });
 
 it('signs an abort started by an earlier release on the next tick', () => {

@@ -22,7 +22,7 @@ const [{ scale }] = scenario.config.layout.fields;
 for (const router of included)
   router.send(coordinator, key, router.contribution(coordinator, key, Float64Array.of(scale, 0, 0, 0, 0, 0), now));
 const { round } = scenario.finish();
-const knows = { signedAborts: true, outcomes: true };
+const knows = { outcomes: true };
 const asked = () =>
   members.filter(({ identity }) =>
     workFor(coordinator.state, coordinator.context, identity.id, scenario.closeMs, knows).items.some(

@@ -10,7 +10,7 @@ import { identityPublicKey } from '@secagg/crypto/internal';
 import { nextIdentityFile, readCertificates, readCoordinatorTrust, settingName } from '@secagg/host';
 import { type FleetView, hex, sameBytes, signRead, verifyFleet } from '@secagg/protocol/internal';
 import { type PartyId, SecaggError } from '@secagg/schema';
-import { isFinalPhase, partyId } from '@secagg/schema/internal';
+import { partyId } from '@secagg/schema/internal';
 import { FleetDirectory, readAuthorityKey, readCertificate } from '../fleet-directory/fleet-directory';
 import { CommandError } from '../base/output';
 import { findReaderKeys } from '../requests/reader-keys';
@@ -59,12 +59,7 @@ function findParty(file: string, service: SetUp | undefined, given: string | und
 /** Returns true if a round in progress was announced under an earlier roster, which may name the old key. */
 async function hasEarlierRound(client: CoordinatorClient, { policy, roster }: FleetView): Promise<boolean> {
   const rounds = await Promise.all(policy.clusters.map(({ cluster }) => client.latestRound(cluster)));
-  return rounds.some((latest) => {
-    if (!latest) return false;
-    // An earlier coordinator does not report the version, so any round in progress may need the old key.
-    const version = latest.oldest_roster_version ?? (isFinalPhase(latest.phase) ? Infinity : 0);
-    return version < roster.version;
-  });
+  return rounds.some((latest) => (latest?.oldest_roster_version ?? Infinity) < roster.version);
 }
 
 async function checkRoster(client: CoordinatorClient, authorityKey: Uint8Array, file: string, keys: KeyPair) {

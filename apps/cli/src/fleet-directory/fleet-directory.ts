@@ -5,7 +5,7 @@
  *   on.
  * - fleet.json: the fleet's name, next serial number, revoked serial numbers, and cluster ids with their salts, with
  *   mode 0600
- * - fleet-extra.json: the fields of that record that earlier releases reject, unless the fleet has `init_options`
+ * - fleet-extra.json: further fields of that record in an earlier release's directory, until the record is next written
  * - invitations.txt: the preapproved invitations, with mode 0600. With several owners, invitations/<id>.txt instead.
  * - policy.cbor, roster.cbor: the latest signed documents
  * - spending-history.json, deferred-admissions.json: see spending-history.ts and ../authority/maintainer/deferrals.ts
@@ -216,17 +216,12 @@ export class FleetDirectory {
     );
   }
 
-  /**
-   * Releases before 0.6 reject unknown fields in fleet.json, so the fields that ordinary commands add go to a second
-   * file. Those releases cannot read a fleet with `init_options` anyway, and its copies need the invitations.
-   * @param before the entries that differ from this record become the directory's own
-   */
+  /** @param before the entries that differ from this record become the directory's own */
   writeRecord(record: FleetRecord, before: Issued | undefined = this.findRecord()): void {
     writeOwn(this.path, { issued: applyChange(this.ownRecord(), before, record) });
-    const { invitations, policy_validity, ...compatible } = record;
-    const extra = jsonText(record.init_options ? {} : { invitations, policy_validity });
-    if (Buffer.compare(extra, jsonText(this.readExtra())) !== 0) replaceSecret(this.at(EXTRA_FILE), extra);
-    replaceSecret(this.at('fleet.json'), jsonText(record.init_options ? record : compatible));
+    replaceSecret(this.at('fleet.json'), jsonText(record));
+    // `findRecord` has merged that file into the record.
+    rmSync(this.at(EXTRA_FILE), { force: true });
   }
 
   /** Returns undefined if the document has not been signed yet. */

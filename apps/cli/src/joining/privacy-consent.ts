@@ -17,7 +17,6 @@ const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have n
 const EXTRA_SCORES_NOTE = 'Scores beyond the limit let a large router dominate quality, and reveal its volume.';
 const LIMITED_SCORES_NOTE = "A router's number of scores can reveal its volume above the limit.";
 
-/** Releases before 0.12.0 search `privacy.txt` for this sentence, so it must not change. */
 const SPEED_STATEMENT = 'The fleet measures speed, so the output tokens per second of your requests enter its sums.';
 
 const describeSpeed = (policy: ClusterPolicy): string[] => (hasSpeed(policy) ? [SPEED_STATEMENT] : []);

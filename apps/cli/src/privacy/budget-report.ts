@@ -15,7 +15,7 @@ interface Ledger {
   readonly id: string;
   readonly cluster: string | null;
   readonly privacy: Spending;
-  /** A coordinator and a node before 0.13.0 report no bound. */
+  /** A coordinator reports no bound. */
   readonly bound?: RouterNodeStatus['privacy_bound'];
   readonly isCoordinator?: true;
 }
@@ -123,10 +123,9 @@ function describeLedger({ id, cluster, privacy, bound: reported, isCoordinator }
     cluster,
     ...(isCoordinator && { ledger: 'coordinator' }),
     summary: [...(isCoordinator ? [COORDINATOR_NOTE] : []), ...summariseSpending(privacy, epsilon, bound)],
-    // Older nodes omit this field and only enforce the window.
-    protects: privacy.protects ?? 'window',
-    protected: privacy.protected ?? null,
-    window_days: privacy.window_days ?? null,
+    protects: privacy.protects,
+    protected: privacy.protected,
+    window_days: privacy.window_days,
     remaining_rounds: privacy.remaining_rounds ?? null,
     rho,
     epsilon,

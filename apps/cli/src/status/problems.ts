@@ -5,7 +5,6 @@ import { type Due } from '@secagg/coordinator-api';
 import { type Actor, type Remedy, renderCondition } from '@secagg/conditions';
 import { shellQuote } from '@secagg/host';
 import { clusterName } from '../fleet-directory/fleet-lookup';
-import { olderNode } from './conditions';
 import { getExecutable } from '../base/own-command';
 import { type Target } from '../target/target';
 
@@ -30,8 +29,8 @@ export function listFleetRoles({ fleet: directory }: Target, fleet: string | nul
 }
 
 /**
- * Renders the remedies again, because a service knows neither the reader's roles nor the reader's shell. An earlier
- * service sends no remedies, and a later one may name an unknown actor, so their own text remains.
+ * Renders the remedies again, because a service knows neither the reader's roles nor the reader's shell. A later
+ * release may name an unknown actor, so its own text remains.
  */
 function renderForReader(
   target: Target,
@@ -53,19 +52,10 @@ function adaptRemedy({ selection: { unit } }: Target, remedy: Remedy, selection:
   return { ...remedy, command: (unit && SERVICE_COMMANDS[command.join(' ')]) || command };
 }
 
-/** Builds the list for a node of a release that had none. */
-const listLegacyProblems = ({ not_ready: notReady = [], warnings = [] }: RouterNodeStatus): Due[] => [
-  ...[
-    ...notReady.map((problem) => ({ ...problem, severity: 'broken' as const })),
-    ...warnings.map(({ code, detail, action }) => ({ reason: code, detail, action, severity: 'due' as const })),
-  ].map((problem) => ({ ...problem, command: null, cluster: null })),
-  renderCondition(olderNode(), { actors: OWNERS, quote: shellQuote }),
-];
-
 /** @param selection the arguments with which a command reaches this node */
 export function listNodeProblems(target: Target, status: RouterNodeStatus, selection: readonly string[] = []): Due[] {
   const actors = [...OWNERS, ...listFleetRoles(target, status.fleet)];
-  return (status.due ?? listLegacyProblems(status)).map((problem) =>
+  return status.due.map((problem) =>
     renderForReader(target, problem, actors, selection),
   );
 }

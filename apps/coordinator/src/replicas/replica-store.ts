@@ -161,14 +161,6 @@ export class ReplicaStore extends RoundStore {
     return others.flatMap((row) => JSON.parse(row.routers) as string[]);
   }
 
-  /** Returns whether a replica is running an earlier release that does not share member activity. */
-  async hasOlderReplica(windowMs: number): Promise<boolean> {
-    const found = await this.rows(sql`
-      SELECT replica FROM waiting_routers WHERE ${isSeen(windowMs)}
-      GROUP BY replica HAVING bool_and(cluster <> 'members') LIMIT 1`);
-    return found.length > 0;
-  }
-
   /** Returns the value last stored by {@link shareClusters}. */
   async sharedClusters(): Promise<string | undefined> {
     return decodeText(await this.rows(CLUSTERS));

@@ -129,7 +129,7 @@ const ACTIVITY_WINDOW_MS = 15_000;
 /** Shares node activity between replicas. Each node polls only one replica, but every replica reports totals. */
 export function shareActivity(
   { tasks, now }: Pick<RuntimeState, 'tasks' | 'now'>,
-  store: Pick<ReplicaStore, 'shareWaiting' | 'hasOlderReplica'>,
+  store: Pick<ReplicaStore, 'shareWaiting'>,
   members: MemberLiveness,
   routers: RouterActivity,
 ): Part {
@@ -138,7 +138,6 @@ export function shareActivity(
       // These names cannot collide with cluster names, which are hashes.
       members.merge(await store.shareWaiting('members', members.serialize(), ACTIVITY_WINDOW_MS));
       routers.merge(await store.shareWaiting('routers', routers.serialize(now()), ACTIVITY_WINDOW_MS));
-      if (await store.hasOlderReplica(ACTIVITY_WINDOW_MS)) members.restartWindow(now());
     } catch (error) {
       members.restartWindow(now());
       throw error;

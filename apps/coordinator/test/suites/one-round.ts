@@ -61,14 +61,14 @@ export function testOneRound(store: Store): void {
       expect(await client.latestRound(fleet.cluster)).toMatchObject({ round: 1, phase: 'published' });
     });
 
-    it('includes the signed contribution list only for members that request it', async () => {
+    it('includes the signed contribution list with and without the flag', async () => {
       const shown = async (query: string) => {
         const response = await running.client.read(`/v1/clusters/${fleet.cluster}/rounds/1/views?member=0${query}`);
         return memberViewsMessage.decode(new Uint8Array(await response.arrayBuffer()));
       };
-      const { closing, ...rest } = await shown('&closing=true');
-      expect(closingMessage.decode(closing?.body as Uint8Array)).toMatchObject({ round: 1, count: 4 });
-      expect(await shown('')).toEqual(rest);
+      const views = await shown('&closing=true');
+      expect(closingMessage.decode(views.closing?.body as Uint8Array)).toMatchObject({ round: 1, count: 4 });
+      expect(await shown('')).toEqual(views);
     });
 
     it('keeps serving the previous signal after a round without data', async () => {

@@ -256,7 +256,7 @@ export function testRejections(store: Store): void {
       // The coordinator counts a round only after it has stored the signal and reloaded the scores.
       await until(async () => {
         text = await running.client.readMetrics();
-        return /^federated_rounds_completed\{.*\} [1-9]/m.test(text);
+        return /^federated_rounds_completed_total\{.*\} [1-9]/m.test(text);
       });
       const count = (name: string) =>
         Number(new RegExp(`^${name.replace(/[{}]/g, '\\$&')} (\\d+)`, 'm').exec(text)?.[1]);
@@ -266,10 +266,10 @@ export function testRejections(store: Store): void {
       expect(count('secure_agg_failures_total{reason="duplicate"}')).toBe(1);
       expect(count('secure_agg_failures_total{reason="validation_error"}')).toBe(16);
       expect(count('secure_agg_failures_total{reason="stale_round"}')).toBe(3);
-      expect(count('federation_failed_authentications')).toBe(7);
-      expect(count('federation_malformed_messages')).toBe(10);
+      expect(count('federation_failed_authentications_total')).toBe(7);
+      expect(count('federation_malformed_messages_total')).toBe(10);
       expect(count(`federated_reward_batches_total{cluster="${fleet.cluster}"}`)).toBe(7);
-      expect(count(`federated_rounds_completed{cluster="${fleet.cluster}"}`)).toBe(1);
+      expect(count(`federated_rounds_completed_total{cluster="${fleet.cluster}"}`)).toBe(1);
       expect(count(`secure_agg_participants{cluster="${fleet.cluster}"}`)).toBe(7);
       expect(text).not.toMatch(/router-\d/);
     });
@@ -298,7 +298,7 @@ export function testRejections(store: Store): void {
       expect(await told(open.announcement)).toBe('noted');
       expect((await client.latestRound(fleet.cluster))?.phase).toBe('published');
       const text = await running.client.readMetrics();
-      expect(text).toContain('federation_failed_authentications 10\n');
+      expect(text).toContain('federation_failed_authentications_total 10\n');
     });
   });
 }

@@ -154,7 +154,7 @@ it('ignores an unsigned abort request', async () => {
   const round = asked();
   const { work, kinds } = createWorker(round, () => new SecaggError('policy', 'never'));
   const forged = round.items.map((item): (typeof round.items)[number] =>
-    item.kind === 'abort' ? { ...item, request: undefined, reason: 'policy' } : item,
+    item.kind === 'abort' ? { ...item, request: undefined } : item,
   );
   await passes(work, forged, 20);
   expect(kinds()).toEqual([]);

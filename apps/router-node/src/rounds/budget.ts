@@ -21,17 +21,7 @@ export function bindingBudget(router: BudgetSources): Budget {
   return policy ? effectiveBudget(limits, policy) : limits.budget;
 }
 
-/** The fields that are optional only because older nodes omit them. */
-type AlwaysReported =
-  | 'protects'
-  | 'protected'
-  | 'without_noise'
-  | 'request_rho'
-  | 'request_epsilon'
-  | 'window_days'
-  | 'requests_per_requester';
-
-export function routerPrivacy(router: RouterParts): RouterPrivacy & Required<Pick<RouterPrivacy, AlwaysReported>> {
+export function routerPrivacy(router: RouterParts): RouterPrivacy {
   const budget = bindingBudget(router);
   const { ledger, exact: newest, sampled: recorded } = getRouterState(router);
   const balance = ledgerBalance(ledger, budget, router.now());

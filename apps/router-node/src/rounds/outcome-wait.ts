@@ -10,8 +10,6 @@ import { assertSecaggError, isTransient } from '../connection/coordinator-contac
 import { pollRoundStatus } from '../fleet/unsigned-responses';
 import { type RouterParts } from './router-parts';
 
-/** A coordinator up to 0.15.0 also responds early when it stops, so only a repeated early 404 shows an expiry. */
-const EARLY_RESPONSES_UNTIL_EXPIRED = 2;
 /** If rounds follow each other faster than members attest them, more long polls would use up the node's connections. */
 const MAX_LONG_POLLS = 4;
 /** The shortest poll whose duration shows whether the coordinator has held it. */
@@ -62,18 +60,12 @@ export class OutcomeWait {
    */
   async pollOutcome(terms: boolean, signal: AbortSignal): Promise<AttestedOutcome | undefined> {
     let wasPending = false;
-    let earlyResponses = 0;
-    while (earlyResponses < EARLY_RESPONSES_UNTIL_EXPIRED) {
+    for (;;) {
       const isLong = this.router.outcomePolls.size < MAX_LONG_POLLS;
-      const poll = (): Promise<PollResult> =>
-        this.pollOnce(terms, isLong, signal).catch((error: unknown) => {
-          earlyResponses = 0;
-          throw error;
-        });
-      const result = await this.retry(poll, signal);
+      const result = await this.retry(() => this.pollOnce(terms, isLong, signal), signal);
       if (typeof result !== 'string') return result;
-      if (result === 'early') earlyResponses += 1;
-      if (result === 'pending') [wasPending, earlyResponses] = [true, 0];
+      if (result === 'early') break;
+      if (result === 'pending') wasPending = true;
       if (await this.hasExpired(signal)) return undefined;
       if (!isLong && result === 'pending') await pause(clamp(this.remainingMs, 0, MIN_ATTESTATION_MS), signal);
     }

@@ -115,9 +115,8 @@ describe.each(ROLES)('when a router %s a round', (_, takesPart, success) => {
     let isDown = false;
     onRequest = (route, response) => {
       if (isDown) return Boolean(response.writeHead(502).end());
-      // A coordinator of 0.15.0 that is stopping ends its long polls with 404.
       isDown = route === 'outcome' && count('outcome') === 1;
-      return isDown && sendNotFound(response);
+      return isDown && Boolean(response.writeHead(503).end());
     };
     const node = await publish(takesPart);
     await eventually('the outage', () => isDown);
@@ -140,7 +139,7 @@ describe.each(ROLES)('when a router %s a round', (_, takesPart, success) => {
     onRequest = (route, response) => route === 'outcome' && sendNotFound(response);
     const node = await publish(takesPart);
     await eventually('the result', async () => (await node.client.status()).signal_round === 1);
-    expect([count('outcome'), count('transcript')]).toEqual([2, 1]);
+    expect([count('outcome'), count('transcript')]).toEqual([1, 1]);
   });
 
   it('takes part in the next round while it still waits', async () => {

@@ -20,11 +20,11 @@ const RETRY_MAX_MS = 20_000;
 const { signal } = new AbortController();
 setMaxListeners(0, signal);
 
-/** Behaves as a coordinator of 0.15.0 does. All times count from the publication. */
+/** All times count from the publication. */
 class ScriptedCoordinator {
   attestedAtMs = Infinity;
   expiresAtMs = Infinity;
-  /** At the start of the outage, the coordinator ends the polls in progress with 404. */
+  /** At the start of the outage, the coordinator ends the polls in progress with 503. */
   outage = { fromMs: Infinity, untilMs: Infinity };
   /** Until this time, requests for the outcome and the proof fail, although the status is available. */
   failsUntilMs = 0;
@@ -47,6 +47,7 @@ class ScriptedCoordinator {
       await pause(heldMs);
       this.longPolls -= weight;
     }
+    this.check(0);
     return this.nowMs >= this.attestedAtMs && this.nowMs < this.expiresAtMs ? OUTCOME : undefined;
   }
 

@@ -339,7 +339,7 @@ describe('a decision that the coordinator hides', () => {
       body: '{}',
     });
     expect(plain.statusCode).toBe(400);
-    expect(await metric(tested, 'federation_failed_authentications')).toBe(2);
+    expect(await metric(tested, 'federation_failed_authentications_total')).toBe(2);
     expect(await metric(tested, 'secure_agg_failures_total{reason="validation_error"}')).toBe(4);
     expect(await metric(tested, 'secure_agg_failures_total{reason="stale_round"}')).toBe(1);
     const { participations, observations, privacy } = await tested.client.status();

@@ -267,7 +267,7 @@ it('counts rejected requests in metrics without naming any party', async () => {
   await call('POST', '/v1/observations', '{');
   const { text } = await call('GET', '/metrics');
   expect(text).toContain('secure_agg_failures_total{reason="validation_error"} 1');
-  expect(text).toContain('federation_malformed_messages 1');
+  expect(text).toContain('federation_malformed_messages_total 1');
   expect(text).not.toContain('router-0');
 });
 

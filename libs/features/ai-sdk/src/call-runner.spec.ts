@@ -250,21 +250,6 @@ describe('with cache prices and a tier', () => {
       },
     });
   });
-
-  it('omits the details for a node that rejects them', async () => {
-    const prices: object[] = [];
-    const rank = async (request: { prices: { first: object } }) => {
-      prices.push(request.prices.first);
-      if (!('tiers' in request.prices.first)) return { best: 'first', ranking: [] };
-      throw Object.assign(new Error('prices.first: Unrecognized key: "tiers"'), { code: 'invalid' });
-    };
-    const rig = setUp({}, entry, { node: { rank, reportLitellm: async () => ({}), score: async () => ({}) } });
-    await rig.generate();
-    await rig.generate();
-    const plain = { input_usd_per_token: 3e-6, output_usd_per_token: 15e-6 };
-    const tiers = [expect.objectContaining({ above_input_tokens: 1000, cache_read_usd_per_token: 0.5e-6 })];
-    expect(prices).toEqual([expect.objectContaining({ cache_write_usd_per_token: 4e-6, tiers }), plain, plain]);
-  });
 });
 
 it('names the ranking that a fallback belongs to', async () => {

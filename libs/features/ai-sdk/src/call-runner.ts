@@ -105,8 +105,6 @@ export class CallRunner {
 
   private report(attempt: Attempt, outcome: Outcome): void {
     if (outcome.kind === 'answered') this.planner.recordResponse(outcome.result.response?.id ?? '', attempt.candidate);
-    // The first release counts every such report as a failure. A node whose rankings have a reason is newer.
-    else if (outcome.kind !== 'failed' && attempt.plan.ranking?.reason === undefined) return;
     const endedAtMs = Date.now();
     this.queued = this.queued
       .then(async () => this.reports.add(await buildReport(attempt, outcome, endedAtMs)))

@@ -35,7 +35,7 @@ export class ProblemReporter {
     this.unsent.delete(code);
     this.timers.delete(code);
     this.lastSentAtMs.set(code, performance.now());
-    // The node may be down, and nodes of earlier releases lack the route. The application has its own warning.
+    // The node may be down. The application has its own warning.
     this.node.postWarnings(body, REQUEST_TIMEOUT_MS).catch(() => undefined);
   }
 }

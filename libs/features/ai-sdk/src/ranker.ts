@@ -7,7 +7,6 @@ export interface RankRequest {
   readonly candidates: readonly string[];
 }
 
-/** Nodes of earlier releases omit the optional fields. */
 export interface Ranking {
   readonly best: string;
   readonly ranking: readonly { readonly model: string }[];
@@ -22,13 +21,7 @@ export interface Ranking {
 const PAUSE_MS = 1000;
 /** The first request may take longer, because neither the connection nor the node is warm. */
 const FIRST_TIMEOUT_MS = 1000;
-/** Fields that nodes of earlier releases reject, and how long to omit them after such a rejection. */
-const NEWER_FIELDS = [
-  ...['caller', 'conversation', 'default_model', 'prefer', 'prices'],
-  ...['input_tokens', 'max_output_tokens', 'can_score', 'billing_class'],
-];
-const PRICE_DETAILS = ['cache_read_usd_per_token', 'cache_write_usd_per_token', 'tiers'];
-const OLD_NODE_RETRY_MS = 60_000;
+const REJECTION_WARNING_INTERVAL_MS = 60_000;
 
 const TIMED_OUT: Problem = {
   code: 'ranking_timeout',
@@ -47,7 +40,6 @@ export class Ranker {
   /** Why the latest ranking failed. Undefined if it succeeded. */
   private problem: Problem | undefined;
   private rejectionWarnedUntilMs = 0;
-  private readonly omittedUntilMs = new Map<string, number>();
 
   constructor(
     private readonly node: NodeConnection,
@@ -80,7 +72,7 @@ export class Ranker {
     if (error instanceof NodeError && error.isInvalidRequest) {
       // One call's invalid task name must not pause ranking for the other calls.
       if (nowMs < this.rejectionWarnedUntilMs) return;
-      this.rejectionWarnedUntilMs = nowMs + OLD_NODE_RETRY_MS;
+      this.rejectionWarnedUntilMs = nowMs + REJECTION_WARNING_INTERVAL_MS;
       return this.node.warn('the node rejected a ranking request, so the call uses the default model', error);
     }
     this.pausedUntilMs = nowMs + PAUSE_MS;
@@ -91,28 +83,9 @@ export class Ranker {
     this.problems.record(problem);
   }
 
-  private async send(request: RankRequest): Promise<unknown> {
-    const nowMs = performance.now();
-    const fields = Object.entries(request).filter(
-      ([name, value]) => value !== undefined && value !== null && (this.omittedUntilMs.get(name) ?? 0) <= nowMs,
-    );
-    const hasDetails = (this.omittedUntilMs.get('price details') ?? 0) <= nowMs;
-    const omitDetails = (name: string, value: unknown) => (PRICE_DETAILS.includes(name) ? undefined : value);
-    const body = JSON.stringify(Object.fromEntries(fields), hasDetails ? undefined : omitDetails);
+  private send(request: RankRequest): Promise<unknown> {
+    const fields = Object.entries(request).filter(([, value]) => value !== undefined && value !== null);
     const timeoutMs = this.isWarm ? this.timeoutMs : Math.max(this.timeoutMs, FIRST_TIMEOUT_MS);
-    try {
-      return await this.node.post('/v1/rank', body, timeoutMs);
-    } catch (error) {
-      const named = error instanceof NodeError ? /Unrecognized key.*/.exec(error.detail)?.[0] : undefined;
-      const unknown = fields
-        .map(([name]) => name)
-        .filter((name) => NEWER_FIELDS.includes(name) && named?.includes(`"${name}"`));
-      if (hasDetails && PRICE_DETAILS.some((name) => named?.includes(`"${name}"`))) unknown.push('price details');
-      if (unknown.length === 0) throw error;
-      if (this.omittedUntilMs.size === 0)
-        this.node.warn(`the node is too old to use ${unknown.join(', ')}: upgrade it`);
-      for (const name of unknown) this.omittedUntilMs.set(name, nowMs + OLD_NODE_RETRY_MS);
-      return this.send(request);
-    }
+    return this.node.post('/v1/rank', JSON.stringify(Object.fromEntries(fields)), timeoutMs);
   }
 }

@@ -139,7 +139,7 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
    */
   work(member: PartyId, nowMs: number, service = false): Bytes {
     return workMessage.encode(
-      workFor(this.state, this.context, member, nowMs, { signedAborts: true, outcomes: service, arrivals: service }),
+      workFor(this.state, this.context, member, nowMs, { outcomes: service, arrivals: service }),
     );
   }
 

@@ -178,7 +178,6 @@ export function formatRange({ value, low, high, is_range: isRange }: DisplayedVa
 
 const MAX_CLOSED_NAMES = 10;
 
-/** Releases before 0.12.0 search `privacy.txt` for this clause, so it must not change. */
 export const describePairMinimum = ({ routers, requests }: PairMinimum): string =>
   `a pair is decrypted only if about ${routers} routers have ${requests} requests each, or more routers have as many in total`;
 

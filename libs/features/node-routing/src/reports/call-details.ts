@@ -25,7 +25,7 @@ import { readFirstContentMs, readSilence } from './silence';
 /** These failures are not observations, but they can show that the model is unusable for some or all callers. */
 const LOCAL_FAILURES: ReadonlySet<SkipReason> = new Set(['caller_failure', 'rate_limit', 'client_gone']);
 const MAX_COST_USD = 1e6;
-/** The hook reports the cost of its judge under this call type, which nodes of earlier releases skip. */
+/** The hook reports the cost of its judge under this call type. */
 const JUDGE_CALL_TYPE = 'secagg_judge';
 /** No provider bills for these calls. */
 const FREE_CALLS: ReadonlySet<SkipReason> = new Set(['cache_hit', 'caller_failure', 'never_sent', 'rate_limit']);

@@ -23,6 +23,6 @@ export class OutboundProxyError extends ConnectionError {
   }
 }
 
-/** The error has undici's code, which earlier releases also report in `details.network`. */
+/** The error has undici's code, which callers read in `details.network`. */
 export const createConnectTimeout = (limitMs: number, stage: string): ConnectionError =>
   new ConnectionError('UND_ERR_CONNECT_TIMEOUT', `timed out after ${limitMs} ms while ${stage}`);

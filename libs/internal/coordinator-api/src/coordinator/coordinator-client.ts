@@ -230,8 +230,7 @@ export class CoordinatorClient extends PartyClient {
   }
 
   /**
-   * Fetches the catalogue planned for upcoming rounds. Returns undefined if the cluster has no plan or the coordinator
-   * is too old to support this request.
+   * Fetches the catalogue planned for upcoming rounds. Returns undefined if the cluster has no plan.
    */
   catalogue(cluster: string, call?: CallOptions): Promise<ClusterCatalogue | undefined> {
     // The catalogue has the same model–task pairs as an announcement, but JSON is slightly larger than CBOR.
@@ -309,8 +308,7 @@ export class CoordinatorClient extends PartyClient {
    * Fetches the sums of a published round with the committee members' attestations, without verifying them. Set `terms`
    * if the router did not contribute to the round.
    *
-   * Returns undefined if too few members attest within `waitMs`, or if the coordinator is too old to support this
-   * request.
+   * Returns undefined if too few members attest within `waitMs`.
    */
   async outcome(
     cluster: string,
@@ -355,6 +353,7 @@ export class CoordinatorClient extends PartyClient {
     call?: CallOptions,
   ): Promise<WorkReply | undefined> {
     checkCall(query, { waitMs: 'plain', seen: 'plain' });
+    // A coordinator of 0.18.0 omits these items, and the closing in `views`, unless the member requests them.
     const capabilities = { abort_requests: 'true', outcomes: 'true', arrivals: 'true' };
     const reply = await this.poll(workMessage, '/v1/committee/work', { member, ...query, ...capabilities }, call);
     return reply && { work: reply.value, hash: createHash('sha256').update(reply.bytes).digest('hex') };

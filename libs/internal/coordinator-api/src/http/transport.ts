@@ -237,7 +237,7 @@ export class Transport {
       method,
       path: path + formatQuery(query),
       headers: {
-        // Earlier coordinators reject unknown query parameters, so this header reports the highest round version.
+        // A coordinator or parent of 0.18.0 withholds the policy and totals from a client without `secagg-round`.
         'user-agent': `secagg/${version} secagg-round/${LAYOUT_V2_ROUND_VERSION}`,
         ...headers,
         authorization,

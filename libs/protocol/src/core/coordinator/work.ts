@@ -12,13 +12,8 @@ import { type CoordinatorContext, type CoordinatorState, type RoundState } from 
 import { bitOf } from '../round/decision';
 import { append } from '../collections';
 
-/**
- * The optional features that a member reports it supports. Members running an earlier release reject work items that
- * they do not recognise.
- */
+/** The work that a service's members do, but those of the classes do not. */
 export interface MemberKnows {
-  /** Whether the member supports signed abort requests. If not, it receives only the reason. */
-  readonly signedAborts: boolean;
   /** Whether the member can attest outcomes. */
   readonly outcomes: boolean;
   /** Whether the member can check contributions while the round is still collecting. */
@@ -73,7 +68,7 @@ function roundWork(
   context: CoordinatorContext,
   member: MemberIndex,
   nowMs: number,
-  { signedAborts, outcomes, arrivals = false }: MemberKnows,
+  { outcomes, arrivals = false }: MemberKnows,
 ): WorkItem[] {
   const { config, announcement } = round.verified;
   const at = { cluster: config.cluster, round: config.round, announcement };
@@ -83,11 +78,8 @@ function roundWork(
     items.push({ kind: 'report', ...at });
   if (!round.votes.has(member)) {
     if (isVotedOn(round) && round.proposal) items.push({ kind: 'vote', ...at, proposal: round.proposal.signed });
-    if (round.abortReason && isVotedOn(round) && canAbort(round)) {
-      const { abortReason: reason, abortRequest: request } = round;
-      if (!signedAborts) items.push({ kind: 'abort', ...at, reason });
-      else if (request) items.push({ kind: 'abort', ...at, request });
-    }
+    if (round.abortReason && round.abortRequest && isVotedOn(round) && canAbort(round))
+      items.push({ kind: 'abort', ...at, request: round.abortRequest });
   }
   if (round.phase === 'answering' && round.proposal && round.decision) {
     const decided = {

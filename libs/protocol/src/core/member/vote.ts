@@ -169,7 +169,7 @@ export function voteAbort(
  */
 export function askedToAbort(
   round: VerifiedRound,
-  { request }: Pick<Extract<WorkItem, { kind: 'abort' }>, 'request' | 'reason'>,
+  { request }: Pick<Extract<WorkItem, { kind: 'abort' }>, 'request'>,
   nowMs: number,
 ): AbortReason {
   const { view, config } = round;

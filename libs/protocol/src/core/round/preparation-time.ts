@@ -15,7 +15,7 @@ export const PREPARATION_MS = {
   perStoredRow: 0.05,
   /** With `scoresPerPair`, selection also decrypts the stored rows that do not count. */
   perRowForScores: 0.04,
-  /** Without quotas, a store of any size must meet the deadline of a 0.7.0 coordinator, which has 26 s to spare. */
+  /** Without quotas, a store of any size must meet the default deadline, which has 26 s to spare. */
   maxForStore: 20_000,
   perCoordinate: 0.01,
   perProvenCoordinate: 0.25,

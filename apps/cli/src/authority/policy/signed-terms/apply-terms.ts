@@ -109,8 +109,8 @@ function updateLayout(before: SignedLayout | undefined, options: SignedTermOptio
   };
   const maxScores = chooseScoreLimit(before, createLayout(layoutOptions), options);
   const changes = createLayout({ ...layoutOptions, pairs: pairs && { ...pairs, maxScores } });
-  // `changes` omits the bounds that no option sets, so the signed ones remain. The version is never retained, so that a
-  // cluster that no longer needs it accepts nodes of earlier releases again.
+  // `changes` omits the bounds that no option sets, so the signed ones remain. The version is never retained, because
+  // it follows from the other terms.
   const { version: _version, ...retained } = before ?? {};
   return { ...retained, ...changes };
 }

@@ -7,14 +7,14 @@ import { type VerifiedRound } from '../../../../src/core/round/verified-round';
 
 export function askedToAbort(
   round: VerifiedRound,
-  { request, reason = 'no_valid_proposal' }: Pick<Extract<WorkItem, { kind: 'abort' }>, 'request' | 'reason'>,
+  { request }: Pick<Extract<WorkItem, { kind: 'abort' }>, 'request'>,
   nowMs: number,
 ): AbortReason {
   const { view, config } = round;
   const at = { party: config.coordinator, round: config.round };
   if (!request) {
     reject('abort.signed', 'bad_signature', 'the abort request is not signed by the coordinator', at);
-    return reason;
+    return 'no_valid_proposal';
   }
   const verifiedRequest = openUnder('abort.signed', abortRequestMessage, config.fleet, request, getCoordinator(round));
   under('abort.signed', () => checkInRound(round, verifiedRequest, config.coordinator));
