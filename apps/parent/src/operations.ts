@@ -24,13 +24,7 @@ import {
 import { type ParentMetrics } from '@secagg/metrics/internal';
 import { type Identity, signTotal } from '@secagg/protocol/internal';
 import { SecaggError, type Signed } from '@secagg/schema';
-import {
-  cohortRoundMessage,
-  fleetId,
-  type NotReady,
-  signedMessage,
-  totalMessage,
-} from '@secagg/schema/internal';
+import { cohortRoundMessage, fleetId, type NotReady, signedMessage, totalMessage } from '@secagg/schema/internal';
 import { type Cohort } from './cohort';
 import { cohortLeftOut, storeUnwritable, toNotReady } from './conditions';
 import { type ParentStore } from './store';

@@ -93,7 +93,7 @@ it('sends every member the same signed abort request', () => {
 });
 
 it.each<[string, string, (round: ReturnType<typeof toAbort>) => Partial<AbortItem>]>([
-  ['without a signature', 'bad_signature', () => ({ reason: 'policy' })],
+  ['without a signature', 'bad_signature', () => ({})],
   ['signed by another key', 'bad_signature', (round) => ({ request: signRequest(round, {}, random(32)) })],
   [
     'that is a different coordinator statement',

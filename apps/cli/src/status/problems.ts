@@ -55,9 +55,7 @@ function adaptRemedy({ selection: { unit } }: Target, remedy: Remedy, selection:
 /** @param selection the arguments with which a command reaches this node */
 export function listNodeProblems(target: Target, status: RouterNodeStatus, selection: readonly string[] = []): Due[] {
   const actors = [...OWNERS, ...listFleetRoles(target, status.fleet)];
-  return status.due.map((problem) =>
-    renderForReader(target, problem, actors, selection),
-  );
+  return status.due.map((problem) => renderForReader(target, problem, actors, selection));
 }
 
 /**

@@ -151,7 +151,7 @@ const requests: Record<string, Attack> = {
     layers: ['abort.signed'],
     run: async () => {
       const round = await victimsRound();
-      return votesToAbort(round, await harness.ask('router-0', { kind: 'abort', ...about(round), reason: 'policy' }));
+      return votesToAbort(round, await harness.ask('router-0', { kind: 'abort', ...about(round) }));
     },
   },
   'an abort request replayed from an earlier round': {
