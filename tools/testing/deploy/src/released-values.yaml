@@ -1,4 +1,4 @@
-# The example values of an earlier release, with keys in Secrets. They must keep working.
+# The example values of an earlier release, with keys in Secrets.
 coordinator:
   config:
     clusters:
@@ -17,7 +17,7 @@ nodes:
     extraVolumes: [{ name: litellm, configMap: { name: litellm } }]
     app:
       - name: litellm
-        # docs/reference/litellm.md lists the versions with which the hook is tested.
+        # docs/features/litellm.md lists the versions with which the hook is tested.
         image: ghcr.io/berriai/litellm:v1.114.1
         args: [--config, /etc/litellm/config.yaml]
         ports: [{ containerPort: 4000 }]
