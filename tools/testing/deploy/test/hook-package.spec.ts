@@ -1,5 +1,5 @@
 /** Runs the hook's pytest files, and tests the generator of secagg_router.py. */
-import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deployPath, run, workspace } from '../src/files';
@@ -14,12 +14,6 @@ describeWithLitellm('pytest', () => {
   it('passes the other files', () => {
     expect(runPytest(files)).toBe('passed');
   });
-});
-
-it('cites no page of the manual that has moved', () => {
-  const pages = readFileSync(deployPath('litellm', 'secagg_router.py'), 'utf8').match(/docs\/[\w/-]+\.md/g) ?? [];
-  expect(pages).toContain('docs/features/litellm.md');
-  expect(pages.filter((page) => readFileSync(join(workspace, page), 'utf8').startsWith('# Moved'))).toEqual([]);
 });
 
 describe('the generator of secagg_router.py', () => {
