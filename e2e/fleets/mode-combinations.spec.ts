@@ -44,13 +44,11 @@ it('retains the combinations of fleet init', async () => {
   expect(verdicts).toMatchSnapshot();
 }, 120_000);
 
-it.each([['--sealing xwing --suites rlwe-4096 --owners one --verified-inputs off', 'no post-quantum claim']])(
-  'warns about %s',
-  async (options, warning) => {
-    const { out } = await secagg(...`fleet init acme --nodes a,b,c,d,e,f --models m --dry-run ${options}`.split(' '));
-    expect(out).toContain(warning);
-  },
-);
+it('rejects X-Wing with only lattice suites', async () => {
+  const options = '--sealing xwing --suites rlwe-4096 --owners one --verified-inputs off';
+  const { status, err } = await secagg(...`fleet init acme --models m --dry-run ${options}`.split(' '));
+  expect([status, err]).toEqual([2, expect.stringContaining('no post-quantum claim; add pad to --suites')]);
+});
 
 interface RoundMode {
   readonly policy?: Partial<ClusterPolicy>;

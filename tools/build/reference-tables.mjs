@@ -66,8 +66,8 @@ async function listRoutes() {
 async function listModeConflicts() {
   const { MODE_CONFLICTS, MODE_NAMES } = await importSource('libs/schema/src/modes.ts');
   const rows = MODE_CONFLICTS.map(
-    ({ mode, excluded, reason, isTolerated }) =>
-      `| ${MODE_NAMES[mode]} | ${MODE_NAMES[excluded]}${isTolerated ? ' (warning)' : ''} | ${reason} |`,
+    ({ mode, excluded, reason }) =>
+      `| ${MODE_NAMES[mode]} | ${MODE_NAMES[excluded]} | ${reason} |`,
   );
   return ['| Mode | Excludes | Because |', '|---|---|---|', ...rows].join('\n');
 }

@@ -21,8 +21,6 @@ export interface ModeConflict {
   readonly mode: Mode;
   readonly excluded: Mode;
   readonly reason: string;
-  /** Marks a useless combination that earlier releases accept, and that therefore causes only a warning. */
-  readonly isTolerated: boolean;
 }
 
 type Reasons = Partial<Record<Mode, Partial<Record<Mode, string>>>>;
@@ -38,23 +36,12 @@ const REJECTED: Reasons = {
   },
   proofs: { lattice: NEEDS_PAD },
   watch: { vectors: NO_REQUESTS, otherUnit: CLIPPED },
-};
-
-const TOLERATED: Reasons = {
   xwing: { lattice: 'the lattice suites make no post-quantum claim' },
 };
 
-const listRows = (reasons: Reasons, isTolerated: boolean): ModeConflict[] =>
-  Object.entries(reasons).flatMap(([mode, others]) =>
-    Object.entries(others).map(([excluded, reason]) => ({
-      mode: mode as Mode,
-      excluded: excluded as Mode,
-      reason,
-      isTolerated,
-    })),
-  );
-
-export const MODE_CONFLICTS: readonly ModeConflict[] = [...listRows(REJECTED, false), ...listRows(TOLERATED, true)];
+export const MODE_CONFLICTS: readonly ModeConflict[] = Object.entries(REJECTED).flatMap(([mode, others]) =>
+  Object.entries(others).map(([excluded, reason]) => ({ mode: mode as Mode, excluded: excluded as Mode, reason })),
+);
 
 /** The fields that select modes. A cluster's policy, a plan and an announcement each have some of them. */
 interface ModeTerms {
@@ -96,10 +83,10 @@ export const listConflicts = (modes: Modes): ModeConflict[] =>
   MODE_CONFLICTS.filter(({ mode, excluded }) => modes[mode] && modes[excluded]);
 
 export const describeConflict = (
-  { mode, excluded, reason, isTolerated }: ModeConflict,
+  { mode, excluded, reason }: ModeConflict,
   names: Readonly<Record<Mode, string>> = MODE_NAMES,
 ): string =>
-  `${names[mode]} ${isTolerated ? 'should not' : 'cannot'} be combined with ${names[excluded]}, because ${reason}`;
+  `${names[mode]} cannot be combined with ${names[excluded]}, because ${reason}`;
 
 /** Describes the first conflict that the check of one of the `checked` modes reports, if there is one. */
 export function findConflict(modes: Modes, ...checked: readonly Mode[]): string | undefined {

@@ -49,6 +49,9 @@ export function buildPolicyTerms(
   const clusters = updateClusters(before, selected, options, committee);
   // The signed layouts are checked later, once their own options have been applied.
   for (const cluster of clusters) rejectConflicts(getModes({ ...cluster, layout: undefined, suites }));
+  const sealingSuites = chooseSealingSuites(before, options);
+  // A signed policy with this conflict must remain renewable, so only a new choice is checked.
+  if (options.suites) rejectConflicts(getModes({ suites, sealing_suites: sealingSuites }));
 
   const misbehaviour = options.misbehaviour ?? before?.misbehaviour;
   const freshness = updateFreshness(before, options);
@@ -63,7 +66,7 @@ export function buildPolicyTerms(
     ...(misbehaviour === 'exclude' && { misbehaviour }),
     ...(freshness && { freshness }),
     ...(suites && { suites }),
-    sealing_suites: chooseSealingSuites(before, options),
+    sealing_suites: sealingSuites,
     clock_tolerance_ms: clockToleranceMs ?? before?.clock_tolerance_ms ?? DEFAULT_CLOCK_TOLERANCE_MS,
   });
 }

@@ -3,7 +3,6 @@ import { type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { pluralise } from '../../base/output';
 import { countOtherColluders } from './colluders';
-import { warnAboutConflicts } from './signed-terms/conflicts';
 
 /** Warns if training examples have a budget that refills. */
 export function warnAboutRefill({ privacy_units: privacyUnits, budget_window_days: days }: ClusterPolicy): string[] {
@@ -18,7 +17,6 @@ export function listPolicyWarnings(terms: PolicyTerms, cluster: ClusterPolicy): 
   const warnings = warnAboutRefill(cluster);
   if (cluster.layout?.pairs?.proofs === false)
     warnings.push('without proofs, one router can falsify or void every result, and is never named');
-  warnings.push(...warnAboutConflicts(terms, cluster));
   if (cluster.budget_protects === 'event')
     warnings.push(
       'each request is protected individually, so protection weakens with the number of requests that a ' +
