@@ -66,8 +66,7 @@ async function listRoutes() {
 async function listModeConflicts() {
   const { MODE_CONFLICTS, MODE_NAMES } = await importSource('libs/schema/src/modes.ts');
   const rows = MODE_CONFLICTS.map(
-    ({ mode, excluded, reason }) =>
-      `| ${MODE_NAMES[mode]} | ${MODE_NAMES[excluded]} | ${reason} |`,
+    ({ mode, excluded, reason }) => `| ${MODE_NAMES[mode]} | ${MODE_NAMES[excluded]} | ${reason} |`,
   );
   return ['| Mode | Excludes | Because |', '|---|---|---|', ...rows].join('\n');
 }

@@ -48,6 +48,7 @@ const makeCluster = (cluster: string, name: string, next: string | null): Overvi
   routers: 12,
   waiting: 12,
   needed: 6,
+  can_start: true,
   latest: published,
   published,
   budget_left: 0.5,
@@ -63,6 +64,7 @@ const makeDueItem = (cluster: string, reason: string, detail: string): Overview[
 });
 const overview: Overview = {
   id: 'coordinator',
+  readers: 'anyone',
   fleet: 'two-seas',
   now: at(0),
   due: [

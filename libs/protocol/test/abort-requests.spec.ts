@@ -22,7 +22,6 @@ import {
   roundOf,
   signDocument,
   verifyDecision,
-  workFor,
 } from '../src/internal';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 

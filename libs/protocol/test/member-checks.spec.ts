@@ -139,7 +139,7 @@ describe('a vote', () => {
 describe('an abort request', () => {
   const body = { ...roundBinding(round), reason: 'policy' as const, at_ms: now + round.view.policy.clock_tolerance_ms };
   const sign = (changes: object) => signDocument(abortRequestMessage, 'local', { ...body, ...changes }, coordinatorKey);
-  const check = (request?: Signed) => askedToAbort(round, { request, reason: 'no_valid_proposal' }, now);
+  const check = (request?: Signed) => askedToAbort(round, { request }, now);
 
   it('supplies its signed reason', () => expect(check(sign({}))).toBe('policy'));
 

@@ -85,8 +85,7 @@ export const listConflicts = (modes: Modes): ModeConflict[] =>
 export const describeConflict = (
   { mode, excluded, reason }: ModeConflict,
   names: Readonly<Record<Mode, string>> = MODE_NAMES,
-): string =>
-  `${names[mode]} cannot be combined with ${names[excluded]}, because ${reason}`;
+): string => `${names[mode]} cannot be combined with ${names[excluded]}, because ${reason}`;
 
 /** Describes the first conflict that the check of one of the `checked` modes reports, if there is one. */
 export function findConflict(modes: Modes, ...checked: readonly Mode[]): string | undefined {

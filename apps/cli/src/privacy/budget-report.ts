@@ -82,6 +82,7 @@ async function fetchCoordinatorLedger(
   const { rho } = budget;
   const privacy: Spending = {
     ...budget,
+    without_noise: budget.without_noise ?? null,
     budget_rho: rho.budget,
     spent_rho: rho.spent,
     open_rho: rho.open,

@@ -3,8 +3,8 @@ import { reportParent } from './fleet-report';
 describe('the status of a parent', () => {
   const cohorts = [{ fleet: 'east', cluster: 'c', round: null, taken_at: null, problem: null }];
 
-  it('is well if an earlier release omits the failing tasks', () => {
-    expect(reportParent({ cohorts }).json).toEqual({ state: 'well', cohorts });
+  it('is well without failing tasks', () => {
+    expect(reportParent({ cohorts, failing_tasks: [] }).json).toEqual({ state: 'well', cohorts, failing_tasks: [] });
   });
 
   it('is degraded by a failing task, and names its remedy', () => {

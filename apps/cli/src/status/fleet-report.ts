@@ -22,9 +22,9 @@ export function reportFleet(target: Target, overview: Overview): CommandResult<O
   return buildReport(overview.due, json, (state) => formatFleet(target, json, state));
 }
 
-export function reportParent({ cohorts, failing_tasks: tasks = [] }: ParentCohorts): CommandResult<ParentCohorts> {
+export function reportParent({ cohorts, failing_tasks: tasks }: ParentCohorts): CommandResult<ParentCohorts> {
   const isDegraded = tasks.length > 0 || cohorts.some(({ problem }) => problem !== null);
-  const json = { cohorts, ...(tasks.length > 0 && { failing_tasks: tasks }) };
+  const json = { cohorts, failing_tasks: tasks };
   return buildReport(isDegraded ? [{ severity: 'due' }] : [], json, (state) => [
     `parent of ${pluralise(cohorts.length, 'cohort')}: ${state}`,
     '',
