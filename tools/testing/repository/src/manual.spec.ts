@@ -6,11 +6,10 @@ const listLinks = (page: string): string[] =>
   [...readText(page).matchAll(/\]\(([^)#]+\.md)\)/g)].map(([, target]) => posix.join(posix.dirname(page), target));
 
 const pages = trackedFiles('docs/*.md');
-const pointers = pages.filter((page) => readText(page).startsWith('# Moved\n'));
 
-it('lists every page except the pointers in an index', () => {
+it('lists every page in an index', () => {
   const direct = listLinks('docs/README.md');
   const indexes = direct.filter((page) => /^docs\/.+\/README\.md$/.test(page));
   const listed = ['docs/README.md', ...direct, ...indexes.flatMap(listLinks)];
-  expect(pages.filter((page) => !listed.includes(page))).toEqual(pointers);
+  expect(pages.filter((page) => !listed.includes(page))).toEqual([]);
 });
