@@ -87,7 +87,7 @@ tests:
           series: 'secure_agg_signal_timestamp_seconds{job="secagg-router-node", instance="r", cluster="a"}',
           values: '0+60x2880',
         }
-      - { series: 'secure_agg_unlisted_quota_full{job="secagg-router-node", instance="r"}', values: '0x2880' }
+      - { series: 'router_names_mismatched{job="secagg-router-node", instance="r"}', values: '0x2880' }
       - {
           series: 'router_observations_dropped_total{job="secagg-router-node", instance="r", reason="expired"}',
           values: '0x2880',
@@ -187,7 +187,7 @@ tests:
           series: 'secure_agg_signal_timestamp_seconds{job="secagg-router-node", instance="r", cluster="x"}',
           values: '-345600x1600',
         }
-      - { series: 'secure_agg_unlisted_quota_full{instance="r"}', values: '1x1600' }
+      - { series: 'router_names_mismatched{instance="r"}', values: '1x1600' }
     alert_rule_test:
       - { alertname: SecaggRoundsGiveNothing, eval_time: 20h, exp_alerts: [] }
       - alertname: SecaggRoundsGiveNothing

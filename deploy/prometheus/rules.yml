@@ -259,8 +259,7 @@ groups:
 
       - alert: SecaggObservationsLost
         expr: |
-          secure_agg_unlisted_quota_full == 1
-            or router_names_mismatched == 1
+          router_names_mismatched == 1
             or increase(router_observations_dropped_total{reason="expired"}[1d]) > 0
         for: 15m
         labels: { severity: ticket }

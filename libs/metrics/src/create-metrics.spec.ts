@@ -45,7 +45,6 @@ const COMMON = {
 };
 const ROUTER_ONLY = {
   secure_agg_receipts_not_honoured_total: 'counter',
-  secure_agg_unlisted_quota_full: 'gauge',
   router_ingest_rows_total: 'counter',
   router_observations_waiting: 'gauge',
   router_observations_taken: 'gauge',

@@ -119,10 +119,6 @@ export function contactMetrics(instruments: Instruments) {
     'secure_agg_receipts_not_honoured_total',
     'Rounds that were decided without a contribution that the coordinator had acknowledged',
   );
-  const quotaFull = instruments.gauge(
-    'secure_agg_unlisted_quota_full',
-    '1 while observations of unlisted model-task pairs are being dropped, and 0 otherwise',
-  );
   const reachable = instruments.gauge(
     'secure_agg_coordinator_reachable',
     '1 if the coordinator responded to the last request, even with an error, and 0 otherwise',
@@ -142,7 +138,6 @@ export function contactMetrics(instruments: Instruments) {
   return {
     nodeWell: (isWell: boolean) => well.set(Number(isWell)),
     receiptNotHonoured: (cluster: string) => notHonoured.inc({ cluster }),
-    unlistedQuotaFull: (full: boolean) => quotaFull.set(Number(full)),
     /** @param offsetSeconds undefined until the coordinator has responded */
     coordinatorContact: (isReachable: boolean, offsetSeconds: number | undefined) => {
       reachable.set(Number(isReachable));

@@ -43,7 +43,7 @@ it('advises the retry, then `durationMs`, and then `prepareMs` after a missed sl
 });
 
 it.each<[string, Omit<MissedRound, 'round'>]>([
-  ['fewer groups', { cause: 'group_too_small' }],
+  ['too few contributions', { cause: 'group_too_small' }],
   ['too few members', { cause: 'unusable' }],
   ['had acknowledged', { cause: 'receipt_not_honoured' }],
   ['maxParticipants', { cause: 'left_out', deliveryError: { code: 'round_full', details: {} } }],

@@ -92,22 +92,9 @@ export const signalDiscarded = defineCondition<{ requests: number }>({
   summary: 'In the last day, the node deleted requests in signals that no round could use.',
   severity: 'due',
   detail: ({ requests }) =>
-    `${requests} requests in signals were deleted before a round used them: their pairs were unlisted for too long ` +
-    'or exceeded maxUnlistedObservations, or the node was restored or changed its cluster or privacy unit',
+    `${requests} requests in signals were deleted before a round used them: their pairs were unlisted for too long, ` +
+    'they were accepted under the privacy unit router, or the node was restored or changed its cluster',
   remedies: () => [{ actor: 'node_owner', text: 'find the pairs that are still unlisted', command: ['names'] }],
-});
-
-export const signalReplaced = defineCondition<{ requests: number }>({
-  reason: 'signal_replaced',
-  summary: 'Later signals replaced waiting ones.',
-  severity: 'note',
-  detail: ({ requests }) => `later signals replaced ${requests} waiting requests, because they may include them`,
-  remedies: () => [
-    {
-      actor: 'node_owner',
-      text: 'if no request is in two of your signals, set signalPeriodsDisjoint, or severalSenders for several workers',
-    },
-  ],
 });
 
 export const signalAndObservations = defineCondition<readonly string[]>({
@@ -182,7 +169,6 @@ export const REPORTED_CONDITIONS = [
   ),
   defineReported('signal_period_undeclared', 'note', 'A first signal has no `period_start`, which the next one needs.'),
   defineReported('signal_round_decreased', 'note', '`aggregation_round` decreased, as after a restart.'),
-  defineReported('signal_overlaps', 'note', 'A signal overlaps one that a round has used.'),
 ];
 
 export function toSignalCondition(entry: ReportEntry): Condition {

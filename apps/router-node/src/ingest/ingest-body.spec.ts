@@ -9,7 +9,6 @@ import { ValueLog } from './values';
 
 const progress = (change: Partial<IngestProgress>): IngestProgress => ({
   notes: [],
-  isFullOfUnlisted: false,
   stale: 0,
   ...change,
 });
@@ -71,7 +70,6 @@ it('forwards a body in large steps and counts the outcomes', async () => {
           successes: [{ model: 'm', priced: 0, unpriced: 3 }],
         },
       ],
-      isFullOfUnlisted: true,
     }),
     progress({ result: { answer: { ...nothing, accepted: 3, skipped: { duplicate: 1 }, clipped } } }),
   );

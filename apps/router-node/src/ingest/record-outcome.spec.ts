@@ -9,7 +9,7 @@ it('counts the rows of a replayed batch as duplicates', () => {
   const reports = new Reports(metrics, () => 0);
   const values = new ValueLog(metrics, { warn: jest.fn(), info: jest.fn() });
   const recorders = { reports, values, rejectedBatches: new RejectedBatches(() => 0), onIngested: jest.fn() };
-  const state = { isFullOfUnlisted: false, stale: 0 };
+  const state = { stale: 0 };
   const answer = { accepted: 10, skipped: { unlisted: 2 }, rejected: [] };
   recordOutcome(recorders, { source: 'observations', state, notes: [], answer });
   recordOutcome(recorders, { source: 'observations', state, notes: [], answer, isReplay: true });

@@ -91,7 +91,9 @@ export class SignalService {
 /** Returns the reason why rounds may not use signals, if there is one. */
 function findObstacle(config: Node['config'], view: FleetView | undefined): string | undefined {
   if (config.standalone) return 'the node has no fleet, and only rounds use precomputed signals';
-  if (!view || config.privacyUnit !== 'request') return undefined;
-  const policy = findPolicy(config, view);
-  return policy?.layout?.input === 'requests' ? WRONG_INPUT : undefined;
+  const layout = findPolicy(config, view)?.layout;
+  if (layout?.input === 'requests') return WRONG_INPUT;
+  if (config.privacyUnit !== 'request')
+    return `the node has the privacy unit ${config.privacyUnit}, which covers only vectors`;
+  return view && !layout?.pairs ? "the cluster's policy signs no pairs, so it has no rounds" : undefined;
 }

@@ -38,7 +38,7 @@ export function describeOutcomes(
   assign('unverified_mark', rowCounts.unverifiedTags);
   assign('later_attempt', rowCounts.laterAttempts);
   const { unlisted = 0 } = addOutcomes(...sinceStartup.map(({ outcomes, hasSignals }) => (hasSignals ? {} : outcomes)));
-  assign('unlisted', unlisted - unlistedAtStartup - rowCounts.unlistedSkipped);
+  assign('unlisted', unlisted - unlistedAtStartup);
   for (const { outcomes, hasSignals } of sinceStartup) {
     assign('displaced', outcomes.displaced);
     // The other outcomes of such a period describe its signals, which are not reports.

@@ -7,13 +7,16 @@ import { isDiskFault } from '@secagg/host';
 import {
   checkRound,
   checkSingleSum,
+  type FleetView,
   ownKey,
   recordContribution,
   roundKey,
   type VerifiedRound,
 } from '@secagg/protocol/internal';
-import { type OpenRound, SecaggError } from '@secagg/schema';
+import { type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
 import { roundConfigMessage } from '@secagg/schema/internal';
+import { formatCondition } from '../conditions/reader';
+import { clusterUnconverted } from '../conditions/unconverted-cluster';
 import { type Prepared } from '../worker/messages';
 import { updateBudgetGauges } from './budget';
 import { findChargedLimits } from './privacy-bound';
@@ -67,6 +70,7 @@ export async function enterRound(
 function verifyRound(router: RouterParts, open: OpenRound, nowMs: number): VerifiedRound {
   const { misbehaviour, store, context } = router;
   const state = getRouterState(router);
+  checkConverted(state.view, roundConfigMessage.decode(open.announcement.body));
   const round = checkRound(state, context, open, nowMs);
   checkSingleSum(round.config);
   router.consent.check(round);
@@ -77,6 +81,16 @@ function verifyRound(router: RouterParts, open: OpenRound, nowMs: number): Verif
     throw new SecaggError('stale_round', 'the round has already been decided', { round: number });
   misbehaviour.check(state.view, round.config.coordinator);
   return round;
+}
+
+/**
+ * Throws `policy` unless the round has a vector, or the policy signs pairs. `checkRound` cannot have this rule, because
+ * the classes also run rounds without signed pairs.
+ */
+function checkConverted({ policy }: FleetView, { cluster, round, layout }: RoundConfig): void {
+  const terms = policy.clusters.find((entry) => entry.cluster === cluster);
+  if (terms && !terms.layout?.pairs && !layout.vector)
+    throw new SecaggError('policy', formatCondition(clusterUnconverted({ cluster })), { round });
 }
 
 /**

@@ -68,6 +68,11 @@ export class VectorService {
     private readonly checkBudget: (report: ClusterBudget | undefined) => InsufficientBudget | undefined,
   ) {}
 
+  /** Undefined until the cluster's plan is known. */
+  get isVectorCluster(): boolean | undefined {
+    return this.shape === undefined ? undefined : this.shape !== null;
+  }
+
   /** Sets the source of the rounds' progress. The participant is that source, and is created after this service. */
   followRounds(getProgress: () => RoundProgress): void {
     this.getProgress = getProgress;

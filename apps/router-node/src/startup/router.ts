@@ -23,6 +23,7 @@ import { findExhaustedBudget } from '../rounds/vector-budget';
 import { VectorService } from '../rounds/vector-service';
 import { isSignedTask } from '../store/observations/claims/periods';
 import { TASKS } from '../tasks';
+import { checkConversion } from '../conditions/unconverted-cluster';
 import { logCondition } from '../conditions/reader';
 import { budgetExhausted } from '../conditions/round-conditions';
 import { type ObservationStore } from '../worker/observation-store';
@@ -47,6 +48,8 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     features.notifyRound();
   });
   const schedule = new ResultSchedule();
+  const vectors = createVectorService(node, stores);
+  node.warnings.addDetector(() => checkConversion(config, node.fleet.view, vectors.isVectorCluster));
   return {
     ...node,
     store,
@@ -67,9 +70,8 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     schedule,
     budgetForecast: new BudgetForecast({ ...node, store: stores.store, periods, schedule }),
     signals: new SignalService(node, observations, values),
-    vectors: createVectorService(node, stores),
-    onIngested({ isFullOfUnlisted, stale, summaries, failures = [] }) {
-      metrics.unlistedQuotaFull(isFullOfUnlisted);
+    vectors,
+    onIngested({ stale, summaries, failures = [] }) {
       reports.setStaleCount(stale);
       for (const name of failures) log.error(`the ${name} feature failed to read a report; rounds are not affected`);
       features.notifyReports(summaries);

@@ -8,9 +8,8 @@ export class MaintenanceJobs {
 
   /** Deletes everything that is past its retention period at `nowMs`. Other jobs run between the steps. */
   async deleteExpired(nowMs: number = this.parts.now()): Promise<void> {
-    const { jobs, tables, options, sample } = this.parts;
+    const { jobs, tables, options } = this.parts;
     let isDone = await jobs.once('maintenance', () => {
-      sample.forgetCounts();
       releaseExpiredRows(tables, options.config, nowMs);
       return expireNextChunk(this.parts, nowMs);
     });

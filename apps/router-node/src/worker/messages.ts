@@ -50,8 +50,6 @@ export interface StoreStatus {
   readonly trial: TrialCounts;
   /** The number of waiting observations whose model–task pair is not in the latest catalogue. */
   readonly unlisted: number;
-  /** Whether the store has reached its limit for unlisted observations and discards new ones. */
-  readonly isFullOfUnlisted: boolean;
   /** The number of unlisted observations discarded since startup. */
   readonly unlistedSkipped: number;
   /** `unmatchedScores` is the part of `scores` that has reached no stored row, and `unknownScores` no known request. */
@@ -94,11 +92,9 @@ const SETTINGS = [
   'maxObservations',
   'maxRememberedRequests',
   'maxRequestsPerRound',
-  'maxUnlistedObservations',
   'observationRetentionHours',
   'priorAgeLimitHours',
   'priorHalfLifeHours',
-  'privacyUnit',
   'requestsPerRequester',
   'requestWindowHours',
   'scoresPerPair',
@@ -153,7 +149,6 @@ export interface IngestStep {
 
 /** The fields that the store returns for every kind of report. */
 export interface IngestState {
-  readonly isFullOfUnlisted: boolean;
   /** The number of reports that have arrived more than a period late since startup. */
   readonly stale: number;
   readonly summaries?: ByFeature;

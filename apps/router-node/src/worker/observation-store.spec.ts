@@ -1,19 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type StoreEvent } from '@secagg/node-feature/worker';
 import { LocalFleet, roundKey, type RoundPlan, type RoundState } from '@secagg/protocol/internal';
 import { type OpenRound, type RewardObservation } from '@secagg/schema';
-import {
-  contributionMessage,
-  createSignedLayout,
-  defaultFields,
-  headerMessage,
-  HOUR_MS,
-} from '@secagg/schema/internal';
+import { contributionMessage, createSignedLayout, headerMessage, HOUR_MS } from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
 import { type ObservationSettings, type ObservationStoreOptions } from './messages';
 import { type ObservationStore, openObservationStore } from './observation-store';
@@ -21,13 +14,21 @@ import { type ObservationStore, openObservationStore } from './observation-store
 const random = (length: number): Uint8Array => new Uint8Array(randomBytes(length));
 const folder = useTestFolder();
 const nowMs = Date.UTC(2026, 0, 1);
-const fleet = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random, nowMs });
+const layout = createSignedLayout({ pairs: { models: ['m'], tasks: ['t'], maxRequests: 100, proofs: false } });
+const fleet = new LocalFleet({
+  routers: 3,
+  policy: { protocol_versions: [1, 3, 4] },
+  cluster: { layout, privacy_units: ['request'] },
+  committee: { size: 1, threshold: 1 },
+  random,
+  nowMs,
+});
 fleet.startEpoch(nowMs);
 const identity = fleet.routers[0].identity;
 
 const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
-  keys: ['m:t'],
-  fields: defaultFields({}),
+  keys: [],
+  fields: [],
   maxRequestsPerRouter: 100,
   minParticipantsPerGroup: 2,
   maxParticipants: 3,
@@ -35,8 +36,8 @@ const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
   sendDelayMs: 0,
   durationMs: 1000,
 };
-function announce(keys = plan.keys): { open: OpenRound; key: string } {
-  const { key } = fleet.announce({ ...plan, keys }, nowMs);
+function announce(): { open: OpenRound; key: string } {
+  const { key } = fleet.announce(plan, nowMs);
   const { verified: round } = fleet.coordinator.state.rounds.get(key) as RoundState;
   fleet.coordinator.state.rounds.delete(key);
   return { key, open: { announcement: round.announcement, epoch_certificate: round.epoch.certificate } };
@@ -58,7 +59,6 @@ const open = async (change: Partial<ObservationSettings> = {}, isSealed = true):
       maxRememberedRequests: 1000,
       maxRequestsPerRound: 5,
       maxObservations: 1000,
-      maxUnlistedObservations: 1,
       observationRetentionHours: 1_000_000,
       countRateLimits: true,
       defaultTask: 'general',
@@ -66,7 +66,6 @@ const open = async (change: Partial<ObservationSettings> = {}, isSealed = true):
       taskAttribute: 'task',
       requestWindowHours: 1,
       priorAgeLimitHours: 168,
-      privacyUnit: 'request',
       priorHalfLifeHours: 72,
       ...change,
     },
@@ -75,6 +74,7 @@ const open = async (change: Partial<ObservationSettings> = {}, isSealed = true):
     aliases: NO_ALIASES,
   };
   service = await openObservationStore(options, () => ({ observer: { apply: onEvent } }));
+  await service.setSignedPairs(layout.pairs);
 };
 beforeEach(() => {
   onEvent.mockReset();
@@ -171,6 +171,7 @@ describe('the observation store', () => {
   });
 
   it('reports waiting observations against the announced or planned catalogue', async () => {
+    await service.setSignedPairs(undefined);
     await service.accept(batch(3));
     await service.accept(batch(2, 'other'));
     const report = async (aliases?: object) =>
@@ -197,25 +198,6 @@ describe('the observation store', () => {
     });
   });
 
-  it('learns the catalogue from a round and limits unlisted observations', async () => {
-    expect((await service.accept(batch(3, 'other'))).answer).toMatchObject({ accepted: 3, skipped: {} });
-    expect(await service.status()).toMatchObject({ unlisted: 0, missingKeys: {} });
-    await prepare();
-    expect(await service.status()).toMatchObject({
-      unlisted: 3,
-      missingKeys: { 'other:t': 3 },
-      isFullOfUnlisted: true,
-    });
-    expect(await service.accept(batch(2, 'other'))).toMatchObject({
-      answer: { accepted: 0, skipped: { unlisted: 2 } },
-      isFullOfUnlisted: true,
-    });
-    expect(await service.status()).toMatchObject({ unlisted: 3, unlistedSkipped: 2 });
-    await service.close();
-    await open();
-    expect((await service.accept(batch(1, 'other'))).answer.skipped).toEqual({ unlisted: 1 });
-  });
-
   it('deletes expired observations only on request', async () => {
     await service.accept(batch(2));
     await service.close();
@@ -228,14 +210,13 @@ describe('the observation store', () => {
 
   it('forgets the catalogue after moving to another cluster', async () => {
     await prepare();
-    const moved = async (cluster: string) => {
+    const readSource = async (cluster: string) => {
       await service.close();
       await open({ cluster: cluster as never });
-      return (await service.accept(batch(3, 'other'))).answer;
+      await service.setSignedPairs(undefined);
+      return (await service.status()).names.catalogue;
     };
-    expect((await moved('ab')).skipped).toEqual({ unlisted: 2 });
-    expect(await moved('cd')).toMatchObject({ accepted: 3, skipped: {} });
-    expect(await moved('ab')).toMatchObject({ accepted: 3, skipped: {} });
+    expect([await readSource('ab'), await readSource('cd'), await readSource('ab')]).toEqual(['announced', null, null]);
   });
 
   it('rejects a malformed batch and continues', async () => {
@@ -343,8 +324,7 @@ describe('when a round could take more requests than the store holds', () => {
   });
 });
 
-// The next three groups test each reset of the sample. If one is missing, the store either discards reports as if it
-// were still full, or judges the quota of unlisted rows by an outdated count.
+// These tests cover each reset of the sample. If one is missing, the store discards reports as if it were still full.
 describe('a store that was full', () => {
   const CAPACITY = 10;
   /** Afterwards, the store admits only about one report in a hundred until its sample is reset. */
@@ -385,44 +365,6 @@ describe('a store that was full', () => {
     // The batch is queued first, so only the priorities of the jobs let the round and its reset precede the commit.
     await Promise.all([service.accept(batch(CAPACITY)), prepare()]);
     expect(await held()).toEqual({ waiting: CAPACITY, taken: CAPACITY });
-  });
-});
-
-describe('the quota of unlisted rows', () => {
-  const isFull = async (): Promise<boolean> => (await service.status()).isFullOfUnlisted;
-
-  it("counts the rows that a round's catalogue omits", async () => {
-    await service.accept(batch(1, 'other'));
-    await prepare();
-    // A streamed body reads the quota outside the job queue. Read it between all of the round's remaining jobs.
-    const start = { source: 'scores', format: 'json', bounds: DEFAULT_BOUNDS } as const;
-    while (!onEvent.mock.calls.some(([{ kind }]) => kind === 'catalogueChanged')) {
-      await service.ingest({ id: 1, start, pieces: [], end: 'broken' });
-      await yieldToEventLoop();
-    }
-    expect(await isFull()).toBe(true);
-  });
-
-  it('counts the rows that an aborted round returns', async () => {
-    await service.accept(batch(1));
-    await prepare();
-    await prepare(announce(['other:t']));
-    expect(await isFull()).toBe(false);
-    await service.settleClaim({ roundKey: rounds[0].key, outcome: 'unused' });
-    expect(await isFull()).toBe(true);
-  });
-
-  const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 5 } });
-
-  it.each([
-    ['has periods', () => service.setPeriodTerms({ minMs: HOUR_MS, layout })],
-    ['signs pairs', () => service.setSignedPairs(layout.pairs)],
-  ])('no longer applies once the policy %s', async (_, changePolicy) => {
-    await prepare();
-    await service.accept(batch(1, 'other'));
-    expect(await isFull()).toBe(true);
-    await changePolicy();
-    expect(await isFull()).toBe(false);
   });
 });
 

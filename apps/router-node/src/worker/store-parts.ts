@@ -46,7 +46,7 @@ export function openStoreParts(
     readContribution: ({ cluster, round, layout }) => tables.contributed.getVector(roundKey(cluster, round), layout),
   };
   if (openFeatures) tables.features.add(openFeatures(host, config));
-  const writer = new ReportWriter(tables, jobs, config, () => tables.periods.stamp());
+  const writer = new ReportWriter(tables, jobs, () => tables.periods.stamp());
   const { sample } = writer.rows;
   const waitingNames = new WaitingNames(tables);
   const account = new Account(tables, { names: waitingNames, verified, aliases, now });

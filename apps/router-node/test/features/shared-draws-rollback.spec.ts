@@ -14,7 +14,7 @@ const directory = useTestFolder();
 afterEach(() => jest.restoreAllMocks());
 
 it('forgets the row of a drawn request after a rollback', async () => {
-  const store = new SharingStore(directory());
+  const store = SharingStore.withPairs(directory());
   await store.open();
   await store.runRound();
   const admit = jest.spyOn(SharedComparisons.prototype, 'admit');

@@ -6,7 +6,7 @@ import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { uniform } from '@secagg/test-support/random';
 import { splitSignalKey } from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout, DAY_MS, defaultFields } from '@secagg/schema/internal';
+import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { CallTags } from '../../src/worker/ingest/call-tags';
 import { observationMigrations, OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
@@ -23,7 +23,16 @@ jest.mock('../../src/secrets/secret-random', () => ({
 jest.setTimeout(300_000);
 
 type Payload = ReturnType<typeof createPayload>;
-const WIN = { samples: 1, successes: 1, latency: 0, quality: 1, quality_samples: 1, cost: 0, cost_samples: 0 };
+const WIN = {
+  samples: 0,
+  successes: 0,
+  latency: 0,
+  latency_samples: 0,
+  quality: 1,
+  quality_samples: 1,
+  cost: 0,
+  cost_samples: 0,
+};
 const ONE_ORDINARY_ROW = { [ORDINARY]: expect.objectContaining({ samples: 1 }) };
 const IMITATED_MARK = { secagg_comparison: `secagg-${'0'.repeat(16)}-${'0'.repeat(24)}` };
 const folder = useTestFolder();
@@ -65,10 +74,18 @@ async function compare(calls: object = call): Promise<number> {
   return draws.length;
 }
 
+/** Continues with a new store under another policy, after its first round. */
+async function replaceStore(options: Parameters<typeof SharingStore.withPairs>[1]): Promise<void> {
+  await store.service.close();
+  store = SharingStore.withPairs(mkdtempSync(join(folder(), 'other-')), options);
+  await store.open();
+  await store.runRound();
+}
+
 beforeEach(async () => {
   mockRandom = () => 0;
   call = createPayload(1);
-  store = new SharingStore(folder());
+  store = SharingStore.withPairs(folder());
   await store.open();
   await store.runRound();
 });
@@ -356,12 +373,12 @@ async function putSignal(keys: string[]): Promise<number | 'retry'> {
 }
 
 it('retains every comparison among 8,000 requests in a full store and round', async () => {
-  await store.restart({ shareDailyRequests: 8000, maxObservations: 2400 });
+  await store.restart({ shareDailyRequests: 8000, maxObservations: 2400, maxRequestsPerRound: 2000 });
   mockRandom = uniform(1);
   let drawn = 0;
   for (let batch = 0; batch < 4; batch++) drawn += await compare(createCalls(2000));
   expect(Math.abs(drawn - 50)).toBeLessThan(15);
-  expect(await store.runRound({ maxRequestsPerRouter: 2000 })).toMatchObject({
+  expect(await store.runRound()).toMatchObject({
     [PAIR]: { quality: drawn },
     [ORDINARY]: { samples: 2000 - drawn },
   });
@@ -389,7 +406,7 @@ describe('drawing stops', () => {
   });
 
   it.each<[string, () => unknown]>([
-    ['without a quality field', () => store.runRound({ fields: defaultFields({}) })],
+    ['without a quality field', () => replaceStore({ measures: ['success'] })],
     ['if a watched model is not allowed', () => store.runRound({ keys: buildWatchKeys(['better', 'dear']) })],
     ['after a round of signals', () => putSignal([ORDINARY]).then(() => store.runRound())],
     ['after a week without rounds', () => (store.nowMs += 8 * DAY_MS)],
@@ -412,14 +429,8 @@ it('does not draw a pair more often if the fleet drops others', async () => {
   expect(await countDraws(['better', 'usual'])).toBe(before);
 });
 
-it('contributes only the verdict and its count to a signed layout', async () => {
-  await store.service.close();
-  store = new SharingStore(mkdtempSync(join(folder(), 'signed-')), {
-    privacy_units: ['request'],
-    layout: createSignedLayout(),
-  });
-  await store.open();
-  await store.runRound();
+it('contributes only the verdict and its count to a layout with histograms', async () => {
+  await replaceStore({ input: 'requests' });
   await compare();
   expect(await store.runRound()).toMatchObject({
     [PAIR]: { samples: 0, successes: 0, quality: 1, quality_samples: 1 },

@@ -28,9 +28,9 @@ function servePlan(intercept: CoordinatorDouble['intercept'] = () => false, leng
   };
 }
 
-beforeEach(async () => {
+async function start(preset: 'vectors' | 'basic'): Promise<void> {
   fleet = new NodeFleet({
-    preset: 'unsigned-layout',
+    preset,
     routers: 2,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,
@@ -41,15 +41,19 @@ beforeEach(async () => {
   const environment = fleet.environment('router-0', coordinator.port, { SECAGG_LOG_LEVEL: 'silent' });
   clockOffsetMs = 0;
   const options = { environment, workerScript: findWorkerScript(), now: () => Date.now() + clockOffsetMs };
-  node = await startRouterNode({ privacyUnit: 'router' }, options);
+  node = await startRouterNode({ privacyUnit: preset === 'vectors' ? 'router' : 'request' }, options);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-});
-afterEach(async () => {
+}
+
+async function stop(): Promise<void> {
   await node.close();
   await coordinator.close();
   fleet.remove();
-});
+}
+
+beforeEach(() => start('vectors'));
+afterEach(stop);
 
 const findRound = async (round: number) => (await node.status()).participations.find((entry) => entry.round === round);
 
@@ -123,8 +127,9 @@ describe("when a node reconnects during a round after it has missed the cluster'
 describe('when the time for joining a round expires during the preparation', () => {
   it.each([
     ['a vector round', vectorPlan],
-    ['a routing round', { privacy: { ...privacy, routerClipNorm: 1000 } }],
+    ['a routing round', {}],
   ])('still contributes to %s', async (_, plan) => {
+    if (plan !== vectorPlan) await stop().then(() => start('basic'));
     servePlan((request) => {
       // The node sends this poll after it has accepted round 1, and before it prepares the contribution.
       if (/\/rounds\/open\?.*after=1\b/.test(request.url ?? '')) clockOffsetMs = 61_000;
@@ -136,9 +141,10 @@ describe('when the time for joining a round expires during the preparation', () 
 });
 
 describe('when the coordinator changes the type of its rounds', () => {
-  it('never puts a vector into a routing round', async () => {
+  it('declines a routing round, and retains its vector', async () => {
     await submit();
-    await prepareRound({ privacy: { ...privacy, routerClipNorm: 1000 } });
+    coordinator.startRound({ privacy: { ...privacy, routerClipNorm: 1000 } });
+    await eventually('the rejection', async () => (await node.status()).last_refusal?.code === 'policy');
     expect(await submit()).toBe('replaced');
   });
 

@@ -26,7 +26,7 @@ describe.each([
 ])('%s', (_, hasPeriods) => {
   async function open(change: Partial<ObservationSettings> = {}): Promise<void> {
     const periods = hasPeriods && { periods: { min_ms: PERIOD_MS } };
-    const settings = { cluster: CLUSTER as never, maxUnlistedObservations: 0, signalPeriodsDisjoint: true, ...change };
+    const settings = { cluster: CLUSTER as never, signalPeriodsDisjoint: true, ...change };
     store = new SharingStore(directory(), { layout, privacy_units: ['request'], ...periods });
     await store.open(settings);
     await store.service.setSignedPairs(layout.pairs);

@@ -116,7 +116,7 @@ describe('the store', () => {
   });
 
   it('draws the seeds and noise of a contribution from systemRandom', async () => {
-    const store = new SharingStore(folder());
+    const store = SharingStore.withPairs(folder());
     await store.open();
     await store.runRound().finally(() => store.service.close());
     expect(jest.mocked(prepareContribution).mock.lastCall).toContain(systemRandom);
@@ -124,7 +124,7 @@ describe('the store', () => {
 
   it.each([undefined, 0])('rounds signals with systemRandom (start of the period: %p)', (startMs) => {
     const store = new PairStore(folder(), { pair: 10, node: 10, capacity: 10, startMs });
-    store.tables.localSignal.add({ pairs: { 'a:general': { requests: 30, samples: 30 } }, bounds: {}, endMs: 1 }, 1);
+    store.tables.localSignal.add({ pairs: { 'a:general': { requests: 30, samples: 30 } }, bounds: {}, endMs: 1 });
     const config = { ...store.config, layout: { ...store.config.layout, input: undefined } };
     chooseData(store.tables, { config }, { requestsPerRequester: 1, maxRequests: 10, nowMs: 0 });
     store.tables.close();

@@ -20,7 +20,8 @@ const [BUSY, IDLE] = randomInt(2) === 0 ? CANDIDATES : CANDIDATES.toReversed();
 
 /** Only a fleet without periods retains a backlog. `adversary/timing-leaks` tests the recommended policy. */
 const fleet = new NodeFleet({
-  preset: 'unsigned-layout',
+  preset: 'basic',
+  pairs: { maxRequests: 100_000 },
   routers: 3,
   committee: { size: 1, threshold: 1 },
   minParticipants: 1,
@@ -72,7 +73,6 @@ async function time(rounds: number): Promise<Times> {
     await fill(BUSY, STORED);
     stopwatch.reset();
     const key = coordinator.startRound({
-      maxRequestsPerRouter: 100_000,
       minParticipantsPerGroup: 1,
       durationMs: 60_000,
     });

@@ -156,7 +156,7 @@ export class ReplayedStore {
       draw,
       now,
     });
-    this.adder = new RowAdder(this.tables, { maxUnlistedObservations: 0 }, now);
+    this.adder = new RowAdder(this.tables, now);
     const renaming = models && this.tables.renaming({ models, tasks: {} });
     while (renaming && !(this.tables.claims.assignNextChunk() && renaming.step()));
   }

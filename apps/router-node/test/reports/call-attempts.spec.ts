@@ -7,7 +7,7 @@ const NO_SHARING = { shareModels: undefined };
 const folder = useTestFolder();
 let store: SharingStore;
 beforeEach(async () => {
-  store = new SharingStore(folder());
+  store = SharingStore.withPairs(folder());
   await store.open(NO_SHARING);
   await store.runRound();
 });
@@ -80,7 +80,7 @@ it('gives a call one draw for shared comparisons', async () => {
 
 describe('if every call is drawn for a comparison', () => {
   const ALWAYS_DRAW = { shareDailyRequests: 50 };
-  const verdicts = (samples: number) => ({ [PAIR]: expect.objectContaining({ samples, quality_samples: samples }) });
+  const verdicts = (count: number) => ({ [PAIR]: expect.objectContaining({ quality_samples: count }) });
   beforeEach(() => store.restart(ALWAYS_DRAW));
 
   /** Reports the batches, completes their comparisons, and returns the sums of the next round. */

@@ -20,7 +20,6 @@ import { useTestFolder } from '../support/test-directory';
 
 const MODELS = ['breaking', 'chained', 'down', 'flaky', 'silent', 'up'];
 const MASTER_KEY = 'sk-master';
-const PLAN = { keys: MODELS.map((model) => `${model}:general`) };
 const AUTHENTICATION = `
 from litellm.constants import LITELLM_PROXY_MASTER_KEY_ALIAS
 from litellm.proxy._types import UserAPIKeyAuth
@@ -77,11 +76,11 @@ type Report = Parameters<SharingStore['report']>;
 const folder = useTestFolder();
 
 async function countRound(reports: readonly Report[]): Promise<object[]> {
-  const store = new SharingStore(mkdtempSync(join(folder(), 'store-')));
+  const store = SharingStore.withPairs(mkdtempSync(join(folder(), 'store-')), { models: MODELS });
   await store.open({ shareModels: undefined });
   try {
     for (const report of reports) await store.report(...report);
-    const sums = await store.runRound(PLAN);
+    const sums = await store.runRound();
     return Object.entries(sums).map(([pair, { samples, successes }]) => ({ pair, samples, successes }));
   } finally {
     await store.service.close();

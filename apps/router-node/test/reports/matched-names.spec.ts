@@ -122,20 +122,15 @@ describe.each([
     expect(await runRound()).toEqual(counts);
   });
 
-  // Without periods, a node that has never received signed pairs still follows the announced catalogue.
-  it.each(hasPeriods ? ['gpt-4o', undefined] : ['gpt-4o'])(
-    'loses no call to a false catalogue while its policy lists %j',
-    async (model) => {
-      await store.restart({ ...SETTINGS, maxUnlistedObservations: 0 });
-      await runRound();
-      startMs = store.nowMs;
-      await store.service.setSignedPairs(model === undefined ? undefined : { ...layout.pairs!, models: [model] });
-      await store.service.plan(['fast:general']);
-      for (const group of ['fast', 'gpt-4o', 'other']) await call(group, 'openai/gpt-4o-mini');
-      await store.service.setSignedPairs(layout.pairs);
-      expect(await runRound()).toEqual([3, 0]);
-    },
-  );
+  it.each(['gpt-4o', undefined])('loses no call to a false catalogue while its policy lists %j', async (model) => {
+    await runRound();
+    startMs = store.nowMs;
+    await store.service.setSignedPairs(model === undefined ? undefined : { ...layout.pairs!, models: [model] });
+    await store.service.plan(['fast:general']);
+    for (const group of ['fast', 'gpt-4o', 'other']) await call(group, 'openai/gpt-4o-mini');
+    await store.service.setSignedPairs(layout.pairs);
+    expect(await runRound()).toEqual([3, 0]);
+  });
 
   it("limits a requester once across all of a pair's names", async () => {
     await store.restart({ ...SETTINGS, requestsPerRequester: 2 });

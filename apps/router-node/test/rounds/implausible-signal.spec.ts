@@ -20,14 +20,19 @@ import { TestNode } from '../support/test-node';
 
 it("retains the last usable result and names the implausible round's routers", async () => {
   // Proofs would exclude the contribution that makes the sum implausible.
-  const fleet = new NodeFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
+  const fleet = new NodeFleet({
+    preset: 'basic',
+    pairs: { tasks: [], maxRequests: 100, measures: ['success'] },
+    routers: 2,
+    committee: { size: 1, threshold: 1 },
+  });
   const coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   const node = await TestNode.start(fleet.environment('router-0', coordinator.port));
   const attacker = new MaliciousRouter(fleet);
   const runRound = async (requests: number): Promise<string> => {
-    await node.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
-    const key = coordinator.startRound({ maxParticipants: 2, maxRequestsPerRouter: 100 });
+    await node.client.postObservations([{ model: 'm1', task: 'general', success: true, latency_s: 1 }]);
+    const key = coordinator.startRound({ maxParticipants: 2 });
     coordinator.local.contribute(key, attacker.contribution(coordinator, key, requests));
     await coordinator.releaseSlots(key, [node]);
     await eventually('publication', () => coordinator.round(key).phase === 'published');
@@ -55,7 +60,7 @@ it("retains the last usable result and names the implausible round's routers", a
     expect(privacy).toMatchObject({ without_noise: 2, protected: expect.stringContaining('no privacy guarantee') });
     const usable = await node.client.signal();
     expect(usable).toMatchObject({
-      signal: { aggregation_round: 2, reward_signals: { 'm1:t1': { total_samples: 51 } } },
+      signal: { aggregation_round: 2, reward_signals: { 'm1:general': { total_samples: 51 } } },
     });
     expect(usable).not.toHaveProperty('newer_implausible');
 

@@ -2,7 +2,7 @@
 import { computePairSignal } from '@secagg/fixtures/recommended';
 import { auditTranscript } from '@secagg/protocol';
 import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
-import { type RewardObservation, signalFromObservations, splitSignalKey } from '@secagg/schema';
+import { type RewardObservation, splitSignalKey } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { catalogue, CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from '../support/fleet';
@@ -63,7 +63,7 @@ const settledEverywhere = (states: readonly string[]) => async (): Promise<boole
 
 it.each([
   ['recommended-exact', 'all', {}],
-  ['unsigned-layout', 'no', { suite: 'rlwe-4096' }],
+  ['basic', 'no', { suite: 'rlwe-4096' }],
 ] as const)('serves the sum of all observations with %s and %s features', async (preset, features, options) => {
   await setUpFleet({ preset, ...options });
   const { port } = coordinator;
@@ -86,7 +86,7 @@ it.each([
   await coordinator.publishRound(nodes);
   await eventually('all nodes to settle', settledEverywhere(['included']));
 
-  const truth = (preset === 'unsigned-layout' ? signalFromObservations : computePairSignal)(rows.flat(), {
+  const truth = computePairSignal(rows.flat(), {
     aggregation_round: 1,
     cluster_hash: fleet.cluster,
     timestamp: new Date().toISOString(),

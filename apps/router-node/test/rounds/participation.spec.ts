@@ -361,7 +361,7 @@ describe('a router in quarantine', () => {
   it('retains its observations and budget, and contributes again afterwards', async () => {
     const settings = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06' };
     // With periods, the observations would expire with the rounds that the node misses.
-    let node = await begin(settings, { preset: 'unsigned-layout', cluster: { quarantine_rounds: 3 } }, 'router-1');
+    let node = await begin(settings, { preset: 'basic', cluster: { quarantine_rounds: 3 } }, 'router-1');
     const acquit = convict(coordinator.local.state, 'router-1');
     await node.client.postObservations([row, row]);
     expect((await node.client.status()).quarantine).toBeNull();

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
-import { createSignedLayout } from '@secagg/schema/internal';
 import { createPayload } from '@secagg/test-support/mock-gateway';
 import { RankingIds } from '../../src/store/observations/sample/ranking-ids';
 import { type ObservationSettings } from '../../src/worker/messages';
@@ -12,15 +11,13 @@ import { ORDINARY, SharingStore } from '../support/sharing-store';
 const PERIOD_MS = 60_000;
 const CLUSTER = 'ab'.repeat(8);
 const WRITING = 'usual:writing';
-const layout = createSignedLayout({ input: 'signals' });
 let directory: string;
 let store: SharingStore;
 
 async function openStore(settings: Partial<ObservationSettings> = {}): Promise<void> {
   directory = mkdtempSync(join(tmpdir(), 'period-review-'));
-  store = new SharingStore(directory, { layout, periods: { min_ms: PERIOD_MS }, privacy_units: ['request'] });
+  store = SharingStore.withPairs(directory, { tasks: ['writing'], periodMs: PERIOD_MS });
   await store.open({ cluster: CLUSTER as never, signalPeriodsDisjoint: true, ...settings });
-  await store.service.setPeriodTerms({ minMs: PERIOD_MS, layout, tasks: ['writing'] });
 }
 
 afterEach(async () => {
@@ -34,25 +31,15 @@ function report(changes: object[]): Promise<unknown> {
   return store.service.accept({ contentType: 'application/json', body, bounds: DEFAULT_BOUNDS });
 }
 
-function endPeriod(startMs: number, release?: 'unused', keys = [ORDINARY]) {
+function endPeriod(startMs: number, release?: 'unused') {
   store.nowMs += PERIOD_MS;
-  return store.runRound({ startMs, keys, minParticipantsPerGroup: 3 }, release);
+  return store.runRound({ startMs, minParticipantsPerGroup: 3 }, release);
 }
 
 describe.each([
   ['with an honest coordinator', false],
   ['with a malicious coordinator', true],
 ])('%s', (_name, isAttack) => {
-  it('detects tasks whatever an aborted round listed', async () => {
-    await openStore({ foundTasks: ['writing'] });
-    const keys = [ORDINARY, WRITING];
-    await endPeriod(store.nowMs, undefined, keys);
-    await endPeriod(store.nowMs, 'unused', isAttack ? [ORDINARY] : keys);
-    const messages = [{ role: 'user', content: 'Write a short poem about the sea in autumn.' }];
-    await store.report({ ...createPayload(1), request_tags: [], messages });
-    expect((await endPeriod(store.nowMs, undefined, keys))[WRITING]?.samples).toBe(1);
-  });
-
   it('durably counts rows that expire before an abort arrives', async () => {
     await openStore();
     await report([{}, {}, {}]);
@@ -64,6 +51,14 @@ describe.each([
     await store.service.settleClaim(release.mock.calls[0][0]);
     expect(await store.service.status()).toMatchObject({ waiting: 0, expiry: { counts: { retention: 3 } } });
   });
+});
+
+it('detects a signed task after an aborted round', async () => {
+  await openStore({ foundTasks: ['writing'] });
+  await endPeriod(store.nowMs, 'unused');
+  const messages = [{ role: 'user', content: 'Write a short poem about the sea in autumn.' }];
+  await store.report({ ...createPayload(1), request_tags: [], messages });
+  expect((await endPeriod(store.nowMs))[WRITING]?.samples).toBe(1);
 });
 
 it('counts a trial request that an aborted round interrupted, once', async () => {

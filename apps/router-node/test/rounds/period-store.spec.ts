@@ -3,20 +3,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
-import { createSignedLayout } from '@secagg/schema/internal';
 import { ORDINARY, SharingStore } from '../support/sharing-store';
 
 const PERIOD_MS = 60_000;
 const CLUSTER = 'ab'.repeat(8);
-const layout = createSignedLayout({ input: 'signals' });
 let directory: string;
 let store: SharingStore;
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'period-store-'));
-  store = new SharingStore(directory, { layout, periods: { min_ms: PERIOD_MS }, privacy_units: ['request'] });
-  await store.open({ cluster: CLUSTER as never, maxUnlistedObservations: 0, signalPeriodsDisjoint: true });
-  await store.service.setPeriodTerms({ minMs: PERIOD_MS, layout });
+  store = SharingStore.withPairs(directory, { periodMs: PERIOD_MS });
+  await store.open({ cluster: CLUSTER as never, signalPeriodsDisjoint: true });
 });
 afterEach(async () => {
   await store.service.close();
@@ -46,9 +43,9 @@ function putSignal(requests: number, change: object = {}): Promise<unknown> {
   return store.service.putSignal({ body: Buffer.from(JSON.stringify(signal)) });
 }
 
-function endPeriod(startMs: number, release?: 'unused' | 'abandoned', keys = [ORDINARY]) {
+function endPeriod(startMs: number, release?: 'unused' | 'abandoned') {
   store.nowMs += PERIOD_MS;
-  return store.runRound({ startMs, keys, minParticipantsPerGroup: 3 }, release);
+  return store.runRound({ startMs, minParticipantsPerGroup: 3 }, release);
 }
 
 const readExpired = async () => (await store.service.status()).expiry.counts;
@@ -79,10 +76,10 @@ describe('observations', () => {
     }
   });
 
-  it('survive an aborted round with a false catalogue', async () => {
+  it('survive an aborted round', async () => {
     const startMs = store.nowMs;
     await report(3);
-    await endPeriod(startMs, 'unused', ['none:none']);
+    await endPeriod(startMs, 'unused');
     await report(4);
     expect((await endPeriod(startMs))[ORDINARY].samples).toBe(7);
   });

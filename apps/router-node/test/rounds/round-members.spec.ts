@@ -59,7 +59,7 @@ async function restartAfter(sql: string): Promise<void> {
 beforeEach(async () => {
   // With periods, a new node would skip its first round.
   fleet = new NodeFleet({
-    preset: 'unsigned-layout',
+    preset: 'basic',
     routers: 3,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,

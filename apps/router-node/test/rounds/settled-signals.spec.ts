@@ -16,7 +16,7 @@ let tables: ObservationTables;
 const INPUTS: Record<string, Input> = {
   'a signal': {
     addAndTake(roundKey) {
-      tables.localSignal.add({ ...signal, endMs: 1 }, 1);
+      tables.localSignal.add({ ...signal, endMs: 1 });
       tables.localSignal.take(roundKey, catalogue, {} as never, 1);
     },
     isWaiting: () => tables.localSignal.hasData(catalogue),
@@ -24,7 +24,7 @@ const INPUTS: Record<string, Input> = {
   "a period's signal": {
     addAndTake(roundKey) {
       tables.periods.setTerms({ minMs: 60_000, layout: createSignedLayout({ input: 'signals' }) });
-      tables.localSignal.add({ ...signal, endMs: 1 }, 1);
+      tables.localSignal.add({ ...signal, endMs: 1 });
       tables.localSignal.takeAll(roundKey);
     },
     isWaiting: () => tables.localSignal.sumPeriod(0).totals !== undefined,

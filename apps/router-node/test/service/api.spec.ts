@@ -207,7 +207,7 @@ it('counts a batch once per idempotency key and rejects conflicts', async () => 
 });
 
 it('validates a precomputed signal', async () => {
-  await start({ SECAGG_PRIVACY_UNIT: 'router' });
+  await start();
   expect((await call('PUT', '/v1/signal', signal())).status).toBe(204);
   expect(await call('PUT', '/v1/signal', signal({ cluster_hash: 'abcdef0123456789' }))).toMatchObject({
     status: 403,

@@ -1,5 +1,5 @@
 /** Checks the account of signals and observations, in fleets with and without periods. */
-import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { createPayload } from '../support/named-calls';
 import { SharingStore } from '../support/sharing-store';
@@ -7,7 +7,6 @@ import { useTestFolder } from '../support/test-directory';
 
 const PERIOD_MS = 60_000;
 const SETTINGS = { cluster: 'ab'.repeat(8) as never, signalPeriodsDisjoint: true };
-const layout = createSignedLayout({ input: 'signals' });
 const directory = useTestFolder();
 let store: SharingStore;
 let startMs: number | undefined;
@@ -33,7 +32,7 @@ async function report(length: number, model = 'a'): Promise<void> {
 
 async function joinRound(outcome: ClaimOutcome = 'published'): Promise<void> {
   store.nowMs += PERIOD_MS;
-  await store.runRound({ startMs, keys: ['a:general'], minParticipantsPerGroup: 3 }, outcome);
+  await store.runRound({ startMs, minParticipantsPerGroup: 3 }, outcome);
   if (outcome !== 'unused') startMs &&= store.nowMs;
 }
 
@@ -48,11 +47,9 @@ describe.each([
   ['without periods', false],
 ])('%s', (_fleet, hasPeriods) => {
   beforeEach(async () => {
-    const terms = hasPeriods ? { layout, periods: { min_ms: PERIOD_MS } } : {};
-    store = new SharingStore(directory(), { ...terms, privacy_units: ['request'] });
+    store = SharingStore.withPairs(directory(), { models: ['a'], periodMs: hasPeriods ? PERIOD_MS : undefined });
     startMs = hasPeriods ? store.nowMs : undefined;
     await store.open(SETTINGS);
-    if (hasPeriods) await store.service.setPeriodTerms({ minMs: PERIOD_MS, layout });
     await joinRound();
   });
   afterEach(() => store.service.close());

@@ -6,7 +6,7 @@ import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type WorkerFeature } from '@secagg/node-feature/worker';
 import { LocalFleet, type RoundState } from '@secagg/protocol/internal';
-import { createSignedLayout, defaultFields, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { createSignedLayout, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { configSchema } from '../../src/config';
 import { openFeatures } from '../../src/features/worker';
 import { OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
@@ -60,16 +60,15 @@ export async function simulateBusyWeek(
 ): Promise<RoundRecord[]> {
   let nowMs = Date.UTC(2026, 0, 1);
   const random = (length: number) => new Uint8Array(randomBytes(length));
-  const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: REQUESTS_PER_PAIR.several, quotas } });
+  const maxRequests = quotas ? REQUESTS_PER_PAIR.several : Math.max(400, 10_000 / scale);
+  const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests, quotas, proofs: quotas } });
   const fleet = new LocalFleet({
     routers: 3,
     committee: { size: 1, threshold: 1 },
     random,
     nowMs,
-    ...(quotas && {
-      policy: { protocol_versions: [1, 2, 3, 4] },
-      cluster: { layout, privacy_units: ['request'], periods: { min_ms: PERIOD_MS } },
-    }),
+    policy: { protocol_versions: [1, 3, 4] },
+    cluster: { layout, privacy_units: ['request'], ...(quotas && { periods: { min_ms: PERIOD_MS } }) },
   });
   const [{ identity }] = fleet.routers;
   const paths = { dataDir, identityKeyFile: 'unused', authorityKeyFile: 'unused' };
@@ -100,14 +99,12 @@ export async function simulateBusyWeek(
     (host, settings) => ({ ...openFeatures(host, settings), recorder }),
     () => nowMs,
   );
-  if (quotas) {
-    await service.setSignedPairs(layout.pairs);
-    await service.setPeriodTerms({ minMs: PERIOD_MS, layout });
-  }
+  await service.setSignedPairs(layout.pairs);
+  if (quotas) await service.setPeriodTerms({ minMs: PERIOD_MS, layout });
   const plan = {
-    keys: ['m:general'],
-    fields: defaultFields(),
-    maxRequestsPerRouter: Math.max(400, 10_000 / scale),
+    keys: [],
+    fields: [],
+    maxRequestsPerRouter: maxRequests,
     minParticipantsPerGroup: 3,
     maxParticipants: 3,
     groups: 1,

@@ -41,6 +41,7 @@ import { getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, type RoundNode, releaseSlots, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { type TestNode } from './test-node';
 import { type NodeFleet } from './fleet';
 
 export const catalogue = ['m1:t1', 'm1:t2', 'm2:t1'];
@@ -140,6 +141,21 @@ export class CoordinatorDouble {
     if (!clusterPolicy(view, this.fleet.cluster).periods) return undefined;
     const consumed = [...rounds.values()].filter(({ phase }) => phase !== 'aborted');
     return Math.max(this.periodStartMs ?? 0, ...consumed.map(({ verified }) => verified.config.round_time_ms));
+  }
+
+  /** Gives the fleet's latest documents to the coordinator and these nodes, and waits for an epoch under them. */
+  async adoptDocuments(nodes: readonly Pick<TestNode, 'client'>[]): Promise<void> {
+    const { documents, freshness } = this.fleet;
+    const { local } = this;
+    const before = local.state.epoch?.body.epoch ?? 0;
+    local.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
+    local.commit({ events: takeFreshness(local.state, freshness, Date.now()), reply: undefined });
+    for (const { client } of nodes) {
+      await client.putFleet(documents);
+      await client.putFreshness(freshness);
+    }
+    this.startEpoch();
+    await eventually('an epoch', () => (local.state.epoch?.body.epoch ?? 0) > before);
   }
 
   /**

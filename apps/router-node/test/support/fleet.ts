@@ -73,7 +73,7 @@ export class NodeFleet extends FleetFiles {
             min_participants_per_group: minParticipants ?? 2,
             max_round_rho_units: 2 ** 45,
             budget_rho_units: 2 ** 50,
-            privacy_units: ['router', 'request'],
+            privacy_units: ['request'],
             ...terms.cluster,
             ...cluster,
           }),

@@ -48,7 +48,7 @@ export class PairStore {
     });
     this.tables.sample.setSignedPairs(signed.pairs);
     if (startMs !== undefined) this.tables.periods.setTerms({ minMs: 100, layout: signed });
-    this.adder = new RowAdder(this.tables, { maxUnlistedObservations: 0 }, () => this.current.atMs);
+    this.adder = new RowAdder(this.tables, () => this.current.atMs);
     const keys = listSignedKeys(signed.pairs!);
     const bounds = { max_requests_per_pair: pair, max_requests_per_router: sumPairLimits(keys, pair) };
     const layout = { keys, fields: buildSignedFields(signed), input: 'requests', ...bounds };

@@ -8,7 +8,7 @@ import { type StoreEvent } from '@secagg/node-feature/worker';
 import { type DrawOutcome } from '@secagg/node-feature/pair-draw/ledger';
 import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } from '@secagg/protocol/internal';
 import { random } from '@secagg/test-support/random';
-import { buildWatchKeys, defaultFields, getKeyFields } from '@secagg/schema/internal';
+import { buildWatchKeys, createSignedLayout, getKeyFields, type SignedLayout } from '@secagg/schema/internal';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { type ObservationSettings } from '../../src/worker/messages';
 import { type ObservationStore, openObservationStore } from '../../src/worker/observation-store';
@@ -28,7 +28,6 @@ const SETTINGS = {
   groupAccess: false,
   cluster: 'ab' as never,
   maxRememberedRequests: 500_000,
-  maxUnlistedObservations: 100,
   observationRetentionHours: 168,
   countRateLimits: true,
   defaultTask: 'general',
@@ -36,9 +35,18 @@ const SETTINGS = {
   taskAttribute: 'task',
   requestWindowHours: 24,
   priorAgeLimitHours: 168,
-  privacyUnit: 'request',
   priorHalfLifeHours: 72,
 } satisfies Partial<ObservationSettings>;
+
+interface PairOptions {
+  /** Defaults to `usual`. */
+  readonly models?: readonly string[];
+  readonly tasks?: readonly string[];
+  readonly measures?: readonly string[];
+  /** Defaults to `signals`, with which rounds also use observations, and every field is linear. */
+  readonly input?: SignedLayout['input'];
+  readonly periodMs?: number | undefined;
+}
 
 export class SharingStore {
   nowMs = START_MS;
@@ -46,6 +54,8 @@ export class SharingStore {
   readonly identity: LocalFleet['routers'][number]['identity'];
   private readonly fleet: LocalFleet;
   private vector: Float64Array | undefined;
+  /** The terms that the store receives whenever it opens. */
+  private terms: { readonly layout: SignedLayout; readonly periodMs: number | undefined } | undefined;
 
   constructor(
     private readonly dataDir: string,
@@ -64,6 +74,17 @@ export class SharingStore {
     this.fleet.startEpoch(START_MS);
   }
 
+  /** Creates a store that follows a policy with signed pairs, but without proofs or quotas. */
+  static withPairs(dataDir: string, options: PairOptions = {}): SharingStore {
+    const { models = ['usual'], tasks, measures, input = 'signals', periodMs } = options;
+    const pairs = { models, tasks, maxRequests: 10_000, proofs: false };
+    const layout = createSignedLayout({ input, measures, pairs });
+    const periods = periodMs === undefined ? {} : { periods: { min_ms: periodMs } };
+    const store = new SharingStore(dataDir, { layout, privacy_units: ['request'], ...periods });
+    store.terms = { layout, periodMs };
+    return store;
+  }
+
   async open(change: Partial<ObservationSettings> = {}, aliases: AliasRules = NO_ALIASES): Promise<void> {
     const apply = (event: StoreEvent): void => {
       if (event.kind === 'contributed') this.vector = event.vector;
@@ -79,6 +100,10 @@ export class SharingStore {
       features,
       () => this.nowMs,
     );
+    if (!this.terms) return;
+    const { layout, periodMs: minMs } = this.terms;
+    await this.service.setSignedPairs(layout.pairs);
+    if (minMs !== undefined) await this.service.setPeriodTerms({ minMs, layout, tasks: layout.pairs?.tasks });
   }
 
   async restart(...options: Parameters<SharingStore['open']>): Promise<void> {
@@ -108,8 +133,8 @@ export class SharingStore {
   /** Returns the sums of each key that has rows, in natural units. */
   async runRound(change: Partial<RoundPlan> = {}, outcome: ClaimOutcome = 'published') {
     const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
-      keys: [PAIR, ORDINARY],
-      fields: defaultFields({ quality: true, cost: true }),
+      keys: [PAIR],
+      fields: [],
       maxRequestsPerRouter: 10_000,
       minParticipantsPerGroup: 2,
       maxParticipants: 3,

@@ -14,10 +14,8 @@ const status = () => ({
   sampling: { reported: 0, sampled: 0, rate: 1 },
   trial: { eligible: 0, drawn: 0 },
   unlisted: 0,
-  isFullOfUnlisted: false,
   unlistedSkipped: 0,
   rowCounts: {
-    unlistedSkipped: 0,
     unverifiedTags: 0,
     laterAttempts: 0,
     routed: 0,

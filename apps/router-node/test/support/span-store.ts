@@ -45,7 +45,7 @@ export class SpanStore {
       maxObservations: MAX_ROWS,
       now,
     });
-    this.writer = new ReportWriter(this.tables, new Jobs(), { maxUnlistedObservations: 0 }, now);
+    this.writer = new ReportWriter(this.tables, new Jobs(), now);
     this.batches = new OpenBatches(
       { ...settings, hasOwnTag: (field) => field === OWN_TAG },
       names,

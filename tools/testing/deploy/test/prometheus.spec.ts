@@ -42,7 +42,6 @@ let prometheus: Prometheus;
 
 /** Runs the demo, which leaves a fleet running after its first round. */
 async function startFleet(): Promise<Service[]> {
-  // Without an input file, the demo signs its pairs, and its nodes then have no quota of unlisted observations.
   const input = join(directory, 'rows.csv');
   const rows = 'a,general,1,1.5,0.004,1000\nb,general,1,0.5,0.001,1000\n'.repeat(2000);
   writeFileSync(input, `model,task,success,latency_s,cost_usd,tokens\n${rows}`);
@@ -113,7 +112,7 @@ const killService = ({ pid }: Service): void => {
     });
   });
 
-  it('fires SecaggObservationsLost when unlisted observations fill their quota', async () => {
+  it('fires SecaggObservationsLost when most observations are unlisted', async () => {
     const [{ url }] = findServices('router-node');
     const row = { model: 'unheard-of', task: 'chat', success: true, latency_s: 1 };
     const batch = JSON.stringify(Array.from({ length: 10_000 }, () => row));

@@ -45,6 +45,7 @@ export function deleteExpiredChunk(
     const waiting = observations.countChunkOlderThan(observedBeforeMs, tables.buckets.signed !== undefined);
     const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
     batches.deleteOlderThan(observedBeforeMs);
+    tables.account.count({ expired: tables.localSignal.dropRouterSignals(nowMs) }, nowMs);
     const signals = tables.localSignal.dropExpired(nowMs);
     tables.localVector.deleteOlderThan(observedBeforeMs);
     tables.contributed.deleteOlderThan(observedBeforeMs);

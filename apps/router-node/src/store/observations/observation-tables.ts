@@ -35,7 +35,6 @@ interface TablesOptions extends SampleSettings {
   /** With null, the tables exist only in memory. */
   readonly dataDir: string | null;
   readonly cluster?: string;
-  readonly privacyUnit?: string;
   readonly observationRetentionHours?: number;
   readonly maxRememberedRequests?: number;
   readonly hash: RequesterHash;
@@ -64,7 +63,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const observations = new ObservationTable(database, hash, sealed, options.draw);
     const periods = new PeriodTable(database, options.now);
     const buckets = new PairBuckets(database);
-    const catalogue = new Catalogue(database, cluster, () => Boolean(periods.terms ?? buckets.signed));
+    const catalogue = new Catalogue(database, cluster);
     const account = new AccountTable(database, sealed, periods);
     const discards = new Discards(database, { observations, buckets, periods, account });
     const places = new PlaceTable(database);
@@ -75,7 +74,6 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       sealed,
       {
         cluster,
-        isPerRequest: (options.privacyUnit ?? 'request') === 'request',
         retentionMs: (options.observationRetentionHours ?? 168) * HOUR_MS,
       },
       periods,

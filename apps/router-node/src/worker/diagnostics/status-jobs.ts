@@ -55,7 +55,7 @@ export class StatusJobs {
 }
 
 function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
-  const { tables, writer, sample, verified, waitingNames, expired, options, aliases, now } = parts;
+  const { tables, writer, verified, waitingNames, expired, options, aliases, now } = parts;
   const { observations, claims, discards, periods } = tables;
   const { counts } = writer.rows;
   const { unknownNames, misnamed, tracers, hooks } = writer.rows.diagnostics;
@@ -69,8 +69,7 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
     sampling: tables.sample.describe(),
     isStoreFull: tables.sample.sampler.isFull,
     trial: tables.trial.describe(),
-    isFullOfUnlisted: sample.isFullOfUnlisted,
-    unlistedSkipped: counts.unlistedSkipped + discards.unlistedSinceStart,
+    unlistedSkipped: discards.unlistedSinceStart,
     rowCounts: {
       ...counts,
       unmatchedScores: tables.requests.unmatchedScores,

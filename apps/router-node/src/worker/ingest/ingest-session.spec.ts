@@ -44,7 +44,7 @@ async function* lists(...given: unknown[][]): AsyncGenerator<ParsedRow[]> {
 
 it('reports the outcome of each row separately', async () => {
   const { read, commits } = sessionWith(
-    (_, place) => (['accepted', 'duplicate', 'taken', 'accepted', 'unlisted'] as const)[place],
+    (_, place) => (['accepted', 'duplicate', 'taken', 'accepted', 'reserved_name'] as const)[place],
   );
   const { answer, notes } = await read(
     lists(
@@ -58,7 +58,7 @@ it('reports the outcome of each row separately', async () => {
   );
   expect(answer).toEqual({
     accepted: 2,
-    skipped: { cache_hit: 1, duplicate: 1, request_taken: 1, unlisted: 1 },
+    skipped: { cache_hit: 1, duplicate: 1, request_taken: 1, reserved_name: 1 },
     rejected: [
       { index: 2, code: 'invalid', message: 'latency_s: bad', path: 'latency_s' },
       { index: 3, code: 'malformed', message: 'no JSON' },

@@ -7,7 +7,7 @@ import { admitToTrial } from './row-fate';
 
 export type LateRankingTables = Pick<
   ObservationTables,
-  'catalogue' | 'excluded' | 'features' | 'observations' | 'periods' | 'requests' | 'trial'
+  'excluded' | 'features' | 'observations' | 'periods' | 'requests' | 'trial'
 >;
 
 /**

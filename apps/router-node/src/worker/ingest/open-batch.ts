@@ -65,7 +65,7 @@ export class OpenBatches {
   }
 
   /** Processes the next chunks of a body. */
-  async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'isFullOfUnlisted' | 'stale'>> {
+  async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'stale'>> {
     const session = start ? this.openSession(start) : this.open.get(id);
     if (!session) throw new Error(`no open batch with id ${id}`);
     this.open.delete(id);

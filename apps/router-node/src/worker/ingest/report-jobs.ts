@@ -42,7 +42,4 @@ export class ReportJobs {
   }
 }
 
-const describeIngestState = ({ sample, writer }: StoreParts): IngestState => ({
-  isFullOfUnlisted: sample.isFullOfUnlisted,
-  stale: writer.rows.counts.stale,
-});
+const describeIngestState = ({ writer }: StoreParts): IngestState => ({ stale: writer.rows.counts.stale });

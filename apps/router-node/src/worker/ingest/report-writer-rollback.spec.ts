@@ -6,7 +6,7 @@ import { openObservationTables } from '../../store/observations/observation-tabl
 import { ReportWriter } from './report-writer';
 
 const NOW_MS = 1_800_000_000_000;
-const LIMITS = { maxObservations: 10, maxUnlistedObservations: 3 };
+const LIMITS = { maxObservations: 10 };
 const directory = useTestFolder();
 
 const createRow = (model: string, change: Partial<ReportedRow> = {}): ReportedRow => ({
@@ -20,7 +20,7 @@ it('counts nothing for a transaction that is rolled back', async () => {
   const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 5 } });
   tables.periods.setTerms({ minMs: 60_000, layout });
   tables.sample.setSignedPairs(layout.pairs);
-  const writer = new ReportWriter(tables, new Jobs(), LIMITS, () => NOW_MS);
+  const writer = new ReportWriter(tables, new Jobs(), () => NOW_MS);
   const rows = [
     createRow('m', { endedAtMs: 0 }),
     createRow('m', { unknownReasons: ['odd'], unknownErrorType: 'OddError' }),

@@ -8,7 +8,6 @@ import { type ObservationTables, openObservationTables } from '../../store/obser
 import { AtomicBatches } from './atomic-batch';
 import { type RawBatch } from '../messages';
 import { ReportWriter } from './report-writer';
-import { type WaitingLimits } from './waiting-sample';
 
 const directory = useTestFolder();
 let store: ObservationTables;
@@ -31,21 +30,21 @@ const batch = (observations: readonly unknown[], idempotencyKey?: string, atomic
   bounds: DEFAULT_BOUNDS,
   ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
 });
-function createWriter(limits: Partial<WaitingLimits> & { maxObservations?: number } = {}): ReportWriter {
+function createWriter(limits: { maxObservations?: number } = {}): ReportWriter {
   if (limits.maxObservations !== undefined) {
     store.close();
     openStore(limits.maxObservations);
   }
-  return new ReportWriter(store, new Jobs(), { maxUnlistedObservations: 3, ...limits }, () => nowMs);
+  return new ReportWriter(store, new Jobs(), () => nowMs);
 }
 const enqueue = (subject: ReportWriter, raw: RawBatch) => new AtomicBatches(store, subject, () => nowMs).accept(raw);
 const accept = async (subject: ReportWriter, ...args: Parameters<typeof batch>) =>
   (await enqueue(subject, batch(...args))).answer;
 const acceptRows = (subject: ReportWriter, ...given: IncomingRow[]) => subject.acceptRows(given);
 const take = (ids: readonly number[], roundKey: string) => claim(store, roundKey, ['m:t'], Math.max(...ids));
-const kept = (accepted: number, unlisted = 0) => ({
+const kept = (accepted: number) => ({
   accepted,
-  skipped: unlisted === 0 ? {} : { unlisted },
+  skipped: {},
   rejected: [],
 });
 
@@ -69,7 +68,7 @@ describe('the group commit', () => {
       throw new Error('disk full');
     };
     const full = Object.create(store, { durably: { value: durably } }) as ObservationTables;
-    const subject = new ReportWriter(full, new Jobs(), { maxUnlistedObservations: 3 }, () => nowMs);
+    const subject = new ReportWriter(full, new Jobs(), () => nowMs);
     await expect(accept(subject, rows(1))).rejects.toThrow('disk full');
     // The failure must not prevent the next commit from being scheduled.
     await expect(accept(subject, rows(1))).rejects.toThrow('disk full');
@@ -155,33 +154,12 @@ describe('the group commit', () => {
   });
 });
 
-describe('observations outside the catalogue', () => {
-  it('do not displace listed observations once a catalogue is known', async () => {
+describe('while the policy signs no pairs', () => {
+  it('limits the observations of all names to the capacity', async () => {
     const subject = createWriter({ maxObservations: 10 });
-    expect(await accept(subject, rows(10, 'other'))).toEqual(kept(10));
-    expect(store.catalogue.learn(['m:t'])).toBe(true);
-    subject.rows.sample.reset();
-    expect(await accept(subject, rows(11))).toEqual(kept(11));
-    expect(Object.fromEntries(store.observations.waitingByKey(2))).toEqual({ 'm:t': 10, 'other:t': 10 });
-  });
-
-  it('are skipped and counted beyond their own quota', async () => {
     store.catalogue.learn(['m:t']);
-    const subject = createWriter();
-    expect(await accept(subject, [...rows(2), ...rows(2, 'other')])).toEqual(kept(4));
-    expect(subject.rows.sample.isFullOfUnlisted).toBe(false);
-    expect(await accept(subject, [...rows(2, 'other'), ...rows(2)])).toEqual(kept(3, 1));
-    expect([subject.rows.sample.isFullOfUnlisted, subject.rows.counts.unlistedSkipped]).toEqual([true, 1]);
-    // A repeated batch gets the same response as before.
-    expect(await accept(subject, [...rows(1, 'other'), ...rows(1)], 'k')).toEqual(kept(1, 1));
-    expect(await accept(subject, [...rows(1, 'other'), ...rows(1)], 'k')).toEqual(kept(1, 1));
-    expect(store.observations.counts().waiting).toBe(8);
-    expect(store.observations.listUnlisted(5)).toEqual([['other:t', 3]]);
-    // The stored rows become usable if the next catalogue lists them.
-    store.catalogue.learn(['m:t', 'other:t']);
-    subject.rows.sample.reset();
-    expect(subject.rows.sample.isFullOfUnlisted).toBe(false);
-    expect(store.observations.countListed()).toBe(8);
+    for (const model of ['other', 'm', 'third']) expect(await accept(subject, rows(20, model))).toEqual(kept(20));
+    expect([store.observations.counts().waiting, store.discards.omitted]).toEqual([10, 50]);
   });
 });
 

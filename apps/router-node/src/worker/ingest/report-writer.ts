@@ -5,7 +5,6 @@ import { type Jobs } from '@secagg/host';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { GroupCommit } from './group-commit';
 import { RowAdder, type RowAdderTables } from './row-adder';
-import { type WaitingLimits } from './waiting-sample';
 import { WriteFailures } from './write-failures';
 
 /** The assumed size of a row that has already been parsed. */
@@ -19,10 +18,9 @@ export class ReportWriter {
   constructor(
     private readonly tables: RowAdderTables & Pick<ObservationTables, 'durably'>,
     jobs: Pick<Jobs, 'do'>,
-    limits: WaitingLimits,
     now: () => number,
   ) {
-    this.rows = new RowAdder(tables, limits, now);
+    this.rows = new RowAdder(tables, now);
     this.commits = new GroupCommit(jobs, (work) => this.transact(work));
   }
 

@@ -48,7 +48,7 @@ let tables: RoutingTables;
 let batches: OpenBatches;
 beforeEach(() => {
   tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
-  const writer = new ReportWriter(tables, new Jobs(), { maxUnlistedObservations: 0 }, () => 1_800_000_000_000);
+  const writer = new ReportWriter(tables, new Jobs(), () => 1_800_000_000_000);
   const config = { countRateLimits: true, taskAttribute: 'secagg.task', defaultTask: 'general', foundTasks: [] };
   const names = createNames(createAliases(NO_ALIASES), config, () => false);
   batches = new OpenBatches(config as Partial<ObservationStoreOptions['config']> as never, names, {

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { idsOfPlain, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { addStatistics, noOwnStatistics } from '@secagg/priors';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { type RewardObservation } from '@secagg/schema';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
 import { claim, readWaiting, settleClaim } from '../../../test/support/stored-observations';
@@ -28,7 +29,7 @@ function open(maxObservations: number, requestsPerRequester?: number) {
     maxObservations,
   });
   store.catalogue.learn(['m:t']);
-  adder = new RowAdder(store, { maxUnlistedObservations: 5 }, () => NOW_MS);
+  adder = new RowAdder(store, () => NOW_MS);
 }
 afterEach(() => store.close());
 
@@ -102,7 +103,7 @@ describe('when more requests arrive than the store holds', () => {
 
   it('reports the sampling rate of the next round', () => {
     report(0, 3000);
-    store.sample.setRoundLimit(150);
+    store.sample.setSignedPairs(createSignedLayout({ pairs: { models: ['m'], maxRequests: 150 } }).pairs);
     expect(store.sample.describe()).toEqual({ reported: 3000, sampled: 150, rate: 0.05 });
   });
 
@@ -148,9 +149,9 @@ describe('with a requester limit', () => {
 describe('when the catalogue does not list a model', () => {
   beforeEach(() => open(100));
 
-  it('counts reports beyond the quota in its own statistics', () => {
-    expect(report(0, 20, () => ({ model: 'new' })).filter((outcome) => outcome === 'unlisted')).toHaveLength(15);
-    expect(ownTotal('new:t').count).toBe(20);
+  it('counts reports beyond the capacity in its own statistics', () => {
+    report(0, 200, () => ({ model: 'new' }));
+    expect(ownTotal('new:t').count).toBe(200);
   });
 
   it('retains statistics for the 1,000 most used unlisted pairs', () => {

@@ -50,7 +50,7 @@ export class RowBatch {
         fate.served,
         ids ? caller : null,
       );
-      if (fate.isListed) this.sampled.push(stored);
+      this.sampled.push(stored);
       this.queue(row, stored);
     } else if (ids) {
       // A later report or score must still find the request.

@@ -1,7 +1,5 @@
 /** Declares the counts of what happened to the rows since startup, for the outcomes that the store does not retain. */
 export const NO_ROWS = {
-  /** The observations that the quota for unlisted keys had no space for. */
-  unlistedSkipped: 0,
   /** The calls that stay out of rounds because of a call tag that the node cannot verify. */
   unverifiedTags: 0,
   /** The retries and fallbacks that stay out of rounds. */
@@ -17,4 +15,4 @@ export const NO_ROWS = {
 export type RowCounts = typeof NO_ROWS;
 
 /** The reasons for which a request is excluded when it arrives. Each is the name of its count. */
-export type ExclusionReason = keyof Pick<RowCounts, 'routed' | 'stale' | 'unlistedSkipped' | 'unverifiedTags'>;
+export type ExclusionReason = keyof Pick<RowCounts, 'routed' | 'stale' | 'unverifiedTags'>;

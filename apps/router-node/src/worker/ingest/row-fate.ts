@@ -9,7 +9,6 @@ import { type KnownNames } from '../../store/observations/links/known-names';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { readServedColumns, type ServedColumns } from '../../store/observations/rows/served-keys';
 import { type ExclusionReason } from './row-counts';
-import { type WaitingSample } from './waiting-sample';
 
 /** The report describes no new request, so the node only mentions it in the response. */
 interface Ignored {
@@ -35,18 +34,15 @@ interface Stored {
   readonly kind: 'stored';
   readonly draw: number;
   readonly served: ServedColumns;
-  /** False if the row counts against the quota for unlisted keys instead of the sample's limit. */
-  readonly isListed: boolean;
 }
 
 export type RequestFate = Excluded | SampledOut | Stored;
 export type Fate = Ignored | RequestFate;
 
-type FateTables = Pick<ObservationTables, 'catalogue' | 'observations' | 'periods' | 'sample' | 'trial'>;
+type FateTables = Pick<ObservationTables, 'observations' | 'periods' | 'sample' | 'trial'>;
 
 interface FateContext {
   readonly tables: FateTables;
-  readonly sample: Pick<WaitingSample, 'isFullOfUnlisted'>;
   readonly names: Pick<KnownNames, 'linkIfDuplicate'>;
   readonly nowMs: number;
 }
@@ -55,7 +51,7 @@ interface FateContext {
  * Call this once per report, because it links a duplicate to its request and uses up a ranking id.
  * @param key the report's model–task pair
  */
-export function decideFate(row: ReportedRow, key: string, { tables, sample, names, nowMs }: FateContext): Fate {
+export function decideFate(row: ReportedRow, key: string, { tables, names, nowMs }: FateContext): Fate {
   const { ids, observation } = row;
   if (ids && names.linkIfDuplicate(ids, observation.quality)) return { kind: 'ignored', reason: 'duplicate' };
   if (isWatchKey(key)) return { kind: 'ignored', reason: 'reserved_name' };
@@ -64,15 +60,10 @@ export function decideFate(row: ReportedRow, key: string, { tables, sample, name
   if (draw === undefined) return { kind: 'excluded', reason: explainRankingId(row) };
   if (tables.periods.isStale(row.endedAtMs, nowMs)) return { kind: 'excluded', reason: 'stale' };
 
-  // Keys that the catalogue does not list have a small separate quota, so that they cannot displace usable rows.
-  // Before the first round, and with periods or signed pairs, there is no quota and every key counts as listed.
-  const isListed = tables.catalogue.admits(key);
-  if (!isListed && sample.isFullOfUnlisted) return { kind: 'excluded', reason: 'unlistedSkipped' };
-
   const served = readServedColumns(row);
   const sampleKey = served.servedKey ?? key;
-  if (isListed && !tables.sample.sampler.admits(sampleKey, draw)) return { kind: 'sampled_out', sampleKey };
-  return { kind: 'stored', draw, served, isListed };
+  if (!tables.sample.sampler.admits(sampleKey, draw)) return { kind: 'sampled_out', sampleKey };
+  return { kind: 'stored', draw, served };
 }
 
 /** Private state chose the model of a routed request, so the request may enter a round only as part of the trial. */
@@ -84,10 +75,9 @@ export const explainRankingId = ({ hasUnverifiedTag }: ReportedRow): ExclusionRe
 
 /** Uses up the ranking id of a routed request. Returns the row's draw, or undefined if it is not in the trial. */
 export function admitToTrial(
-  { catalogue, trial }: Pick<FateTables, 'catalogue' | 'trial'>,
+  { trial }: Pick<FateTables, 'trial'>,
   { model, task, ranking_id: rankingId = '' }: RewardObservation,
   nowMs: number,
 ): number | undefined {
-  const key = signalKey(model, task);
-  return catalogue.admits(key) && !isWatchKey(key) ? trial.admit(rankingId, model, nowMs) : undefined;
+  return isWatchKey(signalKey(model, task)) ? undefined : trial.admit(rankingId, model, nowMs);
 }

@@ -60,9 +60,8 @@ function contribute(rows: unknown): number[] {
   const tables = openObservationTables({ dataDir: directory(), hash: (text) => text });
   // A routed call enters a round only if the trial has drawn it.
   jest.spyOn(tables.trial, 'admit').mockReturnValue(1);
-  const limits = { maxUnlistedObservations: 10 };
   const id = tables.observations.nextId;
-  tables.transaction(() => new RowAdder(tables, limits, () => 1000 * START_S).add([rows].flat() as IncomingRow[]));
+  tables.transaction(() => new RowAdder(tables, () => 1000 * START_S).add([rows].flat() as IncomingRow[]));
   const { vector } = accumulate(layout, tables.observations.read([id]));
   tables.close();
   return [...vector.slice(2)];

@@ -37,12 +37,17 @@ afterEach(() => store.close());
 const layout: RoundLayout = {
   keys: ['a:x', 'b:y'],
   fields: defaultFields({ cost: true }),
-  max_requests_per_router: 4,
+  max_requests_per_router: 20_000,
+  max_requests_per_pair: 10_000,
   max_participants: 10,
   word_bits: 48,
 };
-const roundOf = (unit: 'router' | 'request', clipNorm = 2 ** 40) => ({
-  config: { cluster: 'abcdef0123456789', layout, privacy: { unit, clip_norm: clipNorm } } as unknown as RoundConfig,
+const roundOf = (clipNorm = 2 ** 40) => ({
+  config: {
+    cluster: 'abcdef0123456789',
+    layout,
+    privacy: { unit: 'request', clip_norm: clipNorm },
+  } as unknown as RoundConfig,
 });
 const row = (model: string, task: string, latency: number): RewardObservation => ({
   model,
@@ -70,22 +75,20 @@ const put = (observations: readonly RewardObservation[]) =>
 const waiting = () => readWaiting(store, ['a:x', 'b:y', 'z:z']);
 const publish = (roundKey: string) => settleClaim(store, roundKey, 'published');
 const requeue = (roundKey: string) => settleClaim(store, roundKey, 'unused');
-const sumOf = (observations: readonly RewardObservation[]) => [
-  ...accumulate({ ...layout, max_requests_per_router: 10_000 }, observations).vector,
-];
+const sumOf = (observations: readonly RewardObservation[]) => [...accumulate(layout, observations).vector];
 
 describe('the data of a round', () => {
   it('consists of the listed observations with the lowest draws', () => {
     draws = [9, 1, 5, 4, 3, 2];
     put(rows);
-    const chosen = chooseData(store, roundOf('request'));
+    const chosen = chooseData(store, roundOf());
     expect(chosen.observations).toBe(4);
     expect([...chosen.vector]).toEqual(sumOf(rows.slice(2)));
   });
 
   it('leaves no backlog of listed observations after publication', () => {
     put(rows);
-    chooseData(store, roundOf('request')).take('c/1');
+    chooseData(store, roundOf()).take('c/1');
     const later = row('a', 'x', 7);
     put([later]);
     publish('c/1');
@@ -94,24 +97,24 @@ describe('the data of a round', () => {
 
   it('waits again in full if the round does not use it', () => {
     put(rows);
-    chooseData(store, roundOf('request')).take('c/1');
+    chooseData(store, roundOf()).take('c/1');
     requeue('c/1');
     expect(waiting()).toEqual(rows);
   });
 
   it('stays out of later rounds if the node restarts before assigning it', () => {
     put(rows);
-    chooseData(store, roundOf('request')).take('c/1');
+    chooseData(store, roundOf()).take('c/1');
     store.close();
     open();
-    expect(chooseData(store, roundOf('request')).observations).toBe(0);
+    expect(chooseData(store, roundOf()).observations).toBe(0);
   });
 
   it('is complete when it spans several pages', () => {
     const many = Array.from({ length: 4500 }, (_, i) => (i % 3 === 0 ? row('a', 'x', i / 1000) : row('b', 'y', 1)));
     put(many);
-    const chosen = chooseData(store, roundOf('request'), { ...unlimited, maxRequests: 4400 });
-    expect([...chosen.vector]).toEqual(sumOf(many.slice(0, 4400)));
+    const chosen = chooseData(store, roundOf(), { ...unlimited, maxRequests: 4500 });
+    expect([...chosen.vector]).toEqual(sumOf(many));
     chosen.take('c/1');
     publish('c/1');
     expect(store.observations.counts()).toEqual({ waiting: 0, taken: 0 });
@@ -121,18 +124,18 @@ describe('the data of a round', () => {
     const ofAnn = [row('a', 'x', 1), row('b', 'y', 2), row('a', 'x', 3)].map((one) => ({ ...one, requester: 'ann' }));
     const others = [{ ...row('a', 'x', 4), requester: 'bob' }, row('a', 'x', 5), row('a', 'x', 6)];
     put([...ofAnn, ...others]);
-    const chosen = chooseData(store, roundOf('request'), { ...unlimited, requestsPerRequester: 2 });
+    const chosen = chooseData(store, roundOf(), { ...unlimited, requestsPerRequester: 2 });
     expect([...chosen.vector]).toEqual(sumOf([...ofAnn.slice(0, 2), ...others.slice(0, 2)]));
   });
 
   it('is zero without data', () => {
-    expect(chooseData(store, roundOf('request')).vector.every((value) => value === 0)).toBe(true);
+    expect(chooseData(store, roundOf()).vector.every((value) => value === 0)).toBe(true);
   });
 
-  it('clips each request to the bound with unit request', () => {
+  it('clips each request to the bound', () => {
     put([row('a', 'x', 60), row('a', 'x', 60)]);
     const bound = 100;
-    const { vector } = chooseData(store, roundOf('request', bound));
+    const { vector } = chooseData(store, roundOf(bound));
     expect(Math.hypot(...vector)).toBeLessThanOrEqual(2 * bound);
     expect(Math.hypot(...vector)).toBeGreaterThan(bound);
   });
@@ -144,7 +147,7 @@ describe('the data of a round', () => {
   ])('uses a sum with the example bound %s in %i rounds of bound 1', (exampleBound, observations) => {
     const vector = { length: 1, bound_nanos: 1e9, bound_units: 100, max_examples: 10 };
     store.localVector.put({ after: 0, values: Float64Array.of(5), exampleBound }, 0);
-    const config = { ...roundOf('router').config, round: 1, layout: { ...layout, vector } } as RoundConfig;
+    const config = { ...roundOf().config, round: 1, layout: { ...layout, vector } } as RoundConfig;
     expect([...chooseData(store, { config }).vector]).toEqual([500 * observations]);
   });
 });
@@ -175,7 +178,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
             open();
           } else if (one.kind === 'round') {
             const read = jest.spyOn(store.observations, 'read');
-            const config = { ...roundOf('request').config, layout: { ...layout, keys: [...one.keys] } };
+            const config = { ...roundOf().config, layout: { ...layout, keys: [...one.keys] } };
             chooseData(store, { config }).take(`c/${index}`);
             const ids = [...read.mock.calls[0][0]];
             read.mockRestore();

@@ -3,7 +3,6 @@
  * "Layout: from observations to integers").
  */
 import { type Condition } from '@secagg/conditions';
-import { clipToL2Ball } from '@secagg/dp-noise';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { systemRandom } from '@secagg/host';
 import { type AnnouncedRound } from '@secagg/protocol/internal';
@@ -50,7 +49,7 @@ export interface ChosenData {
   readonly read?: (roundKey: string, estimate: ChosenData) => Steps<ChosenData>;
 }
 
-export interface SelectionLimits extends Omit<RowLimits, 'maxDraw' | 'retainedRows'> {
+export interface SelectionLimits extends Omit<RowLimits, 'retainedRows'> {
   /** The lowest `after` of a submitted vector that a vector round may use. */
   readonly minVectorAfter?: number | undefined;
   readonly nowMs: number;
@@ -80,14 +79,12 @@ export function chooseData(
   { config }: Pick<AnnouncedRound, 'config'>,
   rules: SelectionLimits,
 ): ChosenData {
-  const { layout, privacy } = config;
+  const { layout } = config;
   if (layout.vector) return chooseVector(tables, layout.vector, config.round, rules);
   // Histograms need each request's own values.
   const takesSignals = layout.input !== 'requests';
   if (config.start_ms !== undefined) return choosePeriod(tables, config, config.start_ms, takesSignals, rules);
-  const isSameUnit = tables.localSignal.scope.isPerRequest === (privacy.unit === 'request');
-  if (takesSignals && isSameUnit && tables.localSignal.hasData(layout))
-    return chooseSignals(tables, config, rules.nowMs);
+  if (takesSignals && tables.localSignal.hasData(layout)) return chooseSignals(tables, config, rules.nowMs);
   return chooseObservations(tables, config, rules);
 }
 
@@ -117,13 +114,13 @@ function choosePeriod(
   const matched = addTotals([totals], createRoundMatcher(config.layout));
   const { vector, report } = encodeAndReport(config, matched, systemRandom);
   const range = claims.findUnclaimedRange();
-  const rows = observations.waiting.countByPeriod([], range.after, startMs);
+  const rows = observations.waiting.countByPeriod(range.after, startMs);
   const unlisted = sumPairs(selectPairs(matched, config.layout, false), 'requests');
   return {
     vector,
     observations: 0,
     signalRequests: report.requests - unlisted,
-    expired: { missed_period: earlier + rows.earlier, unlisted, displaced: rows.unlisted },
+    expired: { missed_period: earlier + rows.earlier, unlisted, displaced: rows.current },
     take: (roundKey) => {
       claims.put({ roundKey, observations: 0 }, { ...range, keys: null });
       tables.trial.claim(roundKey, rules.nowMs);
@@ -178,20 +175,16 @@ function chooseFromPlaces(tables: Tables, sampler: QuotaSampler, config: RoundCo
 }
 
 function chooseFromReservoir(tables: Tables, reservoir: Reservoir, config: RoundConfig, rules: RowRules): ChosenData {
-  const { layout, privacy, start_ms: startMs } = config;
+  const { layout, start_ms: startMs } = config;
   const { retainedRows } = reservoir;
   const range = tables.claims.findUnclaimedRange();
-  const maxDraw = reservoir.findMaxDraw();
-  const sample = layout.max_requests_per_pair === undefined ? sampleUniformly : samplePairs;
-  const selected = sample(tables, config, rules.keys, range.after, { ...rules, maxDraw, retainedRows });
+  const selected = samplePairs(tables, config, rules.keys, range.after, { ...rules, retainedRows });
   const { ids, counts, warning, claimed = layout.keys, leftovers = [], uncounted } = selected;
   const { vector, rows, comparisons } = sumObservations(tables, config, selected);
   if (uncounted)
     addExtraScores(layout, vector, readUncountedScores(tables.observations, uncounted), rules.scoresPerPair ?? 0);
   const warnings = warning ? [warning] : [];
-  // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
   const own = vector.slice();
-  if (privacy.unit === 'router') clipToL2Ball(own, privacy.clip_norm);
   return {
     vector,
     observations: rows,
@@ -241,33 +234,6 @@ function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules
       tables.claims.put({ roundKey, observations: 0 });
       if (values) tables.localVector.take(roundKey);
     },
-  };
-}
-
-function sampleUniformly(
-  { observations }: Tables,
-  { start_ms: startMs }: RoundConfig,
-  keys: readonly string[],
-  afterId: number,
-  rules: RowLimits,
-): Sample {
-  const { maxRequests, requestsPerRequester } = rules;
-  // Rows from a requester that has reached its limit are read and then skipped. Limit the number of rows read, because
-  // the contribution must be ready by a fixed time.
-  const maxRead = requestsPerRequester >= maxRequests ? maxRequests : 4 * maxRequests + 10_000;
-  const countByRequester = new Map<string, number>();
-  const ids: number[] = [];
-  for (const { id, requester } of observations.waiting.ready(keys, maxRead, afterId, rules.maxDraw, startMs)) {
-    if (requester !== null) {
-      const count = countByRequester.get(requester) ?? 0;
-      if (count >= requestsPerRequester) continue;
-      countByRequester.set(requester, count + 1);
-    }
-    if (ids.push(id) === maxRequests) break;
-  }
-  return {
-    ids,
-    counts: startMs === undefined ? undefined : observations.waiting.countByPeriod(keys, afterId, startMs),
   };
 }
 

@@ -83,12 +83,9 @@ export class RoundPreparation {
 
   private contribute({ vector, observations, warnings = [] }: ChosenData): Omit<Prepared, 'wasStoreFull'> {
     const { tables, round, preparation } = this;
-    const { layout, privacy } = round.config;
-    if (!layout.vector) tables.sample.setRoundLimit(getRequestLimit(round.config, this.options.config));
+    const { layout } = round.config;
     const counts = readRequestCounts(layout, vector);
-    // With the unit `router`, noise hides a router's whole contribution, which is also clipped later.
-    if (privacy.unit === 'request' && !layout.vector)
-      tables.contributed.put(round.key, listUsedPairs(layout, vector), this.now());
+    if (!layout.vector) tables.contributed.put(round.key, listUsedPairs(layout, vector), this.now());
     const signer = { id: this.options.identity.id, secretKey: preparation.secretKey };
     const contribution = prepareContribution(round, signer, vector, systemRandom, preparation.seenAtMs);
     return { ...contribution, counts, observations, warnings };

@@ -127,9 +127,7 @@ function* assignClaims(parts: StoreParts): Steps<void> {
   while (!parts.tables.claims.assignNextChunk()) yield;
 }
 
-function learnCatalogue({ tables, sample }: StoreParts, keys: readonly string[]): void {
-  const { catalogue, excluded, features } = tables;
+function learnCatalogue({ tables }: StoreParts, keys: readonly string[]): void {
+  const { catalogue, features } = tables;
   if (catalogue.learn(keys)) features.notify({ kind: 'catalogueChanged' });
-  if (!catalogue.followsPolicy()) tables.transaction(() => excluded.evictUnlistedTrialRows());
-  sample.reset();
 }

@@ -21,9 +21,7 @@ function selectAsReleased({ tables: { observations, buckets }, config }: PairSto
   const matchKey = (key: string): string => createRoundMatcher(layout)(key);
   const isUsable = ({ id, key }: DrawnRow): boolean => layout.keys.includes(matchKey(key)) && !earlier.has(id);
   const usable = retained.filter(isUsable);
-  const candidates = usable
-    .filter(({ draw }) => draw <= (limits.maxDraw ?? Infinity))
-    .map((row) => ({ ...row, key: matchKey(row.key) }));
+  const candidates = usable.map((row) => ({ ...row, key: matchKey(row.key) }));
   const { selected } = selectRows(layout, candidates, limits);
   const ids = selected.map(({ id }) => id);
   const names = new Map(selected.map(({ id, key }) => [id, splitSignalKey(key)]));
@@ -53,14 +51,13 @@ function fillStore(random: UnsafeDraw): void {
   );
 }
 
-describe.each<[string, Partial<PairLimits> & { maxDraw?: number; bucketModels?: string[] }]>([
+describe.each<[string, Partial<PairLimits> & { bucketModels?: string[] }]>([
   ['no limit', { capacity: 1000 }],
   ['a full store', {}],
   ['a period and every limit', { startMs: 30, pair: 6, node: 25, requester: 4 }],
-  ['a highest draw', { maxDraw: 20 }],
   ['the buckets of another policy', { bucketModels: ['a', 'x', 'c'], pair: 9 }],
   ['further buckets and a period', { bucketModels: ['a', 'b', 'c', 'x'], startMs: 30 }],
-])('with %s', (name, { maxDraw, bucketModels, ...given }) => {
+])('with %s', (name, { bucketModels, ...given }) => {
   it('selects the same rows in the same order', () => {
     const terms = { pair: 1000, node: 60, capacity: 90, tasks: ['chat', 'general'], ...given };
     store = new PairStore(directory(), terms);
@@ -69,7 +66,6 @@ describe.each<[string, Partial<PairLimits> & { maxDraw?: number; bucketModels?: 
     const limits = {
       requestsPerRequester: terms.requester ?? Number.MAX_SAFE_INTEGER,
       maxRequests: terms.node,
-      maxDraw,
       retainedRows: countRetainedRows(sample),
     };
     for (let seed = 0; seed < 8; seed++) {

@@ -12,8 +12,6 @@ import { nodeLimitReached } from '../../conditions/limit-conditions';
 export interface RowLimits {
   readonly requestsPerRequester: number;
   readonly maxRequests: number;
-  /** The highest draw that the round may select, if the store is nearly full. */
-  readonly maxDraw?: number | undefined;
   /** The number of rows that the store retains even if it is full. */
   readonly retainedRows?: number;
   /** The number of scores up to which a signed pair also uses the scores of its uncounted rows. */
@@ -52,7 +50,7 @@ export function samplePairs(
   afterId: number,
   limits: RowLimits,
 ): Sample {
-  const { maxDraw = Infinity, retainedRows = Infinity } = limits;
+  const { retainedRows = Infinity } = limits;
   const matchKey = createRoundMatcher(layout);
   const waiting = observations.waiting
     .listDraws(afterId, limits.requestsPerRequester < Number.MAX_SAFE_INTEGER)
@@ -68,7 +66,7 @@ export function samplePairs(
   const drawBounds = new Map(keys.map((key) => [key, isWatchKey(key) ? MIN_TRIAL_DRAW : Infinity]));
   const isUsable = ({ id, key, draw }: DrawnRow): boolean =>
     draw < (drawBounds.get(key) ?? -Infinity) && !earlier.has(id);
-  const candidates = retained.filter((row) => row.draw <= maxDraw && isUsable(row));
+  const candidates = retained.filter(isUsable);
   const { selected, overNodeLimit, withinRequesterLimit } = selectRows(layout, candidates, limits);
   const ids = selected.map(({ id }) => id);
   const pairs = new Map(keys.map((key) => [key, splitSignalKey(key)]));

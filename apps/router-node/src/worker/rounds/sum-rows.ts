@@ -30,7 +30,7 @@ export class RowSum {
         this.rows += 1;
         this.comparisons += Number(isComparison);
       }
-      if (privacy.unit === 'request') clipToL2Ball(encoded, privacy.clip_norm);
+      clipToL2Ball(encoded, privacy.clip_norm);
       for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
     }
   }

@@ -11,6 +11,7 @@ import { chooseData } from '../rounds/choose-data';
 import { LastResult } from '../last-result';
 import { WaitingNames } from '../diagnostics/waiting-names';
 import { observationMigrations, OBSERVATIONS_FILE } from '../../store/observations/observation-migrations';
+import { deleteExpiredChunk } from '../../store/observations/expiry';
 import { acceptSignal } from './accept-signal';
 import { describeSignals, type WaitingReport } from './describe-signals';
 
@@ -47,16 +48,15 @@ const createPlainSignal = (aggregation_round: number, entry = {}) => ({
   timestamp: new Date((nowMs += 1000)).toISOString(),
   reward_signals: { 'm:t': { success_rate: 0.9, avg_latency: 1, total_samples: 10, ...entry } },
 });
-const RULES = { aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 10_000 };
+const RULES = { aliases: createAliases(NO_ALIASES) };
 const put = (signal: object, rules = {}) =>
   acceptSignal(store, { body: Buffer.from(JSON.stringify(signal)) }, { ...RULES, ...rules }, nowMs);
 
 const fields = defaultFields({ ...QUALITY_FIELD_OPTIONS, latencySamples: true });
-const layout = { keys: ['m:t'], fields, max_requests_per_router: 1000 };
+const layout = { keys: ['m:t'], fields, max_requests_per_router: 1000, max_requests_per_pair: 1000 };
 /** Claims the waiting data for a round, and returns the number of requests of its first pair. */
-function contribute(roundKey: string, terms = {}, keys = layout.keys): number {
-  const unit = store.localSignal.scope.isPerRequest ? 'request' : 'router';
-  const privacy = { unit, clip_norm: 1e12, noise_variance_numerator: 1, ...terms };
+function contribute(roundKey: string, keys = layout.keys): number {
+  const privacy = { unit: 'request', clip_norm: 1e12, noise_variance_numerator: 1 };
   const config = { cluster: CLUSTER, layout: { ...layout, keys }, privacy } as RoundConfig;
   const chosen = chooseData(store, { config }, { requestsPerRequester: Infinity, maxRequests: 1000, nowMs });
   chosen.take(roundKey);
@@ -131,9 +131,9 @@ it('rejects a signal from before a restore', () => {
   expect(() => put(signal)).toThrow('could count a request twice');
 });
 
-it.each([{ privacyUnit: 'router' }, { cluster: 'cd'.repeat(16) }])('reports the signals that %j orphans', (change) => {
+it('reports the signals that a change of the cluster orphans', () => {
   put(takeSignal(3));
-  restart(change);
+  restart({ cluster: 'cd'.repeat(16) });
   expect(contribute('c/1')).toBe(0);
   store.localSignal.dropExpired(nowMs);
   expect(explain('signal_discarded')).toMatch(/^3 requests/);
@@ -159,26 +159,26 @@ it('gives no count while the layout is unknown', () => {
   expect(describeSignals(store, undefined, nowMs)).toMatchObject({ requests: 1, counted: null });
 });
 
-it.each(['request', 'router'])('uses the waiting signal of version 0.4 with the unit %s', (privacyUnit) => {
+it('uses the waiting signal of version 0.4', () => {
   const database = Database.open(join(legacyDirectory(), OBSERVATIONS_FILE), observationMigrations.slice(0, 15), {});
   database.insert('local_signal', { body: JSON.stringify(takeSignal(3)) });
-  database.run('UPDATE state SET signal_end_ms = ?', privacyUnit === 'request' ? nowMs : null);
+  database.run('UPDATE state SET signal_end_ms = ?', nowMs);
   database.close();
-  restart({ dataDir: legacyDirectory(), privacyUnit });
+  restart({ dataDir: legacyDirectory() });
   put(takeSignal(4));
   expect(contribute('c/1')).toBe(7);
 });
 
-describe.each(['request', 'router'])('when version 0.4 stored a watched pair with the unit %s', (privacyUnit) => {
+describe('when version 0.4 stored a watched pair', () => {
   it('retains the entry with a warning, and contributes no verdict', () => {
     const signal = takeSignal(3, { model: '["a","b"]', task: 'secagg.watch', quality: 1 });
     const keys = Object.keys(signal.reward_signals);
     const database = Database.open(join(legacyDirectory(), OBSERVATIONS_FILE), observationMigrations.slice(0, 15), {});
     database.insert('local_signal', { body: JSON.stringify(signal) });
-    database.run('UPDATE state SET signal_end_ms = ?', privacyUnit === 'request' ? nowMs : null);
+    database.run('UPDATE state SET signal_end_ms = ?', nowMs);
     database.close();
-    restart({ dataDir: legacyDirectory(), privacyUnit });
-    expect(contribute('c/1', {}, keys)).toBe(0);
+    restart({ dataDir: legacyDirectory() });
+    expect(contribute('c/1', keys)).toBe(0);
     settleClaim(store, 'c/1', 'published');
     expect(describeSignals(store, { ...layout, keys }, nowMs)).toMatchObject({
       requests: 3,
@@ -189,26 +189,26 @@ describe.each(['request', 'router'])('when version 0.4 stored a watched pair wit
 
 describe('when a round does not list a pair', () => {
   beforeEach(() => {
-    put(takeSignal(5, { task: 'chat' }));
+    put(takeSignal(5, { model: 'new' }));
     contribute('c/1');
     settleClaim(store, 'c/1', 'published');
   });
 
   it('names the pair', () => {
-    expect(explain('signal_not_in_catalogue')).toMatch(/^5 requests.*"m:chat"/);
+    expect(explain('signal_not_in_catalogue')).toMatch(/^5 requests.*"new:t"/);
     const names = new WaitingNames(store);
-    expect([names.countAgainstCatalogue().unlisted, names.describe().missingKeys]).toEqual([5, { 'm:chat': 5 }]);
+    expect([names.countAgainstCatalogue().unlisted, names.describe().missingKeys]).toEqual([5, { 'new:t': 5 }]);
   });
 
   it('contributes it once to a later round that lists it', () => {
-    expect([contribute('c/2', {}, ['m:chat']), contribute('c/3', {}, ['m:chat', 'm:t'])]).toEqual([5, 0]);
+    expect([contribute('c/2', ['new:t']), contribute('c/3', ['m:t', 'new:t'])]).toEqual([5, 0]);
   });
 
   it('applies new aliases to it and to later signals', () => {
-    const rules = parseAliases({ tasks: { chat: 't' } });
+    const rules = parseAliases({ models: { new: 'm' } });
     store.renaming(rules).step();
     expect(contribute('c/2')).toBe(5);
-    put(takeSignal(2, { task: 'chat' }), { aliases: createAliases(rules) });
+    put(takeSignal(2, { model: 'new' }), { aliases: createAliases(rules) });
     expect(contribute('c/3')).toBe(2);
   });
 
@@ -223,19 +223,13 @@ describe('when a round does not list a pair', () => {
     expect(explain('signal_discarded')).toMatch(/^5 requests/);
     expect(getStatus()?.requests).toBe(2);
   });
-
-  it('accepts listed pairs after the quota of unlisted ones is full', () => {
-    accumulator.add({ ...row, task: 'other' });
-    expect(put(takeSignal(2), { maxUnlistedObservations: 1 })).toBe(2);
-    expect(explain('signal_discarded')).toMatch(/^1 requests/);
-  });
 });
 
 it.each([0, 1])('defers observations alike after a signal with %i unlisted requests', (requests) => {
-  put(takeSignal(requests, { task: 'u' }));
+  put(takeSignal(requests, { model: 'u' }));
   contribute('c/1');
   observe();
-  expect(['c/2', 'c/3'].map((key) => contribute(key, {}, ['m:t', 'm:u']))).toEqual([0, 1]);
+  expect(['c/2', 'c/3'].map((key) => contribute(key, ['m:t', 'u:t']))).toEqual([0, 1]);
 });
 
 it.each([0, 1])('accepts both sources with a warning, in order %i', (first) => {
@@ -391,56 +385,40 @@ describe('when a clock that was a year ahead is corrected', () => {
   });
 });
 
-describe('with the unit router', () => {
-  beforeEach(() => restart({ privacyUnit: 'router' }));
+describe('when an earlier release stored a signal under the privacy unit router', () => {
+  const retention = { observationRetentionHours: 168, requestWindowHours: 1, maxRememberedRequests: 10 };
+  const markAsRouterUnit = () => store.shared.database.run('UPDATE local_signal SET is_per_request = 0');
 
-  it('reports that a signal replaces the waiting one', () => {
-    for (const total_samples of [10, 30]) put(createPlainSignal(1, { total_samples }));
-    expect(explain('signal_replaced')).toContain('replaced 10');
-    expect(contribute('c/1')).toBe(30);
+  function expectCountedOnce(requests: number): void {
+    for (let sweep = 0; sweep < 2; sweep++) deleteExpiredChunk(store, retention, nowMs);
+    expect(explain('signal_discarded')).toMatch(new RegExp(`^${requests} requests.*privacy unit router`));
+    expect(store.account.sumCounts(0)).toEqual({ expired: requests });
+  }
+
+  it('contributes none of it, and counts its requests as expired', () => {
+    put(takeSignal(3));
+    markAsRouterUnit();
+    restart();
+    expect(contribute('c/1')).toBe(0);
+    expectCountedOnce(3);
   });
 
-  it('ignores a retry with the key of a contributed signal', () => {
-    const submission = { body: Buffer.from(JSON.stringify(createPlainSignal(1))), idempotencyKey: 'a' };
-    acceptSignal(store, submission, RULES, nowMs);
+  it('counts the requests that an aborted round returns', () => {
+    put(takeSignal(3));
     contribute('c/1');
-    expect(acceptSignal(store, submission, RULES, nowMs)).toBe('retry');
-  });
-
-  it('does not requeue a signal that a later one includes', () => {
-    put(createPlainSignal(1));
-    contribute('c/1');
-    put(createPlainSignal(2, { total_samples: 30 }));
+    markAsRouterUnit();
+    restart();
+    deleteExpiredChunk(store, retention, nowMs);
+    expect(explain('signal_discarded')).toBeUndefined();
     settleClaim(store, 'c/1', 'unused');
-    expect(contribute('c/2')).toBe(30);
-    expect(explain('signal_replaced')).toContain('replaced 10');
+    expectCountedOnce(3);
   });
 
-  it.each([
-    ['published', true],
-    ['unused', false],
-  ] as const)('reports whether a retry counts twice if its round was %s', (outcome, isReported) => {
-    const signal = createPlainSignal(1);
-    put(signal);
-    contribute('c/1');
-    settleClaim(store, 'c/1', outcome);
-    put(signal);
-    expect(explain('signal_overlaps') !== undefined).toBe(isReported);
-  });
-
-  it('reports a period only if it overlaps a contributed one', () => {
-    const first = takeSignal(1);
-    put(first);
-    contribute('c/1');
-    put(takeSignal(1));
-    expect(explain('signal_overlaps')).toBeUndefined();
-    put({ ...takeSignal(3), period_start: first.period_start });
-    expect(explain('signal_overlaps')).toBeDefined();
-  });
-
-  it('reports a clamped latency and a clipped vector', () => {
-    put(createPlainSignal(1, { avg_latency: 1500 }));
-    contribute('c/1', { clip_norm: fields[0].scale });
-    expect([explain('signal_values_clamped'), explain('signal_scaled_down')]).not.toContain(undefined);
+  it('counts the signal that version 0.4 stored', () => {
+    const database = Database.open(join(legacyDirectory(), OBSERVATIONS_FILE), observationMigrations.slice(0, 15), {});
+    database.insert('local_signal', { body: JSON.stringify(takeSignal(3)) });
+    database.close();
+    restart({ dataDir: legacyDirectory() });
+    expectCountedOnce(3);
   });
 });

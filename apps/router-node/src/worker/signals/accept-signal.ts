@@ -23,19 +23,17 @@ import {
   type SignalWarning,
   sumPairs,
   sumRequestSignal,
-  sumRouterSignal,
 } from '@secagg/schema/internal';
 import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { checkPeriodTerms } from './check-period-terms';
-import { checkOrder, findRetry, isKeyedRetry } from './check-repetition';
+import { checkOrder, findRetry } from './check-repetition';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'account' | 'durably' | 'transaction'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'account' | 'durably' | 'transaction'>;
 
 interface SignalRules extends SignalDeclarations, DeclaredMeasures {
   readonly severalSenders?: boolean | undefined;
   readonly aliases: Aliases;
-  readonly maxUnlistedObservations: number;
 }
 
 /**
@@ -45,8 +43,6 @@ interface SignalRules extends SignalDeclarations, DeclaredMeasures {
 const MAX_ROUNDED_EFFECT = 1.7;
 /** Ensures that every count in the status is an exact integer. */
 const MAX_WAITING_REQUESTS = 1e15;
-/** The start of a batch that shares no request with any other signal, whatever their timestamps. */
-const DISJOINT_START_MS = Number.MAX_SAFE_INTEGER;
 
 /** A first signal cannot overlap an earlier one, so the node accepts it without this declaration. */
 const UNDECLARED_PERIOD: SignalWarning = {
@@ -74,17 +70,15 @@ export function acceptSignal(
   const digests = localSignal.accepted.computeDigests(submission, signal);
   addDeclaredMeasures(signal, rules);
   // Rejecting a mean above its bound would lose exactly the periods in which a model was slow or timed out.
-  const falseBounds = scope.isPerRequest && rules.signalRateDecimals === undefined ? clampMeans(signal) : [];
-  if (scope.isPerRequest) checkEntries(signal, rules);
-  const reported = scope.isPerRequest ? sumDeclared(signal, rules) : sumRouterSignal(signal);
+  const falseBounds = rules.signalRateDecimals === undefined ? clampMeans(signal) : [];
+  checkEntries(signal, rules);
+  const reported = sumDeclared(signal, rules);
 
-  const isDisjoint = scope.isPerRequest || rules.signalPeriodsDisjoint === true || rules.severalSenders === true;
   if (rules.severalSenders) {
     const retry = findRetry(tables, { signal, digests, nowMs });
     if (retry === 'body') tables.transaction(() => records.count('repeated', sumPairs(reported, 'requests'), nowMs));
     if (retry) return 'retry';
-  } else if (isDisjoint) checkOrder(tables, { signal, digests, nowMs }, rules);
-  else if (isKeyedRetry(tables, signal, digests)) return 'retry';
+  } else checkOrder(tables, { signal, digests, nowMs }, rules);
 
   const { previous } = localSignal;
   checkPeriodTerms(tables, signal, reported, nowMs);
@@ -92,17 +86,14 @@ export function acceptSignal(
   const totals = tables.periods.isStale(endMs, nowMs) ? undefined : admitPairs(tables, reported, rules);
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
   const notes = [...omissions];
-  if (!rules.severalSenders) notes.push(...describeOrder(tables, signal, isDisjoint));
-  if (isDisjoint && startMs === undefined && !rules.signalPeriodsDisjoint && !rules.severalSenders)
-    notes.push(UNDECLARED_PERIOD);
+  if (!rules.severalSenders) notes.push(...describeOrder(tables, signal));
+  if (startMs === undefined && !rules.signalPeriodsDisjoint && !rules.severalSenders) notes.push(UNDECLARED_PERIOD);
 
   return tables.durably('signal-put', () => {
-    if (totals) localSignal.add({ ...totals, startMs: isDisjoint ? DISJOINT_START_MS : startMs, endMs }, nowMs);
+    if (totals) localSignal.add({ ...totals, endMs });
     // Both checks need every signal, because the owner can change severalSenders between a signal and its retry.
-    if (isDisjoint || digests.key) localSignal.accepted.add(digests, endMs, nowMs);
-    if (isDisjoint) {
-      if (!previous || endMs >= previous.endMs) localSignal.previous = { endMs, sequence: signal.aggregation_round };
-    } else localSignal.previous = undefined;
+    localSignal.accepted.add(digests, endMs, nowMs);
+    if (!previous || endMs >= previous.endMs) localSignal.previous = { endMs, sequence: signal.aggregation_round };
     records.put('latest', { startMs: startMs ?? Math.min(previous?.endMs ?? 0, endMs), notes }, nowMs);
     records.addFalseBounds(falseBounds, nowMs);
     if (warning) records.put('invalidNames', warning, nowMs);
@@ -133,8 +124,8 @@ export function parseSubmission(
 }
 
 /** Describes the signs that a single sender repeats requests. */
-function describeOrder({ localSignal }: Tables, signal: RequestSignal, isDisjoint: boolean): SignalWarning[] {
-  const { period_start: start, timestamp } = signal;
+function describeOrder({ localSignal }: Tables, signal: RequestSignal): SignalWarning[] {
+  const { period_start: start } = signal;
   const notes: SignalWarning[] = [];
   if (start === undefined && signal.aggregation_round < (localSignal.previous?.sequence ?? 0))
     notes.push({
@@ -142,34 +133,23 @@ function describeOrder({ localSignal }: Tables, signal: RequestSignal, isDisjoin
       detail: 'aggregation_round decreased, so the node assumes that the router has restarted',
       action: 'check that the router does not send old signals with new timestamps',
     });
-  const claimedUntilMs = localSignal.records.get('claimedUntilMs') ?? -Infinity;
-  if (!isDisjoint && (Date.parse(timestamp) <= claimedUntilMs || Date.parse(start ?? timestamp) < claimedUntilMs))
-    notes.push({
-      code: 'signal_overlaps',
-      detail: 'the latest signal overlaps one that a round has already used, so their common requests count twice',
-      action: 'send only later requests, and set signalPeriodsDisjoint to make the node reject such signals',
-    });
   return notes;
 }
 
 const sumDeclared = (signal: RequestSignal, { signalRateDecimals: decimals }: SignalDeclarations): SignalTotals =>
   sumRequestSignal(signal, decimals === undefined ? undefined : { decimals, maxEffect: MAX_ROUNDED_EFFECT });
 
-/** Applies the aliases and the quota of unlisted pairs. An unlisted pair never displaces a listed one. */
-function admitPairs({ localSignal, catalogue }: Tables, totals: SignalTotals, rules: SignalRules): SignalTotals {
+/** Applies the aliases, and limits the size of the waiting signals. */
+function admitPairs({ localSignal }: Tables, totals: SignalTotals, rules: SignalRules): SignalTotals {
   const stored = localSignal.sumWaiting();
   if (sumPairs(stored, 'requests') + sumPairs(totals, 'requests') > MAX_WAITING_REQUESTS)
     throw new SecaggError('too_large', `the waiting signals have too many requests (limit: ${MAX_WAITING_REQUESTS})`);
   const waiting = Object.keys(stored.pairs);
-  const unlisted = new Set(waiting.filter((key) => !catalogue.admits(key)));
   const admitted = addTotals([totals], (given) => {
     const key = aliasedKey(rules.aliases, given);
-    if (isWatchKey(key)) return undefined;
-    if (catalogue.admits(key)) return key;
-    if (unlisted.size < rules.maxUnlistedObservations) unlisted.add(key);
-    return unlisted.has(key) ? key : undefined;
+    return isWatchKey(key) ? undefined : key;
   });
-  if (!catalogue.hasQuota && new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
+  if (new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
     throw new SecaggError('too_large', `the waiting signals have too many keys (limit: ${MAX_LAYOUT_KEYS})`);
   return admitted;
 }

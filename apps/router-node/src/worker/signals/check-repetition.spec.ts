@@ -11,7 +11,7 @@ import { createStoreKey } from '@secagg/host';
 import { systemRandom } from '@secagg/host';
 
 const CLUSTER = 'ab'.repeat(16);
-const RULES = { aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 10, signalPeriodsDisjoint: true };
+const RULES = { aliases: createAliases(NO_ALIASES), signalPeriodsDisjoint: true };
 const OVERLAP = 'could count a request twice';
 const [directory, legacyDirectory] = [useTestFolder(), useTestFolder()];
 let store: ObservationTables;
@@ -58,8 +58,7 @@ function expireRecords() {
   put(createSignal());
 }
 
-it.each(['request', 'router'])('adds overlapping periods in any order with the unit %s', (privacyUnit) => {
-  restart({ privacyUnit });
+it('adds overlapping periods in any order', () => {
   const period_start = tick();
   const signals = [1, 2, 4, 8].map((requests) => ({ ...createSignal(requests), period_start, aggregation_round: 1 }));
   for (const i of [2, 0, 3, 0, 1, 2]) put(signals[i]);
@@ -159,10 +158,10 @@ describe('with a single sender', () => {
   });
 });
 
-describe.each(['request', 'router'])('with a single sender, a constant key and the unit %s', (privacyUnit) => {
+describe('with a single sender and a constant key', () => {
   beforeEach(() => {
     severalSenders = false;
-    restart({ privacyUnit });
+    restart();
   });
 
   it('accepts every signal, even if earlier entries recur', () => {

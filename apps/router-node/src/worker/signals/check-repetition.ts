@@ -25,7 +25,7 @@ const SEVERAL_SENDERS_HINT =
  * Returns true if a single sender repeats the entries of the only signal that was accepted under its key. Earlier
  * releases ignore this key, so a sender may use the same one for all of its signals.
  */
-export function isKeyedRetry({ localSignal }: Tables, signal: RequestSignal, digests: SignalDigests): boolean {
+function isKeyedRetry({ localSignal }: Tables, signal: RequestSignal, digests: SignalDigests): boolean {
   const original = localSignal.accepted.findByKey(digests);
   if (!original?.hasSameEntries || original.isKeyReused) return false;
   const isLaterPeriod = signal.period_start !== undefined && Date.parse(signal.period_start) >= original.endMs;

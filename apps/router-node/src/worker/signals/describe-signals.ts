@@ -21,7 +21,6 @@ import {
   signalExpired,
   signalRejected,
   signalRepeated,
-  signalReplaced,
   toSignalCondition,
 } from '../../conditions/signal-conditions';
 
@@ -56,7 +55,7 @@ export function describeSignals(
   cache = new LastResult<WaitingReport>(),
 ): SignalState | undefined {
   const { localSignal } = tables;
-  const { records, scope } = localSignal;
+  const { records } = localSignal;
   const sinceMs = nowMs - RECENT_MS;
   const inputs = [localSignal.revision, layout, tables.buckets.signed];
   const { isEmpty, report } = structuredClone(cache.get(inputs, () => reportWaiting(tables, layout)));
@@ -78,14 +77,12 @@ export function describeSignals(
   const warnings = [...report.warnings.map(fromWarning), ...errors];
   const notes = report.notes.map(fromNote);
   if (discarded) warnings.push(signalDiscarded({ requests: discarded }));
-  const replaced = records.get('replaced', sinceMs);
-  if (replaced) notes.push(signalReplaced({ requests: replaced }));
   if (repeated) notes.push(signalRepeated({ requests: repeated }));
   if (latest) {
     warnings.push(...checkObservations(tables, latest.startMs));
     notes.push(...latest.notes.map(fromNote));
   }
-  if (scope.isPerRequest) notes.push(fromNote(ROUTED_REQUESTS_NOTE));
+  notes.push(fromNote(ROUTED_REQUESTS_NOTE));
   return { ...report, warnings, notes, counted: layout ? report.counted : null };
 }
 

@@ -20,8 +20,6 @@ interface Declarations extends SignalDeclarations, DeclaredMeasures {
 interface Situation {
   readonly declared: Declarations;
   readonly cluster: string;
-  /** False if the privacy unit is `router`, which needs only the cluster's hash. */
-  readonly isPerRequest: boolean;
   /** The layout that the fleet's policy signs, if any. */
   readonly layout: Pick<SignedLayout, 'measures'> | undefined;
 }
@@ -47,11 +45,10 @@ export function addMissingDeclarations(
   return new SecaggError(error.code, `${error.message}; ${advice}`, error.details);
 }
 
-function listMissing(signal: RequestSignal, { declared, cluster, isPerRequest, layout }: Situation): string[] {
+function listMissing(signal: RequestSignal, { declared, cluster, layout }: Situation): string[] {
   const missing: string[] = [];
   if (signal.cluster_hash !== cluster && signal.cluster_hash !== declared.signalClusterHash)
     missing.push("--signal-cluster-hash with the signal's cluster_hash");
-  if (!isPerRequest) return missing;
   if (signal.period_start === undefined && !declared.signalPeriodsDisjoint && !declared.severalSenders)
     missing.push('--signal-periods-disjoint, if no request is in two signals');
   // Rounded signals supply only success rates, so they exclude --signal-measures.

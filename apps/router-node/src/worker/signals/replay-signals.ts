@@ -32,8 +32,7 @@ export async function replaySignals(
   try {
     tables.periods.setTerms({ minMs: periodMs, layout: signedLayout });
     tables.buckets.set(signedLayout.pairs);
-    // With periods, the quota of unlisted pairs does not apply.
-    const rules = { ...settings, aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 0 };
+    const rules = { ...settings, aliases: createAliases(NO_ALIASES) };
     const getPeriod = (index: number): number => Math.floor((signals[index].atMs - signals[0].atMs) / intervalMs);
     const outcomes: SignalOutcome[] = [];
     const rounds: Rounds = { totals: [], counted: 0, warnings: [], notes: [] };

@@ -8,7 +8,7 @@ import { describeSignals } from './describe-signals';
 
 const CLUSTER = 'ab'.repeat(16);
 const NOW_MS = Date.UTC(2026, 0, 1);
-const RULES = { aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 10_000 };
+const RULES = { aliases: createAliases(NO_ALIASES) };
 const MINIMUM = { routers: 3, requests: 400 };
 const directory = useTestFolder();
 

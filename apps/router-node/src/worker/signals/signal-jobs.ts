@@ -33,8 +33,8 @@ export class SignalJobs {
         return writer.failures.track(() => acceptSignal(tables, submission, rules, now()));
       } catch (error) {
         if (!(error instanceof SecaggError)) throw error;
-        const { cluster, isPerRequest } = tables.localSignal.scope;
-        const situation = { declared: rules, cluster, isPerRequest, layout };
+        const { cluster } = tables.localSignal.scope;
+        const situation = { declared: rules, cluster, layout };
         throw addMissingDeclarations(error, () => parseSubmission(submission, rules).signal, situation);
       }
     });

@@ -216,10 +216,10 @@ export class AttackHarness {
     await this.newEpoch();
   }
 
-  /** Replaces the recommended policy, for attacks on a mode that it excludes. */
-  async switchToUnsignedLayout(cluster: NodeFleetOptions['cluster']): Promise<void> {
+  /** Removes the proofs, quotas and periods from the policy, for attacks that one of them would mask. */
+  async switchToBasicPolicy(cluster: NodeFleetOptions['cluster']): Promise<void> {
     this.switchOff([]);
-    this.fleet.switchPolicy({ preset: 'unsigned-layout', cluster });
+    this.fleet.switchPolicy({ preset: 'basic', cluster });
     await this.adoptDocuments();
   }
 

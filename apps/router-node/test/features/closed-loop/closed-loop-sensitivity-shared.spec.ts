@@ -37,7 +37,7 @@ jest.mock('../../../src/store/observations/sample/draws', () => ({
 jest.setTimeout(300_000);
 
 const MODELS = ['better', 'usual', 'worse'];
-const KEYS = [...buildWatchKeys(MODELS), ...MODELS.map((model) => `${model}:general`), 'usual:changed'].sort();
+const KEYS = buildWatchKeys(MODELS);
 const CHANGED = 1005;
 const ROUTED = { spend_logs_metadata: { secagg_ranking_id: 'private' } };
 const settings = z.object(comparisonSettings).parse({
@@ -60,11 +60,12 @@ const FULL = { rows: 16, dailyRequests: 12, isolatesCalls: true };
 const AMPLE = { ...FULL, rows: 1000, dailyRequests: 1000 };
 
 async function runHistory({ payload, replies }: Change, { rows, dailyRequests, isolatesCalls } = FULL) {
-  const [mock, store] = [await startMockGateway(), new SharingStore(mkdtempSync(join(folder(), 'node-')))];
+  const mock = await startMockGateway();
+  const store = SharingStore.withPairs(mkdtempSync(join(folder(), 'node-')), { models: MODELS, tasks: ['changed'] });
   mock.override = ({ body }) =>
     body.messages.at(-1)!.content.includes(`question ${CHANGED}`) ? replies?.[body.model] : undefined;
   const config = { ...settings, shareDailyRequests: dailyRequests, shareDailyComparisons: dailyRequests / 2 };
-  await store.open(config);
+  await store.open({ ...config, maxRequestsPerRound: rows });
   await store.runRound({ keys: KEYS });
   const options = { url: mock.url, key: MOCK_KEY, createCallTag: new CallTags(store.identity.secretKey).create };
   const gateways = [new GatewayClient({ ...options, isolatesCalls }), new GatewayClient(options)];
@@ -105,11 +106,7 @@ async function runHistory({ payload, replies }: Change, { rows, dailyRequests, i
     const logged = index % 4 === 0 ? createPayload(index, privateChoice, ROUTED) : createPayload(index);
     await serve({ ...logged, ...times(index) }, [next(), 0.34 + 0.65 * next()], next());
   }
-  const {
-    [PAIR]: pair,
-    'usual:changed': row,
-    ...others
-  } = await store.runRound({ keys: KEYS, maxRequestsPerRouter: rows });
+  const { [PAIR]: pair, 'usual:changed': row, ...others } = await store.runRound({ keys: KEYS });
   await Promise.all([store.service.close(), ...gateways.map((gateway) => gateway.close())]);
   mock.close();
   const { outcomes } = tests.tester;
@@ -142,7 +139,9 @@ describe('the rows of the other requests', () => {
     const { others, outcomes } = unchanged!;
     expect(outcomes.win).toBeGreaterThan(0);
     expect(Object.keys(others)).toEqual([...buildWatchKeys(MODELS).slice(1), ORDINARY]);
-    expect(Object.values(others).reduce((sum, { samples }) => sum + samples, 1)).toBe(FULL.rows);
+    expect(Object.values(others).reduce((sum, row) => sum + Math.max(row.samples, row.quality_samples), 1)).toBe(
+      FULL.rows,
+    );
   });
 
   it.each<[string, Change]>([

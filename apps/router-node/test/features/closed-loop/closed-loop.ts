@@ -10,7 +10,7 @@ import { uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate } from '@secagg/schema/internal';
 import * as undici from 'undici';
 import { TrialService } from '../../../src/rounds/trial-service';
 import { CoordinatorDouble } from '../../support/coordinator-double';
@@ -34,7 +34,7 @@ const LATER_REQUESTS = 60;
 const SCORED_SHARE = 0.8;
 const [TRIAL_COIN, PRIVATE_COIN] = [0.1, 0.6];
 
-type Preset = 'recommended-exact' | 'unsigned-layout';
+type Preset = 'recommended-exact' | 'basic';
 type Outcome = Pick<RewardObservation, 'success' | 'quality' | 'cost_usd'>;
 interface Scenario {
   readonly name: string;
@@ -191,9 +191,8 @@ async function runControl(): Promise<void> {
 }
 
 async function publishRound(): Promise<void> {
-  const keys = ALL.flatMap((scenario) => [0, 1].flatMap((side) => listKeys(scenario, side))).sort();
   // With quotas, a node allows time for the places of every pair, however few requests it has.
-  const plan = { keys, fields: defaultFields({ quality: true }), durationMs: 2 * HELD_ROUND_MS };
+  const plan = { durationMs: 2 * HELD_ROUND_MS };
   const key = await coordinator.publishRound(nodes, plan);
   ({ config } = coordinator.round(key).verified);
   const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));

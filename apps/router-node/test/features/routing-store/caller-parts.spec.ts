@@ -55,7 +55,7 @@ it('retains the statistics of a release that did not record callers', () => {
 
 it('attributes late scores inside and outside the sample to a hashed caller', () => {
   const tables = openRoutingTables({ dataDir: directory(), hash, maxObservations: 20 });
-  const adder = new RowAdder(tables, { maxUnlistedObservations: 5 }, () => 1000);
+  const adder = new RowAdder(tables, () => 1000);
   const add = (create: (id: string) => IncomingRow, from: number, to: number) =>
     tables.transaction(() => adder.add(Array.from({ length: to - from }, (_, i) => create(String(from + i)))));
   const observation = { model: 'm', task: 't', success: true, latency_s: 1, requester: 'end-user' };

@@ -20,7 +20,7 @@ afterEach(() => tables.close());
 
 /** Returns the scores that the rows add to the savings report. */
 function add(...rows: IncomingRow[]) {
-  const adder = new RowAdder(tables, { maxUnlistedObservations: 10 }, () => NOW_MS);
+  const adder = new RowAdder(tables, () => NOW_MS);
   tables.transaction(() => adder.add(rows));
   return tables.compared.drain();
 }
@@ -59,7 +59,7 @@ describe.each([
   });
 
   it('survives the rollback of a later commit', async () => {
-    const writer = new ReportWriter(tables, new Jobs(), { maxUnlistedObservations: 10 }, () => NOW_MS);
+    const writer = new ReportWriter(tables, new Jobs(), () => NOW_MS);
     const commit = (row: IncomingRow) => writer.acceptRows([row]);
     await commit(report({ quality: 1 }));
     jest.spyOn(tables.trial, 'save').mockImplementationOnce(() => {

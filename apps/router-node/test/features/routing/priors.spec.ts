@@ -41,8 +41,8 @@ function expectNearly(value: number | undefined, wanted: number): void {
 const rows = (count: number, successes: number, model = 'm1') =>
   Array.from({ length: count }, (_, i) => ({ model, task: 't1', success: i < successes, latency_s: 2 }));
 
-async function runRound(plan: { keys?: string[] } = {}): Promise<number> {
-  const key = await coordinator.publishRound(nodes, plan);
+async function runRound(): Promise<number> {
+  const key = await coordinator.publishRound(nodes);
   for (const node of nodes)
     await eventually('the node has settled', async () =>
       (await node.client.status()).participations.some(
@@ -122,8 +122,8 @@ it('counts rounds and local requests once, and retains priors across restarts', 
 });
 
 it("gives an idle node the fleet's evidence across catalogue changes", async () => {
-  // Only without signed pairs can the coordinator change the catalogue from one round to the next.
-  await begin({ preset: 'unsigned-layout' });
+  // With periods, the nodes would skip the first round after the change.
+  await begin({ preset: 'basic' });
   const [idle, busy] = nodes;
   const getProblems = async (node: TestNode) => (await getPack('private', node))?.problems.map(({ code }) => code);
   const getPrior = async (model: string, kind: 'private' | 'published') =>
@@ -132,7 +132,9 @@ it("gives an idle node the fleet's evidence across catalogue changes", async () 
   await runRound();
   await untilRounds(1, idle);
   await busy.client.postObservations(rows(60, 20, 'm3'));
-  await runRound({ keys: ['m2:t1', 'm3:t1'] });
+  fleet.switchPolicy({ pairs: { models: ['m2', 'm3'] } });
+  await coordinator.adoptDocuments(nodes);
+  await runRound();
   await untilRounds(2, idle);
   for (const kind of ['private', 'published'] as const) {
     const [gone, come] = [await getPrior('m1', kind), await getPrior('m3', kind)];

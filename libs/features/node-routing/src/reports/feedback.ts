@@ -51,7 +51,7 @@ export function collectFeedback(rows: readonly SettledRow<CallDetails>[]): Routi
       endedAtMs: note?.endedAtMs,
       requestId: note?.requestId,
       firstContentMs: note?.firstContentMs,
-      isInPriors: outcome === 'accepted' || outcome === 'unlisted',
+      isInPriors: outcome === 'accepted',
     });
   }
   const isEmpty = outcomes.length + answers.length + calls.length + scores + reports.withId === 0;

@@ -81,6 +81,7 @@ export const RETIRED: readonly RetiredRow[] = [
   },
 
   // Reward signals without signed pairs, and their unit `router`
+  { setting: 'maxUnlistedObservations', effect: 'ignored', advice: 'maxObservations limits all waiting observations' },
 
   // Other settings
   { setting: 'auditorsPerRound', effect: 'ignored', advice: 'run `secagg audit` on a schedule instead' },

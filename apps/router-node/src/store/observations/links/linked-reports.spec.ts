@@ -16,7 +16,7 @@ let adder: RowAdder;
 beforeEach(open);
 function open(): void {
   tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
-  adder = new RowAdder(tables, { maxUnlistedObservations: 0 }, () => 1_800_000_000_000);
+  adder = new RowAdder(tables, () => 1_800_000_000_000);
 }
 afterEach(() => tables.close());
 

@@ -66,7 +66,7 @@ it("stores a request's names hashed and in one row", () => {
 
 /** Reports consecutive ids for 50 pairs in one transaction. */
 function report(tables: ObservationTables, from: number, length: number): string[] {
-  const adder = new RowAdder(tables, { maxUnlistedObservations: 0 }, () => HOUR_MS);
+  const adder = new RowAdder(tables, () => HOUR_MS);
   const rows = Array.from({ length }, (_, i) => ({
     kind: 'observation' as const,
     observation: { ...observation, task: `task-${i % 50}` },

@@ -69,7 +69,7 @@ function recordStatements<T>(act: () => T): { result: T; rows: number; statement
 
 /** Prepares a round that takes up to `maxRequests` rows of the key `m:t`. */
 function prepare(store: ObservationTables, maxRequests: number, key = 'c/1'): number {
-  const layout = { keys: ['m:t', 'other:t'], fields: defaultFields() };
+  const layout = { keys: ['m:t', 'other:t'], fields: defaultFields(), max_requests_per_pair: 10_000 };
   const config = { layout, privacy: { unit: 'request', clip_norm: 2 ** 40 } } as unknown as RoundConfig;
   const chosen = chooseData(store, { config }, { maxRequests, requestsPerRequester: 1000, nowMs: 1 });
   store.transaction(() => chosen.take(key));

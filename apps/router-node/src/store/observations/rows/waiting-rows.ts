@@ -1,7 +1,7 @@
 /** Lists and counts the observations for sampling and for the account. It never reads a row's values. */
 import { type Database } from '@secagg/journal/sqlite';
 import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
-import { IS_COMPARISON, MIN_ORDINARY_DRAW } from '../sample/draws';
+import { IS_COMPARISON } from '../sample/draws';
 
 export interface ReadyObservation {
   readonly id: number;
@@ -51,33 +51,17 @@ export class WaitingRows {
     return this.database.rows<{ roundKey: string; until: number }>(sql).at(0);
   }
 
-  /**
-   * Returns the waiting observations of these keys that have the lowest draws, in ascending order of draws.
-   * @param maxDraw the highest draw to return. Unless it is negative, it does not apply to keys that wait in the
-   * quota of unlisted rows.
-   * @param startMs the earliest arrival, in a round with a period. No rows wait in the quota then.
-   */
-  ready(
-    keys: readonly string[],
-    limit = -1,
-    afterId = 0,
-    maxDraw = Number.MAX_SAFE_INTEGER,
-    startMs?: number,
-  ): ReadyObservation[] {
+  /** Returns the waiting observations of these keys that have the lowest draws, in ascending order of draws. */
+  ready(keys: readonly string[], limit = -1): ReadyObservation[] {
     const usable = matchUsableRows(keys);
     // Return a single JSON value, which is much cheaper than having the driver return one row per observation.
     const [json] = this.database.get(
       `SELECT json_group_array(json_object('id', id, 'requester', requester)) FROM (
          SELECT id, requester FROM observation INDEXED BY observation_waiting
-         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3 AND (?6 IS NULL OR id NOT IN (${this.selectEarlier('?6')}))
-           AND (draw <= ?4 OR (?4 >= ${MIN_ORDINARY_DRAW} AND ?6 IS NULL AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
-         ORDER BY draw LIMIT ?5
+         WHERE taken_by IS NULL AND ${usable.sql} ORDER BY draw LIMIT ?
        )`,
       ...usable.values,
-      afterId,
-      maxDraw,
       limit,
-      startMs ?? null,
     ) as [string];
     return JSON.parse(json) as ReadyObservation[];
   }
@@ -185,22 +169,15 @@ export class WaitingRows {
     return this.database.all(sql, roundKey ?? timesMs.at(-1) ?? 0, ...timesMs) as [number, string, number][];
   }
 
-  /** Divides the waiting rows above `afterId` into those before a period, and the period's listed and unlisted rows. */
-  countByPeriod(
-    keys: readonly string[],
-    afterId: number,
-    startMs: number,
-  ): Record<'earlier' | 'listed' | 'unlisted', number> {
-    const usable = matchUsableRows(keys);
-    const isEarlier = `id IN (${this.selectEarlier('?3')})`;
-    const [listed, earlier, all] = this.database.get(
-      `SELECT total(${usable.sql} AND NOT ${isEarlier}), total(${isEarlier}), count(*)
-       FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND id > ?4`,
-      ...usable.values,
+  /** Divides the waiting rows above `afterId` into those before a period, and those within it. */
+  countByPeriod(afterId: number, startMs: number): Record<'earlier' | 'current', number> {
+    const [earlier, all] = this.database.get(
+      `SELECT total(id IN (${this.selectEarlier('?1')})), count(*)
+       FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND id > ?2`,
       startMs,
       afterId,
-    ) as [number, number, number];
-    return { earlier, listed, unlisted: all - earlier - listed };
+    ) as [number, number];
+    return { earlier, current: all - earlier };
   }
 
   /**

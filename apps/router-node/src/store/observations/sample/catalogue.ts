@@ -1,5 +1,4 @@
 import { type Database } from '@secagg/journal/sqlite';
-import { type ObservationTable } from '../rows/observations';
 
 /** Stores the keys of the last round that this node prepared for. */
 export class Catalogue {
@@ -8,8 +7,6 @@ export class Catalogue {
   constructor(
     private readonly database: Database,
     cluster: string,
-    /** Returns true with periods or signed pairs, which let only the policy decide what the node stores. */
-    readonly followsPolicy: () => boolean,
   ) {
     database.transaction(() => {
       // Discard the catalogue if the node has moved to another cluster.
@@ -23,21 +20,6 @@ export class Catalogue {
   /** False until the first round, because the node cannot know earlier which keys rounds will list. */
   get isKnown(): boolean {
     return this.keys.size > 0;
-  }
-
-  /** Whether unlisted rows wait in their own quota, in which case a false catalogue can empty a node. */
-  get hasQuota(): boolean {
-    return this.isKnown && !this.followsPolicy();
-  }
-
-  /** Returns true if the rows of a key enter the sample, and false if they count against the quota of unlisted rows. */
-  admits(key: string): boolean {
-    return !this.hasQuota || this.keys.has(key);
-  }
-
-  /** Counts the waiting rows whose keys {@link admits} accepts. */
-  countAdmitted(observations: Pick<ObservationTable, 'countListed' | 'counts'>): number {
-    return this.hasQuota ? observations.countListed() : observations.counts().waiting;
   }
 
   lists(key: string): boolean {

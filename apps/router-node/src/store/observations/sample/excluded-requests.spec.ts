@@ -8,7 +8,7 @@ type Payload = ReturnType<typeof createPayload>;
 const folder = useTestFolder();
 let store: SharingStore;
 beforeEach(async () => {
-  store = new SharingStore(folder());
+  store = SharingStore.withPairs(folder());
   // With as many daily requests as comparisons, the coin selects every eligible call.
   await store.open({ shareDailyRequests: 50, maxObservations: 10 });
   await store.runRound();

@@ -66,15 +66,6 @@ export class ExcludedRequests {
     return id <= (this.database.get('SELECT claimed_until_id FROM state')?.[0] as number);
   }
 
-  /** Removes the waiting trial rows of unlisted keys, because a later round would not count them as eligible. */
-  evictUnlistedTrialRows(): void {
-    const rows = this.database.all(
-      `SELECT id FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND ${IS_TRIAL_OR_COMPARISON}
-         AND key IN (SELECT key FROM observation_count WHERE key NOT IN (SELECT key FROM catalogue))`,
-    );
-    this.observations.evict(rows.map(([id]) => id as number));
-  }
-
   private findComparison(id: number): number | undefined {
     const sql = 'SELECT comparison FROM unsampled_request WHERE id = ? AND comparison IS NOT NULL';
     return this.database.get(sql, id)?.[0] as number | undefined;

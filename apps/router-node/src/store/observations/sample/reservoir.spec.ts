@@ -2,7 +2,6 @@ import { createSignedLayout } from '@secagg/schema/internal';
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { RowAdder } from '../../../worker/ingest/row-adder';
 import { type ObservationTables, openObservationTables } from '../observation-tables';
-import { type Reservoir } from './reservoir';
 import { countRetainedRows, getSampleLimits } from './sample-limits';
 
 const directory = useTestFolder();
@@ -17,7 +16,7 @@ it.each([
 });
 
 describe.each([true, false])('when an eviction takes several commits (signed pairs: %s)', (isSigned) => {
-  const limits = { maxObservations: 6600, maxRequestsPerRound: 100, maxUnlistedObservations: 0 };
+  const limits = { maxObservations: 6600, maxRequestsPerRound: 100 };
   const RETAINED = 4400;
   const observation = { model: 'label', task: 'general', success: true, latency_s: 1 };
   let tables: ObservationTables;
@@ -34,10 +33,7 @@ describe.each([true, false])('when an eviction takes several commits (signed pai
   }
   function expectLowestDraws(): void {
     const waiting = tables.observations.waiting.listDraws();
-    const maxDraw = (tables.sample.sampler as Reservoir).findMaxDraw() ?? Infinity;
-    const usable = isSigned
-      ? tables.buckets.divide(waiting, RETAINED).retained
-      : waiting.filter((row) => row.draw <= maxDraw);
+    const usable = tables.buckets.divide(waiting, RETAINED).retained;
     expect(
       Int32Array.from(usable, (row) => row.draw)
         .sort()
@@ -54,7 +50,7 @@ describe.each([true, false])('when an eviction takes several commits (signed pai
     tables = openObservationTables({ dataDir: directory(), hash: (id) => id, draw, ...limits });
     const { pairs } = createSignedLayout({ pairs: { models: ['m'], maxRequests: 100 } });
     if (isSigned) tables.sample.setSignedPairs(pairs);
-    adder = new RowAdder(tables, limits, () => 1);
+    adder = new RowAdder(tables, () => 1);
     report(limits.maxObservations);
     report(1);
   });

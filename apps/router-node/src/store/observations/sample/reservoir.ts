@@ -13,7 +13,6 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { type DrawnRow } from '@secagg/schema/internal';
-import { type Catalogue } from './catalogue';
 import { type Discards } from './discards';
 import { CHUNK, type ObservationTable, type StoredRow } from '../rows/observations';
 import { type PairBuckets } from './pair-buckets';
@@ -30,7 +29,6 @@ const REQUESTER_STEPS = 4;
 interface Tables {
   readonly observations: ObservationTable;
   readonly buckets: PairBuckets;
-  readonly catalogue: Pick<Catalogue, 'hasQuota' | 'countAdmitted'>;
   readonly periods: Pick<PeriodTable, 'terms' | 'deferExpiry'>;
   readonly discards: Discards;
 }
@@ -68,12 +66,9 @@ export class Reservoir implements Sampler {
     this.nodeLimit = countRoundRows(limits);
   }
 
-  /** With signed pairs, each pair is a bucket. Otherwise, all rows share one bucket, and the round's limit applies. */
+  /** Each signed pair is a bucket. Until the policy signs pairs, all rows share one bucket without a limit. */
   get bucketLimit(): number {
-    const { signed } = this.tables.buckets;
-    return (
-      signed?.max_requests ?? (this.database.get('SELECT round_limit FROM state')?.[0] as number | null) ?? Infinity
-    );
+    return this.tables.buckets.signed?.max_requests ?? Infinity;
   }
 
   get isFull(): boolean {
@@ -86,7 +81,7 @@ export class Reservoir implements Sampler {
 
   /**
    * Evicts the rows with the highest draws if more than `maxObservations` rows wait. A large eviction continues over
-   * several calls, so that it never delays a round. Rounds ignore its remaining rows (see {@link findMaxDraw}).
+   * several calls, so that it never delays a round. Rounds ignore its remaining rows.
    */
   addBatch({ rows, nowMs }: StoredBatch, size: number): number {
     const { maxObservations } = this.limits;
@@ -130,20 +125,9 @@ export class Reservoir implements Sampler {
     return () => this.reset();
   }
 
-  /**
-   * Returns the highest draw that a round may select, or undefined if there is no limit. A round must ignore the rows
-   * that the next eviction would remove. Otherwise, the one request that triggers an eviction would remove many
-   * requests from the round's sum, and the periods before and after an aborted round would have different weights.
-   * Signed pairs have no common limit, so their rounds use `PairBuckets.divide` instead.
-   */
-  findMaxDraw(): number | undefined {
-    const spare = this.countSpareRows();
-    return spare > 0 && !this.tables.buckets.signed ? this.findHighest(1, spare)[0].draw : undefined;
-  }
-
   /** The result is negative if the store has space. */
   private countSpareRows(): number {
-    return this.tables.catalogue.countAdmitted(this.tables.observations) - this.retainedRows;
+    return this.tables.observations.counts().waiting - this.retainedRows;
   }
 
   /** An abort returns a claim's rows. If it does, the account counts the deleted ones as expired. */
@@ -180,13 +164,10 @@ export class Reservoir implements Sampler {
     return buckets.divide(rows, rows.length - count).spare;
   }
 
-  private findHighest(count: number, offset = 0): DrawnRow[] {
+  private findHighest(count: number): DrawnRow[] {
     return this.database.rows<DrawnRow>(
-      `SELECT id, key, draw FROM observation INDEXED BY observation_waiting
-       WHERE taken_by IS NULL ${this.tables.catalogue.hasQuota ? 'AND key IN (SELECT key FROM catalogue)' : ''}
-       ORDER BY draw DESC LIMIT ? OFFSET ?`,
+      'SELECT id, key, draw FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL ORDER BY draw DESC LIMIT ?',
       count,
-      offset,
     );
   }
 

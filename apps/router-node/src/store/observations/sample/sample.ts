@@ -56,9 +56,8 @@ export class Sample {
     });
   }
 
-  /** Counts the waiting rows that a round can select. Without a quota of unlisted rows, that is all of them. */
   get size(): number {
-    return this.tables.catalogue.countAdmitted(this.tables.observations);
+    return this.tables.observations.counts().waiting;
   }
 
   /** Adopts the policy's pairs. A switch of quotas discards all rows, because they were sampled under the other rules. */
@@ -66,11 +65,6 @@ export class Sample {
     if (isDeepStrictEqual(signed, this.tables.buckets.signed)) return;
     this.database.transaction(() => this.changePairs(signed));
     this.sampler.reset();
-  }
-
-  /** Records how many requests the latest round could take, in the caller's transaction. */
-  setRoundLimit(maxRequests: number): void {
-    this.database.run('UPDATE state SET round_limit = ?', maxRequests);
   }
 
   /** Estimates the sample that a round would take now. */
@@ -138,10 +132,7 @@ export class Sample {
   private countUsable(): { listed: number; allowed: number } {
     const { observations, buckets } = this.tables;
     const { bucketLimit } = this.sampler;
-    if (!buckets.signed) {
-      const { size } = this;
-      return { listed: size, allowed: Math.min(size, bucketLimit) };
-    }
+    if (!buckets.signed) return { listed: this.size, allowed: this.size };
     const counts = { listed: 0, allowed: 0 };
     const pairs = new Map<string, number>();
     for (const { servedKey, waiting } of observations.served.countWaiting()) {

@@ -30,7 +30,7 @@ export interface Sampler {
 
   /**
    * Adds a batch to the sample, and evicts some of the rows that no round can select.
-   * @param size the number of waiting rows of listed keys, which the caller tracks because counting can be slow
+   * @param size the number of waiting rows, including the batch
    * @returns the number of evicted rows
    */
   addBatch(batch: StoredBatch, size: number): number;

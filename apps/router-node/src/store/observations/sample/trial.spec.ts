@@ -21,7 +21,7 @@ let rounds = 0;
 
 function open(maxObservations = 1000): void {
   tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}`, rankingIds, maxObservations });
-  adder = new RowAdder(tables, { maxUnlistedObservations: 10 }, () => nowMs);
+  adder = new RowAdder(tables, () => nowMs);
 }
 function restart(maxObservations?: number): void {
   tables.close();

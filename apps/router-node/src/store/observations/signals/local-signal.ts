@@ -27,8 +27,6 @@ import { type SignalGroup, SignalSummary } from './signal-summary';
 
 /** The totals of one or more consecutive signals. */
 export interface SignalBatch extends SignalTotals {
-  /** The batch has no request of a signal that ended by this time. Undefined if it may have any earlier request. */
-  readonly startMs?: number | undefined;
   readonly endMs: number;
   /** When the batch's first signal arrived. Undefined in the rows of earlier releases. */
   readonly arrivedAtMs?: number | undefined;
@@ -37,6 +35,7 @@ export interface SignalBatch extends SignalTotals {
 interface Row extends SignalBatch {
   readonly id: number;
   readonly cluster: string;
+  /** False if an earlier release accepted the signal under the privacy unit `router`. No round can use such a row. */
   readonly isPerRequest: boolean;
   readonly unlistedIn: string | null;
   readonly sinceMs: number | null;
@@ -44,8 +43,6 @@ interface Row extends SignalBatch {
 
 export interface SignalScope {
   readonly cluster: string;
-  /** True if the node's privacy unit is `request`. */
-  readonly isPerRequest: boolean;
   readonly retentionMs: number;
 }
 
@@ -62,7 +59,6 @@ const isInPeriod = (row: Row, startMs: number): boolean => row.unlistedIn === nu
 
 const merge = (batches: readonly SignalBatch[]): SignalBatch => ({
   ...addTotals(batches),
-  startMs: batches[0].startMs,
   arrivedAtMs: batches[0].arrivedAtMs,
   endMs: Math.max(...batches.map(({ endMs }) => endMs)),
 });
@@ -79,9 +75,8 @@ function listMatchingKeys(rows: readonly Row[], catalogue: Catalogue): Catalogue
 function parseBody(text: string, isPerRequest: boolean): SignalBatch & Pick<Row, 'cluster'> {
   const body = JSON.parse(text) as RequestSignal | Row;
   if ('pairs' in body) return body;
-  const startMs = body.period_start === undefined ? undefined : Date.parse(body.period_start);
   const totals = isPerRequest ? sumRequestSignal(body) : sumRouterSignal(body);
-  return { ...totals, cluster: body.cluster_hash, startMs, endMs: Date.parse(body.timestamp) };
+  return { ...totals, cluster: body.cluster_hash, endMs: Date.parse(body.timestamp) };
 }
 
 /** All methods that write run in the caller's transaction. */
@@ -116,19 +111,16 @@ export class LocalSignalTable {
     this.database.run(sql, signal?.endMs ?? null, signal?.sequence ?? null);
   }
 
-  add(batch: SignalBatch, nowMs: number): void {
+  add(batch: SignalBatch): void {
     const { terms, claimedMs } = this.periods;
     const arrivedAtMs = this.periods.stamp();
     const openSinceMs = terms ? Math.max(claimedMs, arrivedAtMs - terms.minMs / PERIOD_STEPS) : 0;
-    const { lastId, latestArrivalMs, latestEndMs } = this.summary;
-    const affectsSummary = latestArrivalMs >= openSinceMs || this.supersedes(batch, { endMs: latestEndMs });
-    const rows = this.read(affectsSummary ? 0 : lastId);
-    const replaced = rows.filter((row) => this.supersedes(batch, row));
-    this.delete(replaced);
-    const pending = rows.filter((row) => !replaced.includes(row) && isInPeriod(row, openSinceMs));
+    const { lastId, latestArrivalMs } = this.summary;
+    const pending = this.read(latestArrivalMs >= openSinceMs ? 0 : lastId).filter((row) =>
+      isInPeriod(row, openSinceMs),
+    );
     this.delete(pending);
     this.insert(merge([...pending, { ...batch, arrivedAtMs }]));
-    this.records.count('replaced', countRequests(replaced), nowMs);
   }
 
   /** Returns everything that waits for a round with this catalogue, including the pairs that it does not list. */
@@ -154,8 +146,8 @@ export class LocalSignalTable {
   }
 
   /**
-   * Returns true if a round with this catalogue uses signals instead of observations. With the privacy unit `request`,
-   * this depends only on when signals arrived, and never on their pairs.
+   * Returns true if a round with this catalogue uses signals instead of observations. This depends only on when
+   * signals arrived, and never on their pairs.
    */
   hasData(catalogue: Catalogue): boolean {
     const rows = this.read();
@@ -172,7 +164,6 @@ export class LocalSignalTable {
     const offered = merge(rows.filter((row) => row.unlistedIn !== hash));
     this.insert({ ...offered, ...selectPairs(offered, listed, true) }, { taken_by: roundKey });
     this.records.putRound(roundKey, report, nowMs);
-    this.records.put('claimedUntilMs', offered.endMs, nowMs);
 
     const stepMs = Math.ceil(this.scope.retentionMs / RETENTION_STEPS);
     const getSinceMs = (row: Row): number => row.sinceMs ?? nowMs - (nowMs % stepMs);
@@ -180,8 +171,7 @@ export class LocalSignalTable {
       const batch = merge(rows.filter((row) => getSinceMs(row) === sinceMs));
       const unlisted = selectPairs(batch, listed, false);
       // An empty row is also stored, because otherwise one request could decide the result of `hasData`.
-      if (this.scope.isPerRequest || Object.keys(unlisted.pairs).length > 0)
-        this.insert({ ...batch, ...unlisted }, { unlisted_in: hash, since_ms: sinceMs });
+      this.insert({ ...batch, ...unlisted }, { unlisted_in: hash, since_ms: sinceMs });
     }
   }
 
@@ -204,17 +194,11 @@ export class LocalSignalTable {
     this.change('DELETE FROM local_signal WHERE taken_by = ?', roundKey);
   }
 
-  /** Returns a round's totals to the waiting state, unless a later signal includes them. */
+  /** Returns a round's totals to the waiting state. */
   requeue(roundKey: string): void {
-    const [returned] = this.readAll(roundKey);
-    if (!returned) return;
+    if (this.readAll(roundKey).length === 0) return;
     this.records.remove(roundKey);
-    this.records.remove('claimedUntilMs');
-    const later = this.read().find((row) => row.unlistedIn === null && this.supersedes(row, returned));
-    if (later) {
-      this.remove(roundKey);
-      this.records.count('replaced', countRequests([returned]), later.endMs);
-    } else this.change('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
+    this.change('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
   }
 
   /** Renames the waiting pairs, and offers the unlisted ones to the next round again. */
@@ -226,8 +210,17 @@ export class LocalSignalTable {
     }
   }
 
+  /** Deletes the waiting signals of the privacy unit `router`, and returns the number of their requests. */
+  dropRouterSignals(nowMs: number): number {
+    if (!this.database.get('SELECT 1 FROM local_signal WHERE is_per_request IS NOT 1 AND taken_by IS NULL')) return 0;
+    const rows = this.readAll(null).filter((row) => !row.isPerRequest);
+    this.delete(rows);
+    this.records.count('discarded', countRequests(rows), nowMs);
+    return countRequests(rows);
+  }
+
   /**
-   * Deletes the expired pairs, and the signals that were accepted for another cluster or privacy unit.
+   * Deletes the expired pairs, and the signals that were accepted for another cluster.
    * @returns the deleted requests that were waiting for a round
    */
   dropExpired(nowMs: number): [key: string, requests: number][] {
@@ -255,13 +248,8 @@ export class LocalSignalTable {
     this.accepted.horizonMs = Math.max(this.accepted.horizonMs, nowMs);
   }
 
-  /** With the privacy unit `router`, a signal that may overlap an earlier one is assumed to include it. */
-  private supersedes(later: SignalBatch, earlier: Pick<SignalBatch, 'endMs'>): boolean {
-    return !this.scope.isPerRequest && (later.startMs ?? -Infinity) < earlier.endMs;
-  }
-
   private isInScope({ cluster, isPerRequest }: Row): boolean {
-    return cluster === this.scope.cluster && isPerRequest === this.scope.isPerRequest;
+    return cluster === this.scope.cluster && isPerRequest;
   }
 
   /** Reads only the rows that the summary lacks. The last row stays outside it, because the next signal may extend that row. */
@@ -289,19 +277,12 @@ export class LocalSignalTable {
     });
   }
 
-  private insert(
-    { pairs, bounds, startMs, endMs, arrivedAtMs }: SignalBatch,
-    columns: Record<string, SqlValue> = {},
-  ): void {
-    const { cluster, isPerRequest } = this.scope;
+  private insert({ pairs, bounds, endMs, arrivedAtMs }: SignalBatch, columns: Record<string, SqlValue> = {}): void {
+    const { cluster } = this.scope;
     const id = nextId(this.database, 'local_signal');
-    const body = this.sealed.seal(
-      JSON.stringify({ cluster, pairs, bounds, startMs, endMs, arrivedAtMs }),
-      'local_signal',
-      id,
-    );
+    const body = this.sealed.seal(JSON.stringify({ cluster, pairs, bounds, endMs, arrivedAtMs }), 'local_signal', id);
     this.revision += 1;
-    this.database.insert('local_signal', { id, body, is_per_request: Number(isPerRequest), ...columns });
+    this.database.insert('local_signal', { id, body, is_per_request: 1, ...columns });
   }
 
   private change(sql: string, ...values: SqlValue[]): void {

@@ -51,7 +51,7 @@ describe.each<[string, SignalTotals[], SignalTotals['bounds']]>([
         table.clear(nowMs);
         for (const signal of order) {
           nowMs += PERIOD_MS / 10;
-          table.add({ ...signal, endMs: nowMs }, nowMs);
+          table.add({ ...signal, endMs: nowMs });
           act(table);
         }
         expect(table.sumWaiting({ keys: ['m:t'] }).bounds).toEqual(expected);

@@ -15,10 +15,6 @@ interface Records {
   invalidNames: SignalWarning;
   /** Describes the latest signal that lost a quality or cost because its mean was NaN. */
   nanMeans: SignalWarning;
-  /** The number of requests that later signals replaced. */
-  replaced: number;
-  /** The end of the latest signal that a round has claimed and not returned. */
-  claimedUntilMs: number;
   /** The number of rejected signals, and the error message of the latest one. */
   rejected: { readonly signals: number; readonly message: string };
   /** The number of requests in the signals that counted as retries only because of an identical body. */
@@ -53,7 +49,7 @@ export class SignalRecords {
   }
 
   /** Adds requests to a count, which restarts if it has not changed recently. */
-  count(name: 'discarded' | 'replaced' | 'repeated' | 'stale', requests: number, nowMs: number): void {
+  count(name: 'discarded' | 'repeated' | 'stale', requests: number, nowMs: number): void {
     if (requests > 0) this.put(name, requests + (this.get(name, nowMs - RECENT_MS) ?? 0), nowMs);
   }
 

@@ -10,15 +10,15 @@ import { type ObservationTables, openObservationTables } from '../observation-ta
 
 const CLUSTER = 'ab'.repeat(16);
 const START_MS = Date.UTC(2026, 0, 1);
-const RULES = { aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 100, severalSenders: true };
+const RULES = { aliases: createAliases(NO_ALIASES), severalSenders: true };
 const TERMS = { minMs: HOUR_MS, layout: createSignedLayout({ input: 'signals', measures: ['success'] }) };
 const directory = useTestFolder();
 let nowMs: number;
 
-function useStore(test: (tables: ObservationTables) => void, privacyUnit = 'request'): void {
+function useStore(test: (tables: ObservationTables) => void): void {
   nowMs = START_MS;
   const dataDir = mkdtempSync(join(directory(), 'store-'));
-  const tables = openObservationTables({ dataDir, cluster: CLUSTER, hash: String, now: () => nowMs, privacyUnit });
+  const tables = openObservationTables({ dataDir, cluster: CLUSTER, hash: String, now: () => nowMs });
   try {
     tables.periods.setTerms(TERMS);
     test(tables);
@@ -51,17 +51,16 @@ it('reads as many rows for the hundredth waiting signal as for the fifth', () =>
   });
 });
 
-describe.each(['request', 'router'])('with the privacy unit %s', (unit) => {
+describe('the summary', () => {
   type Table = ObservationTables['localSignal'];
-  const add = (table: Table, stepMs: number, startMs?: number): void => {
+  const add = (table: Table, stepMs: number): void => {
     nowMs += stepMs;
     const pairs = { [`m:${(nowMs / 1000) % 7}`]: { requests: 1 } };
-    table.add({ pairs, bounds: {}, startMs: startMs ?? Number.MAX_SAFE_INTEGER, endMs: nowMs }, nowMs);
+    table.add({ pairs, bounds: {}, endMs: nowMs });
   };
   const CHANGES = {
     addToNewRow: (table: Table) => add(table, 120_000),
     addToLastRow: (table: Table) => add(table, 1000),
-    addOverlapping: (table: Table) => add(table, 120_000, nowMs - 200_000),
     addAfterClockWasSetBack: (table: Table) => add(table, -300_000),
     claim: (table: Table) => table.takeAll('c/1'),
     requeue: (table: Table) => table.requeue('c/1'),
@@ -99,7 +98,7 @@ describe.each(['request', 'router'])('with the privacy unit %s', (unit) => {
           // A transaction reads every row.
           expect(read()).toEqual(transaction(read));
         }
-      }, unit),
+      }),
     );
     fc.assert(property, { numRuns: 15 });
   });

@@ -15,21 +15,19 @@ export class SignalSummary {
   /** The summary covers every waiting row up to this id. */
   lastId = 0;
   latestArrivalMs = -Infinity;
-  latestEndMs = -Infinity;
   private readonly groups = new Map<string, SignalGroup>();
 
   /** @param boundariesMs the times that separate the spans */
   constructor(readonly boundariesMs: readonly number[] = []) {}
 
   /** Adds the next row, which must be committed. */
-  add(row: SignalGroup & { readonly id: number; readonly endMs: number }): void {
-    const { id, endMs, unlistedIn, arrivedAtMs = 0 } = row;
+  add(row: SignalGroup & { readonly id: number }): void {
+    const { id, unlistedIn, arrivedAtMs = 0 } = row;
     const name = `${this.boundariesMs.filter((timeMs) => arrivedAtMs >= timeMs).length} ${unlistedIn}`;
     const group = this.groups.get(name);
     this.groups.set(name, { ...addTotals(group ? [group, row] : [row]), unlistedIn, arrivedAtMs });
     this.lastId = id;
     this.latestArrivalMs = Math.max(this.latestArrivalMs, arrivedAtMs);
-    this.latestEndMs = Math.max(this.latestEndMs, endMs);
   }
 
   listGroups(): SignalGroup[] {
