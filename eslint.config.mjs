@@ -207,7 +207,7 @@ const impureModules = [
 const ROUTER_LIMIT_PROVER = 'crypto/test/support/router-limit-prover$';
 /** The apps' tests replace protocol modules with these doubles, and run a committee member in these rounds. */
 const protocolTestSupport = [
-  'libs/protocol/test/support/(doubles|disabled-checks|minimum-round|rosters|scenario)$',
+  'libs/protocol/test/support/(conviction|doubles|disabled-checks|minimum-round|rosters|scenario)$',
   'libs/protocol/test/stored-rounds/',
   ROUTER_LIMIT_PROVER,
 ];
