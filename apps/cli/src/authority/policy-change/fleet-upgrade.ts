@@ -6,7 +6,7 @@
  * signs and publishes the policy. On a machine that cannot reach the coordinator, it only signs.
  */
 import { existsSync } from 'node:fs';
-import { shellQuote } from '@secagg/host';
+import { hadSampledRounds, shellQuote } from '@secagg/host';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
 import { CHOICES_FILE } from '../../fleet-directory/cluster-choices';
@@ -19,6 +19,7 @@ import { findSignedCluster, haveSameNames } from '../policy/signed-terms/configu
 import { signAndPublish } from '../publishing/publish';
 import { adoptPlan, fetchRunningPlan, type RunningPlan } from './adopted-plan';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
+import { checkNodesAwaitConsent } from './consenting-nodes';
 import { describeOldNodes } from './old-nodes';
 import { describeFurtherSharing, listRemovedModes } from './removed-modes';
 import { warnAboutSharedInvitations } from './shared-invitations';
@@ -80,7 +81,9 @@ async function consultCoordinator(options: UpgradeOptions, clusterId: string): P
   try {
     return await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, async (client) => {
       // The later requests would retry for a long time on a machine without a network.
-      await client.overview({ attempts: 1 });
+      const overview = await client.overview({ attempts: 1 });
+      const cluster = requireCluster(directory, clusterId);
+      if (hadSampledRounds(directory.policy(), cluster)) checkNodesAwaitConsent(overview, cluster);
       const plan = await fetchRunningPlan(client, record.clusters[clusterId].hash);
       const oldNodes = await describeOldNodes(client);
       if (oldNodes && !force && !dryRun)
