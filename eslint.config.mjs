@@ -209,7 +209,6 @@ const ROUTER_LIMIT_PROVER = 'crypto/test/support/router-limit-prover$';
 const protocolTestSupport = [
   'libs/protocol/test/support/(conviction|doubles|disabled-checks|minimum-round|rosters|scenario)$',
   'libs/protocol/test/stored-rounds/',
-  'libs/protocol/test/support/conviction',
   ROUTER_LIMIT_PROVER,
 ];
 
