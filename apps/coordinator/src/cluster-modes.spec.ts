@@ -11,7 +11,6 @@ const BASE = {
 };
 const MODES = Object.entries<object>({
   vectors: { models: undefined, vector: { length: 8, l2Bound: 1 } },
-  router: { privacy: { epsilon: 1, unit: 'router', routerClipNorm: 1000 } },
   watch: { watch: { models: ['m', 'n'] } },
 });
 
@@ -22,5 +21,5 @@ it('rejects only the combinations that earlier releases reject', () => {
       return error ? `${name} + ${otherName}: ${error.issues[0].path.join('.')}` : [];
     }),
   );
-  expect(rejected).toEqual(['vectors + watch: watch', 'router + watch: watch']);
+  expect(rejected).toEqual(['vectors + watch: watch']);
 });

@@ -51,7 +51,7 @@ describe('configuration', () => {
   });
 
   it('treats null as an absent field at any depth', () => {
-    const nulls = { ...cluster, durationMs: null, fields: { quality: null }, privacy: { epsilon: 1, rho: null } };
+    const nulls = { ...cluster, durationMs: null, tasks: null, privacy: { epsilon: 1, rho: null } };
     const { clusters, port } = readConfig({ SECAGG_CONFIG: file({ ...needed, port: null, clusters: [nulls] }) });
     expect(port).toBe(8400);
     expect(clusters).toEqual(readConfig({ SECAGG_CONFIG: file({ ...needed, clusters: [cluster] }) }).clusters);
@@ -78,13 +78,18 @@ describe('configuration', () => {
     expect(trigger).toEqual({ kind: 'manual' });
   });
 
-  it('preserves the unit scale that router clip norms assume', () => {
-    const unitsWith = (terms: object) => {
-      const clusters = [{ ...cluster, privacy: { epsilon: 1, ...terms } }];
-      return readConfig({ SECAGG_CONFIG: file({ ...needed, clusters }) }).clusters[0].plan.fields[0].bound_units;
-    };
-    expect(unitsWith({ unit: 'router', routerClipNorm: 200_000 })).toBe(65_536);
-    expect(unitsWith({})).toBe(32_768);
+  it('ignores the retired settings of reward signals', () => {
+    const privacy = { epsilon: 1, unit: 'router', routerClipNorm: 200_000 };
+    const retired = { ...cluster, privacy, fields: { quality: true }, maxRequestsPerRouter: 1000 };
+    const read = (entry: object) => readConfig({ SECAGG_CONFIG: file({ ...needed, clusters: [entry] }) }).clusters;
+    expect(read(retired)).toEqual(read(cluster));
+  });
+
+  it('retains the unit and the clip norm of a vector cluster', () => {
+    const privacy = { epsilon: 1, unit: 'router', routerClipNorm: 200_000 };
+    const clusters = [{ ...cluster, keys: undefined, vector: { length: 4, l2Bound: 1 }, privacy }];
+    const [{ plan }] = readConfig({ SECAGG_CONFIG: file({ ...needed, clusters }) }).clusters;
+    expect(plan.privacy).toMatchObject({ unit: 'router', routerClipNorm: 200_000 });
   });
 
   it.each<[object, object]>([
@@ -137,19 +142,9 @@ describe('configuration', () => {
       /allocation: numerator must not exceed denominator/,
     ],
     [
-      'unit router without routerClipNorm',
-      { ...needed, clusters: [{ ...cluster, privacy: { epsilon: 1, unit: 'router' } }] },
-      /clusters.0.privacy: routerClipNorm/,
-    ],
-    [
       'a duplicate key',
       { ...needed, clusters: [{ ...cluster, keys: ['a:t', 'a:t'] }] },
       /clusters.0.keys: contains a duplicate key/,
-    ],
-    [
-      'a field option out of range',
-      { ...needed, clusters: [{ ...cluster, fields: { latencyBoundSeconds: 1e9 } }] },
-      /latencyBoundSeconds must be between/,
     ],
     [
       'a missing catalogue',
@@ -245,6 +240,6 @@ it.each([
   ['got 1', { watch: { models: ['a'] } }],
   ['reserved', { keys: ['a:secagg.watch'] }],
 ])('rejects a watching cluster with "%s"', (message, changes) => {
-  const clusters = [{ ...cluster, fields: { quality: true }, watch: { models: ['a', 'b'] }, ...changes }];
+  const clusters = [{ ...cluster, watch: { models: ['a', 'b'] }, ...changes }];
   expect(listProblems({ SECAGG_CONFIG: file({ ...needed, clusters }) }).join()).toContain(message);
 });

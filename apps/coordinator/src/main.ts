@@ -10,7 +10,7 @@ let reload = (): void => void (isReloadPending = true);
 process.on('SIGHUP', () => reload());
 
 async function main(): Promise<void> {
-  const [host, { configSchema }, { checkStart }, { startCoordinator }] = await Promise.all([
+  const [host, { configSchema }, { checkStart, listUnconvertedClusters }, { startCoordinator }] = await Promise.all([
     import('@secagg/host'),
     import('./config'),
     import('./startup/key-files'),
@@ -26,6 +26,7 @@ async function main(): Promise<void> {
       schema: configSchema,
       handlesSighup: true,
       check: checkStart,
+      listWarnings: listUnconvertedClusters,
       start: async (owner) => {
         const coordinator = await startCoordinator(owner);
         try {

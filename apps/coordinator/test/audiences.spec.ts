@@ -30,7 +30,7 @@ describe.each([
   let operations: { method: string; path: string; target: string; audience: string }[];
 
   beforeAll(async () => {
-    const preset = isRestricted ? 'recommended' : 'unsigned-layout';
+    const preset = isRestricted ? 'recommended' : 'basic';
     const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 }, preset });
     const authorization = `Bearer ${fleet.writeLogin('reader', 'viewer')}`;
     const databaseUrl = replicas > 1 ? server?.createDatabase() : undefined;

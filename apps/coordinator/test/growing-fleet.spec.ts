@@ -15,12 +15,10 @@ let running: TestCoordinator;
  * forbid a round that is limited to fewer than three quarters of the routers.
  */
 async function grow(routers: number, plan: object = {}, policy: Partial<ClusterPolicy> = {}): Promise<void> {
-  const fleetPolicy = { protocol_versions: [1, 3, 4] };
   fleet = new CoordinatorFleet({
-    preset: 'unsigned-layout',
+    preset: 'basic',
     routers: 4,
     committee: { size: 1, threshold: 1 },
-    fleetPolicy,
     policy,
   });
   const config = fleet.config({ autoEpochs: false }, { maxParticipants: undefined, ...plan });

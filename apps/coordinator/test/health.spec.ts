@@ -140,7 +140,7 @@ describe('if two of four routers stop', () => {
 
 it.each<[string, PolicyPreset, () => Caller]>([
   ['a member', 'recommended', () => signAs(1)],
-  ['a stranger of an open fleet', 'unsigned-layout', () => stranger],
+  ['a stranger of an open fleet', 'basic', () => stranger],
 ])('names missing routers to the operator, but not to %s', async (_name, preset, getCaller) => {
   await start({}, {}, preset);
   await startCommittee();

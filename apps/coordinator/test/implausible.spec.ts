@@ -39,11 +39,19 @@ async function runRounds(fleet: CoordinatorFleet, plan: object, rounds: readonly
   }
 }
 
+const createFleet = (): CoordinatorFleet =>
+  new CoordinatorFleet({
+    preset: 'basic',
+    pairs: { maxRequests: 1000 },
+    routers: 5,
+    committee: { size: 1, threshold: 1 },
+  });
+
 const boast: Vectors = (router, round) => buildVector(round, router.identity.id === 'router-0' ? 13_806 : 100);
 
 it("marks a sum above the routers' combined limit as implausible", async () => {
-  const fleet = new CoordinatorFleet({ preset: 'unsigned-layout', routers: 5, committee: { size: 1, threshold: 1 } });
-  const { phases, signal, metrics } = await runRounds(fleet, { maxRequestsPerRouter: 1000 }, [boast]);
+  const fleet = createFleet();
+  const { phases, signal, metrics } = await runRounds(fleet, {}, [boast]);
   expect(phases).toEqual(['published']);
   expect(signal?.implausible).toEqual([
     {
@@ -59,9 +67,9 @@ it("marks a sum above the routers' combined limit as implausible", async () => {
 });
 
 it('keeps serving the last usable result, with a notice', async () => {
-  const fleet = new CoordinatorFleet({ preset: 'unsigned-layout', routers: 5, committee: { size: 1, threshold: 1 } });
+  const fleet = createFleet();
   const honest: Vectors = (_router, round) => buildVector(round, 100);
-  const { signal } = await runRounds(fleet, { maxRequestsPerRouter: 1000 }, [honest, boast]);
+  const { signal } = await runRounds(fleet, {}, [honest, boast]);
   expect(signal?.signal).toMatchObject({ aggregation_round: 1, reward_signals: { 'm1:t1': { total_samples: 500 } } });
   expect(signal).not.toHaveProperty('implausible');
   expect(signal?.newer_implausible).toMatchObject({ round: 2, groups: [{ group: 0, reason: 'out_of_range' }] });

@@ -34,7 +34,7 @@ async function runRound(fleet: CoordinatorFleet): Promise<void> {
 it('reports a plan that violates a newer policy', async () => {
   // With periods, the coordinator would raise the plan's minimum, and there would be no conflict.
   const fleet = new CoordinatorFleet({
-    preset: 'unsigned-layout',
+    preset: 'basic',
     routers: 4,
     committee,
     policy: { max_round_rho_units: 2 ** 41 },

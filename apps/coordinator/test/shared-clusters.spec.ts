@@ -1,7 +1,7 @@
-/** Tests reloading the configuration on one of several replicas, as `secagg cluster add-model` does. */
+/** Tests reloading the configuration on one of several replicas, as `secagg cluster set-vector` does. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { until } from '@secagg/test-support/wait';
-import { keys, CoordinatorFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 
 const server = TestPostgres.start();
@@ -12,36 +12,33 @@ afterAll(() => server?.stop());
   // With signed pairs, the policy would determine the catalogue, and not the reloaded configuration.
   const fleet = new CoordinatorFleet({
     store: server,
-    preset: 'unsigned-layout',
+    preset: 'vectors',
     routers: 3,
     committee: { size: 1, threshold: 1 },
   });
-  const more = [...keys, 'm3:t1'];
-  const before = fleet.config({ autoEpochs: false });
-  const other = fleet.config({ autoEpochs: false }, { keys: ['m9:t1'] });
-  const after = fleet.config({ autoEpochs: false }, { keys: more });
+  const configure = (length: number): object =>
+    fleet.config({ autoEpochs: false }, { keys: undefined, vector: { length, l2Bound: 1 } });
+  const [before, other, after] = [3, 9, 4].map(configure);
   const running = [
     await TestCoordinator.start(fleet, before),
     await TestCoordinator.start(fleet, before),
     await TestCoordinator.start(fleet, other),
   ];
-  const keysAt = async ({ origin }: TestCoordinator) => {
-    const reply = await fetch(`${origin}/v1/clusters/${fleet.cluster}/catalogue`);
-    return ((await reply.json()) as { keys: string[] }).keys;
-  };
+  const readLength = async ({ client }: TestCoordinator): Promise<number | undefined> =>
+    (await client.catalogue(fleet.cluster))?.vector?.length;
   await running[0].service.reload(fleet.writeConfig(after));
-  await until(async () => (await keysAt(running[1])).length === more.length);
+  await until(async () => (await readLength(running[1])) === 4);
   // A replica that starts with the previous configuration adopts the new one.
   running.push(await TestCoordinator.start(fleet, before));
-  expect(await Promise.all(running.map(keysAt))).toEqual([more, more, ['m9:t1'], more]);
+  expect(await Promise.all(running.map(readLength))).toEqual([4, 4, 9, 4]);
 
   // Reloading an outdated local file does not undo the propagated change.
   await expect(running[1].service.reload()).rejects.toMatchObject({ exitCode: 78 });
-  expect(await keysAt(running[1])).toEqual(more);
+  expect(await readLength(running[1])).toBe(4);
 
   // A file that was reverted after the change is a deliberate rollback.
   running.push(await TestCoordinator.start(fleet, before, { changedMs: Date.now() + 60_000 }));
-  expect(await keysAt(running[4])).toEqual(keys);
-  await until(async () => (await keysAt(running[0])).length === keys.length);
+  expect(await readLength(running[4])).toBe(3);
+  await until(async () => (await readLength(running[0])) === 3);
   await Promise.all(running.map((each) => each.stop()));
 });

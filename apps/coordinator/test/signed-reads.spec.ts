@@ -213,7 +213,7 @@ it("signs again with the coordinator's time if the clocks differ", async () => {
 });
 
 it('records unsigned polls of an open fleet until the router signs', async () => {
-  await start({ preset: 'unsigned-layout' });
+  await start({ preset: 'basic' });
   const released: Caller = () => ({ 'user-agent': 'secagg/0.1.0' });
   await check(released, getPoll());
   expect((await fetchActivity()).version).toBe('0.1.0');
@@ -224,7 +224,7 @@ it('records unsigned polls of an open fleet until the router signs', async () =>
 
 it('does not count a signing router as waiting in another cluster', async () => {
   const other = createClusterHash('other', 'a-salt-for-tests-only');
-  await start({ preset: 'unsigned-layout', otherClusters: [other] });
+  await start({ preset: 'basic', otherClusters: [other] });
   await pollAsNode(running.origin);
   const enter = jest.spyOn(WaitingRouters.prototype, 'enter');
   for (const router of ['router-0', 'router-1'])

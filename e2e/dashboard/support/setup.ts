@@ -95,7 +95,6 @@ function configureCoordinator(files: FleetFiles, tasks: readonly string[]): stri
         cluster: files.cluster,
         models: Object.keys(MODELS),
         tasks,
-        maxRequestsPerRouter: 4000,
         minParticipantsPerGroup: 3,
         maxParticipants: 4,
         privacy: { rho: ROUND_RHO },

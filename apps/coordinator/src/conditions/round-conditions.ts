@@ -20,12 +20,12 @@ export const insufficientParticipants = defineCondition({
   ],
 });
 
-export const rejectedByCommittee = defineCondition({
+export const modeRemoved = defineCondition({
   reason: 'policy',
-  summary: 'The committee rejected the last round.',
-  severity: 'due',
-  detail: () => 'committee members rejected the round because of their policy or limits',
-  remedies: () => [{ actor: 'node_owner', text: "check each member's log for the name of the check that failed" }],
+  summary: 'The last round aborted, because it summed reward signals without signed pairs.',
+  severity: 'note',
+  detail: () => 'the round had no signed pairs, which this release requires for reward signals',
+  remedies: () => [{ actor: 'operator', text: 'wait for the next round, which starts once the cluster signs pairs' }],
 });
 
 export const noValidProposal = defineCondition({

@@ -97,6 +97,18 @@ export const planConflict = defineCondition({
   ],
 });
 
+export const clusterUnconverted = defineCondition({
+  reason: 'cluster_unconverted',
+  summary: 'A cluster of reward signals has no signed pairs, so it runs no rounds until you convert it.',
+  severity: 'due',
+  detail: () =>
+    'the cluster starts no rounds, because its policy signs no model–task pairs; its nodes retain new requests for ' +
+    'seven days by default',
+  remedies: ({ cluster }: { cluster: string }) => [
+    { actor: 'authority', text: 'convert the cluster', command: ['fleet', 'upgrade', '--cluster', cluster] },
+  ],
+});
+
 export const notPlanned = defineCondition({
   reason: 'not_planned',
   summary: "The coordinator's configuration lacks a cluster of the policy.",

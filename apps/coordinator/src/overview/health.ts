@@ -19,9 +19,10 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster } from '../conditions/render';
-import { outcomeNotStored } from '../conditions/service-conditions';
+import { clusterUnconverted, outcomeNotStored } from '../conditions/service-conditions';
 import { checkAdvancingMarks } from '../schedule/advancing-marks';
 import { buildBudgetReport } from '../planning/budget';
+import { isUnconverted } from '../planning/conversion';
 import { type NextRound } from '../schedule/next-round';
 import { explainWait, listObstacles, type NextFacts } from '../schedule/obstacles';
 import { checkOverdue } from '../schedule/overdue';
@@ -117,10 +118,11 @@ function assessCluster(
   const facts = describeNextRound(state, sources, policy, query);
   const { cluster, next, canStart } = facts;
   const planned = sources.clusters.get(cluster);
-  const conditions = listObstacles(facts);
+  const needsConversion = planned !== undefined && isUnconverted(state.view, planned.plan);
+  const conditions = needsConversion ? [clusterUnconverted({ cluster })] : listObstacles(facts);
   const unstored = sources.unstored.findOverdue(cluster);
   if (unstored) conditions.unshift(outcomeNotStored(unstored));
-  const expectsMoreRounds = planned && next && next.finishedAfter === undefined;
+  const expectsMoreRounds = planned && !needsConversion && next && next.finishedAfter === undefined;
   if (expectsMoreRounds) {
     const attendance = countAttendance(state, sources, planned, facts.needed, query.nowMs);
     // Attendance is irrelevant while the policy rejects the planned round.

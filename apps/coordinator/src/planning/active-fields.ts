@@ -6,5 +6,5 @@ import { withSignedUnit } from './conversion';
 /** Returns the plan with the fields of its next round. */
 export function withActiveFields(view: Pick<FleetView, 'policy'>, plan: ClusterPlan): ClusterPlan {
   const policy = view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
-  return applySignedLayout(policy, withSignedUnit(view, plan));
+  return applySignedLayout(policy, withSignedUnit(plan));
 }

@@ -26,7 +26,6 @@ import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { findCluster, requireCluster } from '../fleet/routers';
 import { describeForecast, predictOutlook, predictRemainingRounds } from './budget-forecast';
-import { withSignedUnit } from './conversion';
 import { estimateCost, withTargetCost } from './round-cost';
 
 /** The state of a cluster's budget at one time. */
@@ -72,7 +71,9 @@ export function buildBudgetReport(
   const { budget, balance, noiselessRound, sampledRounds } = account;
   const delta = 1 / plan.privacy.deltaInverse;
   const outlook = predictOutlook(state, cluster, account, nowMs);
-  const guarantee = protectionStatement(budget, withSignedUnit(state.view, plan).privacy.unit, noiselessRound);
+  // The policy of an unconverted cluster can still have the unit `router` for reward signals.
+  const signalUnit = policy.privacy_units.includes('request') ? 'request' : 'router';
+  const guarantee = protectionStatement(budget, plan.vector ? plan.privacy.unit : signalUnit, noiselessRound);
   return {
     cluster: plan.cluster,
     protects: balance.protects,

@@ -46,11 +46,10 @@ function computePairsMs(view: FleetView, plan: ClusterPlan, senders: number): nu
   const { proofs } = layout.pairs;
   const { keys, fields, maxRequestsPerRouter } = withActiveFields(view, plan);
   const dimension = keys.length * fields.length;
-  const coveredRows = Math.min(plan.maxRequestsPerRouter, DEFAULT_REQUESTS_PER_ROUTER);
   const allRowsMs =
     findQuotaRowsMs(layout.pairs, keys.length, { scoresPerPair: SCORES_PER_PAIR }) ??
     STORE_MS + PREPARATION_MS.perRequest * Math.min(maxRequestsPerRouter, ROWS_PER_NODE);
-  const rowsMs = Math.max(0, allRowsMs - PREPARATION_MS.perRequest * coveredRows);
+  const rowsMs = Math.max(0, allRowsMs - PREPARATION_MS.perRequest * DEFAULT_REQUESTS_PER_ROUTER);
   const vectorMs = dimension * (proofs ? PREPARATION_MS.perProvenCoordinate : PREPARATION_MS.perCoordinate);
   // If the layout is too large to prove, planProblems reports it and no round starts.
   const bytes = proofs

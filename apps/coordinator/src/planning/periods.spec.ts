@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
-import { createSignedLayout } from '@secagg/schema/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type ClusterPlan } from '../cluster-config';
 import { RouterActivity } from '../fleet/router-activity';
@@ -10,6 +9,7 @@ import { type RuntimeState } from '../state/runtime-state';
 import { PeriodWaits } from '../schedule/period-wait';
 import { findNextPeriod, type NextPeriod, withPeriodMinimum } from './periods';
 import { RoundTriggers } from '../schedule/start-rounds';
+import { signPairs } from '../../test/support/signed-pairs';
 
 const HOUR_MS = 3_600_000;
 const START_MS = Date.UTC(2026, 0, 1);
@@ -20,7 +20,7 @@ const createFleet = (routers = 4) =>
     committee: { size: 1, threshold: 1 },
     random: randomBytes,
     nowMs: START_MS,
-    cluster: { periods: { min_ms: 6 * HOUR_MS }, layout: createSignedLayout(), privacy_units: ['request'] },
+    ...signPairs({ periods: { min_ms: 6 * HOUR_MS } }),
   });
 
 /** Returns the start for a cluster of four routers whose last announcement was at time 50. */

@@ -6,6 +6,7 @@ import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { buildBudgetReport } from './budget';
 import { listWarnings, planProblems, planProblemText, assertPlanAllowed } from './plan-problems';
+import { signPairs } from '../../test/support/signed-pairs';
 
 const createFleet = (cluster: Partial<ClusterPolicy> = {}) =>
   new LocalFleet({
@@ -13,7 +14,7 @@ const createFleet = (cluster: Partial<ClusterPolicy> = {}) =>
     committee: { size: 7, threshold: 3 },
     random: (length) => new Uint8Array(randomBytes(length)),
     nowMs: Date.UTC(2026, 0, 1),
-    cluster: { unsafe_no_noise: false, ...cluster },
+    ...signPairs({ unsafe_no_noise: false, ...cluster }),
   });
 const fleet = createFleet();
 const createPlan = (
@@ -49,10 +50,6 @@ describe('when the configured duration fills an epoch', () => {
   const findProblems = (maxRequests: number): string[] =>
     texts({ privacy_units: ['request'], layout: createSignedLayout({ pairs: { models: ['m'], maxRequests } }) }, plan);
 
-  it('accepts a policy without signed pairs', () => {
-    expect(texts({ privacy_units: ['request'], layout: createSignedLayout({}) }, plan)).toEqual([]);
-  });
-
   it('reports signed pairs that extend the round', () => {
     expect(findProblems(100_000)).toEqual([expect.stringMatching(/^durationMs: .* with the signed pairs/)]);
   });
@@ -64,7 +61,11 @@ it.each<[string, Partial<ClusterPolicy>, ClusterPlan]>([
     { min_participants_per_group: 6 },
     createPlan(),
   ],
-  ['privacy.unit: request: the policy (version 1) allows router', { privacy_units: ['router'] }, createPlan()],
+  [
+    'privacy.unit: router: the policy (version 1) allows request',
+    {},
+    createPlan({ keys: [], fields: [], vector: { length: 4, l2Bound: 1 } }, { unit: 'router' }),
+  ],
   [
     'privacy.deltaInverse: 1000000: the policy (version 1) requires at least 10000000',
     { min_delta_inverse: 10_000_000 },
@@ -128,7 +129,7 @@ it('skips ledger-based allocations and reports an unknown cluster', () => {
 describe('with a signed layout', () => {
   const policy: Partial<ClusterPolicy> = {
     privacy_units: ['request'],
-    layout: createSignedLayout({ measures: ['success'] }),
+    layout: createSignedLayout({ measures: ['success'], pairs: { models: ['m'], maxRequests: 100, proofs: false } }),
   };
 
   it('rejects watched models without the measure quality', () => {
@@ -137,13 +138,8 @@ describe('with a signed layout', () => {
   });
 });
 
-it('starts no round in a cluster that has several groups and no signed pairs', () => {
-  const { view, cluster } = createFleet({ max_groups: 7 });
-  expect(() => assertPlanAllowed(view, { ...createPlan(), cluster })).toThrow('secagg fleet upgrade');
-});
-
-it('requires the quality fields for watching without a signed layout', () => {
-  expect(texts({}, createPlan({ watch: { models: ['a', 'b'] } }))).toEqual([expect.stringContaining('fields.quality')]);
+it('ignores the unit router in a plan that replicas have stored', () => {
+  expect(texts({}, createPlan({}, { unit: 'router', routerClipNorm: 200_000 }))).toEqual([]);
 });
 
 it('predicts that a roster exceeds the capacity of a transcript', () => {

@@ -7,7 +7,6 @@ import { rhoToEpsilon } from '@secagg/dp-noise';
 import { DAY_MS, unitsToRho, windowMs } from '@secagg/dp-noise/internal';
 import { ConfigError } from '@secagg/host';
 import {
-  allowsSampledRounds,
   type CheckName,
   clusterBudget,
   clusterLedger,
@@ -23,7 +22,7 @@ import { rosterTooSmall } from '../conditions/router-conditions';
 import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
 import { eligibleRouters, findCluster, requireCluster } from '../fleet/routers';
 import { estimateCost, getConfiguredUnits, getTargetUnits } from './round-cost';
-import { withSignedUnit } from './conversion';
+import { describeConversion, isUnconverted, withSignedUnit } from './conversion';
 import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
 import { withPeriodMinimum } from './periods';
@@ -58,9 +57,13 @@ interface Requirement {
   readonly explanation: string;
 }
 
-/** Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. */
+/**
+ * Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. The plan
+ * of an unconverted cluster has no problems, because its coordinator must start so that the conversion can read from it.
+ */
 export function planProblems(view: FleetView, configured: ClusterPlan): PlanProblem[] {
-  const plan = withPeriodMinimum(view, withRosterLimit(view, withSignedUnit(view, configured)));
+  if (isUnconverted(view, configured)) return [];
+  const plan = withPeriodMinimum(view, withRosterLimit(view, withSignedUnit(configured)));
   const policy = findCluster(view, plan.cluster);
   const policyName = `the policy (version ${view.policy.version})`;
   if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${policyName}` }];
@@ -134,14 +137,10 @@ function listPeriodRequirements({ plan, policy, policyName }: PlanContext): Requ
   ];
 }
 
-/** Watching models needs the measure quality, which comes from the signed layout or else from the plan's fields. */
 function listLayoutRequirements({ plan, policy: { layout }, policyName }: PlanContext): Requirement[] {
-  const { watch, fields } = plan;
+  const { watch } = plan;
   const check = 'policy.layout';
-  if (!layout) {
-    const isMet = !watch || fields.some(({ name }) => name === 'quality');
-    return [{ isMet, check, field: 'watch', value: watch?.models, explanation: 'requires fields.quality' }];
-  }
+  if (!layout) return [];
   return [
     {
       isMet: !watch || layout.measures.includes('quality'),
@@ -216,12 +215,7 @@ function formatCost(units: number, deltaInverse: number): string {
  * problems are left for the layout code to report.
  */
 export function assertPlanAllowed(view: FleetView, plan: ClusterPlan): void {
-  const policy = findCluster(view, plan.cluster);
-  // Ordinary rounds would silently lose the protection that such a cluster had from its groups.
-  if (policy && policy.max_groups > 1 && !policy.layout?.pairs && !plan.vector)
-    throw new SecaggError('policy', 'a cluster with several groups starts no round; run secagg fleet upgrade');
-  if (allowsSampledRounds(view) && !plan.vector && !findCluster(view, plan.cluster)?.layout?.pairs)
-    throw new SecaggError('policy', 'the policy selects sampled rounds, which no longer run; run secagg fleet upgrade');
+  if (isUnconverted(view, plan)) throw new SecaggError('policy', describeConversion(plan), { check: 'policy.layout' });
   const problem = planProblems(view, plan).find(({ field, check }) => check !== undefined || field === 'cluster');
   if (!problem) return;
   const details = { path: problem.field, check: problem.check };
@@ -259,6 +253,7 @@ export function listWarnings(state: CoordinatorState, triggered: TriggeredCluste
 export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCluster, isJoining = false): string[] {
   const plan = withPeriodMinimum(state.view, triggered.plan);
   if (!findCluster(state.view, plan.cluster)) return [];
+  if (isUnconverted(state.view, plan)) return [describeConversion(plan)];
   const routers = eligibleRouters(state.view, plan.cluster).length;
   const needed = plan.minParticipantsPerGroup;
   return [

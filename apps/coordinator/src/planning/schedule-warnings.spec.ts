@@ -8,6 +8,7 @@ import { defaultFields } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 import { configSchema } from '../config';
 import { scheduleWarnings } from './plan-problems';
+import { signPairs } from '../../test/support/signed-pairs';
 
 const rho = (epsilon: number) => epsilonToRho(epsilon, 1e-6);
 const every = (everyMs: number): Trigger => ({ kind: 'interval', everyMs, maxSkippedIntervals: 3, spreadBudget: true });
@@ -28,7 +29,7 @@ function warnings(
     committee: { size: 1, threshold: 1 },
     random: randomBytes,
     nowMs: Date.UTC(2026, 0, 1),
-    cluster: { budget_rho_units: rhoToBudgetUnits(rho(8)), privacy_units: ['request'], ...policy },
+    ...signPairs({ budget_rho_units: rhoToBudgetUnits(rho(8)), ...policy }),
   });
   const plan: ClusterPlan = {
     cluster,

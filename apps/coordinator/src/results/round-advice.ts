@@ -9,8 +9,8 @@ import {
   type Excuse,
   implausible,
   insufficientParticipants,
+  modeRemoved,
   noValidProposal,
-  rejectedByCommittee,
   undecided,
 } from '../conditions/round-conditions';
 
@@ -18,7 +18,7 @@ type Outcome = Pick<ListedRound, 'phase' | 'result'>;
 
 const ABORTS: Readonly<Record<AbortReason, ConditionType<void>>> = {
   insufficient_participants: insufficientParticipants,
-  policy: rejectedByCommittee,
+  policy: modeRemoved,
   no_valid_proposal: noValidProposal,
   coordinator_restored: coordinatorRestored,
 };

@@ -28,6 +28,7 @@ import { getRoundKey } from '../store/journal-entries';
 import { type RuntimeState } from '../state/runtime-state';
 import { type RoundStore } from '../store/round-store';
 import { TASKS } from '../tasks';
+import { abortRemovedMode } from './removed-modes';
 
 /** How often live rounds are checked for timeouts, in milliseconds. */
 const TICK_MS = 50;
@@ -72,7 +73,8 @@ export class RoundDriver implements Part {
     await journal.recordIfDue((state) => {
       const round = state.rounds.get(key);
       if (!round || isFinalPhase(round.phase)) return [];
-      return tickRound(state, context, key, now(), contributionStore.known(key, round));
+      const abort = abortRemovedMode(round, now());
+      return abort.length > 0 ? abort : tickRound(state, context, key, now(), contributionStore.known(key, round));
     });
     const round = journal.state.rounds.get(key);
     // On replicas the state has no sums, and background tasks aggregate and publish instead (replicas/tasks.ts).

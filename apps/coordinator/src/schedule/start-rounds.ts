@@ -18,7 +18,7 @@ import { type WaitingRouters } from '../fleet/waiting-routers';
 import { TASKS } from '../tasks';
 import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
 import { withTargetCost } from '../planning/round-cost';
-import { withSignedUnit } from '../planning/conversion';
+import { isUnconverted, withSignedUnit } from '../planning/conversion';
 import { getActiveDuration } from '../planning/duration';
 import { collectingRounds } from '../state/live-rounds';
 import { type UnstoredRounds } from '../rounds/unstored-rounds';
@@ -85,6 +85,8 @@ export class RoundTriggers {
     const { plan, trigger } = found;
     if (isScheduleFinished(state, plan))
       return { finishedAfter: plan.maxRounds, waitsFor: waitsFor(state, cluster, 'manual', { nowMs: now() }, false) };
+    if (isUnconverted(state.view, plan))
+      return { waitsFor: waitsFor(state, cluster, 'manual', { nowMs: now() }, false) };
     const situation = this.situation(state, cluster);
     if (trigger.kind !== 'interval') return { waitsFor: waitsFor(state, cluster, trigger.kind, situation, false) };
     const start = this.findStart(state, plan, trigger, situation);
@@ -100,8 +102,8 @@ export class RoundTriggers {
 
   /**
    * Returns when a cluster's next round starts automatically. Returns undefined if the trigger is manual, the schedule
-   * has finished, or too few routers accept any period. If the round is due, this also starts or continues its wait for
-   * absent routers.
+   * has finished, the cluster is unconverted, or too few routers accept any period. If the round is due, this also
+   * starts or continues its wait for absent routers.
    */
   private findStart(
     state: CoordinatorState,
@@ -109,7 +111,8 @@ export class RoundTriggers {
     trigger: Trigger,
     situation: Situation,
   ): RoundStart | undefined {
-    if (trigger.kind === 'manual' || isScheduleFinished(state, plan)) return undefined;
+    if (trigger.kind === 'manual' || isScheduleFinished(state, plan) || isUnconverted(state.view, plan))
+      return undefined;
     // The interval of a vector cluster begins at its result, so it cannot have begun while that result is pending.
     const lastMs = isAwaitingResult(state, plan, situation.nowMs) ? situation.nowMs : situation.lastMs;
     const { atMs: scheduledMs, deferral } =
@@ -122,8 +125,9 @@ export class RoundTriggers {
 
   /** Returns from when `secagg round start` is good advice, or Infinity if that is not known yet. */
   findManualStart(plan: ClusterPlan): number {
-    if (this.unstored?.findOverdue(plan.cluster)) return Infinity;
-    return this.waits.findManualStart(this.runtime.journal.state, plan);
+    const { state } = this.runtime.journal;
+    if (this.unstored?.findOverdue(plan.cluster) || isUnconverted(state.view, plan)) return Infinity;
+    return this.waits.findManualStart(state, plan);
   }
 
   /** Allows for one period that the nodes had to begin again, but not for marks that keep advancing. */
@@ -217,11 +221,9 @@ export class RoundTriggers {
   }
 }
 
-/** The committee of a new fleet forms while other nodes are still starting. Released layouts start regardless. */
+/** The committee of a new fleet forms while other nodes are still starting. Vector rounds start regardless. */
 const isAwaitingFirstRouters = (state: CoordinatorState, plan: ClusterPlan, waiting: number): boolean =>
-  pastRounds(state, plan.cluster).announced === 0 &&
-  waiting < plan.minParticipantsPerGroup &&
-  state.view.policy.clusters.some(({ cluster, layout }) => cluster === plan.cluster && layout !== undefined);
+  !plan.vector && pastRounds(state, plan.cluster).announced === 0 && waiting < plan.minParticipantsPerGroup;
 
 /**
  * Returns the time of the last announcement or the end of the last vector round, whichever is later. Ignores times in
@@ -255,6 +257,6 @@ export const createAnnouncementStep =
     const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, withRosterLimit(state.view, plan)));
     assertMinimumAccepted(state.view, sized);
     const durationMs = getActiveDuration(state.view, plan);
-    const planned = withTargetCost(state, withSignedUnit(state.view, sized), now());
+    const planned = withTargetCost(state, withSignedUnit(sized), now());
     return announceRound(state, context, { ...planned, startMs, durationMs }, now(), force);
   };

@@ -10,6 +10,8 @@ import { type RuntimeState } from '../state/runtime-state';
 import { WaitingRouters } from '../fleet/waiting-routers';
 import { type Interval, type Deferral } from './next-round';
 import { createAnnouncementStep, RoundTriggers } from './start-rounds';
+import { getActiveDuration } from '../planning/duration';
+import { signPairs } from '../../test/support/signed-pairs';
 
 const start = Date.UTC(2026, 0, 1);
 
@@ -26,7 +28,7 @@ function setUp(trigger: Trigger, withEpoch = true) {
     committee: { size: 1, threshold: 1 },
     random: randomBytes,
     nowMs: start,
-    cluster: { unsafe_no_noise: true },
+    ...signPairs({ unsafe_no_noise: true }),
     limits: { unsafeNoNoise: true },
   });
   if (withEpoch) fleet.startEpoch(start);
@@ -40,7 +42,7 @@ function setUp(trigger: Trigger, withEpoch = true) {
   const waiting = new WaitingRouters();
   const refusals: SecaggError[] = [];
   const told: (Deferral['reason'] | undefined)[] = [];
-  const plan = {
+  const configured = {
     cluster: fleet.cluster,
     keys: ['m:t'],
     fields: defaultFields(),
@@ -51,6 +53,13 @@ function setUp(trigger: Trigger, withEpoch = true) {
     sendDelayMs: 0,
     durationMs: 1000,
   };
+  // Signed pairs extend a round, so shorten the plan until its rounds last exactly one second.
+  const plan = { ...configured, durationMs: 2000 - getActiveDuration(state.view, configured) };
+  // A cluster's first round waits for its routers.
+  const leaves = trigger.kind === 'interval' ? ['a', 'b'].map((id) => waiting.enter(fleet.cluster, id)) : [];
+  journal.onEvent(({ type }) => {
+    if (type === 'round-announced') for (const leave of leaves.splice(0)) leave();
+  });
   const triggers = new RoundTriggers(
     runtime,
     [{ plan, trigger }],
@@ -68,7 +77,7 @@ function setUp(trigger: Trigger, withEpoch = true) {
   };
   const cluster = fleet.cluster;
   /** Announces a round as a forced operator request would. */
-  const announce = (atMs: number) => fleet.announce(plan, start + atMs);
+  const announce = (atMs: number) => fleet.announce(configured, start + atMs);
   const next = () => triggers.next(fleet.cluster);
   const startElsewhere = () => journal.commit(createAnnouncementStep(runtime, plan));
   const waits = () => [...(next()?.waitsFor ?? [])];
@@ -182,7 +191,7 @@ describe('RoundTriggers', () => {
   it('retries within minutes until the first usable result', async () => {
     const minute = 60_000;
     const { check, fleet, next, told, state } = setUp(every(6 * 60 * minute, 3));
-    const observed = { model: 'm', task: 't', success: true, latency_s: 1 };
+    const observed = { model: 'm', task: 'general', success: true, latency_s: 1 };
     const roundAt = async (atMs: number, requests: number): Promise<number> => {
       const before = state.latestRound.get(fleet.cluster) ?? 0;
       if (before > 0) expect(await check(atMs - 1)).toBe(before);

@@ -15,6 +15,7 @@ import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@se
 import { type Bytes, type Message, SecaggError } from '@secagg/schema';
 import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
 import { type Config, formatSetting } from '../config';
+import { describeConversion, isUnconverted } from '../planning/conversion';
 import { checkPlans } from '../planning/plan-problems';
 
 /** Validates the startup files without opening the database, and throws if any are invalid. */
@@ -27,6 +28,18 @@ export async function checkStart(config: Config, environment: Record<string, str
   const hasDatabase = config.dataDir === undefined || existsSync(join(config.dataDir, 'coordinator.db'));
   if (identity.nextKey && hasDatabase) checkPlans(view, config.clusters);
   else await checkDocuments(config, view, identity);
+}
+
+/** Reports the clusters that would start no rounds. Call it after {@link checkStart}. */
+export function listUnconvertedClusters(config: Config): string[] {
+  const documents = readFleetFiles(config.policyFile, config.rosterFile);
+  if (!documents) return [];
+  const view = verifyFleet(readPublicKey(formatSetting('authorityKeyFile'), config.authorityKeyFile), documents);
+  // The database can have a later policy than the file.
+  const source = `unless you have published a later policy than version ${view.policy.version} in policyFile`;
+  return config.clusters.flatMap(({ plan }, index) =>
+    isUnconverted(view, plan) ? `clusters.${index}: ${source}, ${describeConversion(plan)}` : [],
+  );
 }
 
 /**

@@ -3,17 +3,17 @@
  * policy.
  */
 import { type ClusterPolicy, createClusterHash } from '@secagg/schema';
-import { type coordinatorReasons, defaultFields, partyId } from '@secagg/schema/internal';
+import { type coordinatorReasons, partyId } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { toStartupFault } from '@secagg/host';
-import { CoordinatorFleet, keys, type Store } from '../support/fleet';
+import { CoordinatorFleet, type Store } from '../support/fleet';
 import { checkConfig, TestCoordinator } from '../support/test-coordinator';
 import { operatorRequest } from '../support/parties';
 
 const recommended = { routers: 3, committee: { size: 1, threshold: 1 } };
 /** With periods, the coordinator raises a plan's minimum instead of reporting a conflict. */
-const options = { ...recommended, preset: 'unsigned-layout' } as const;
+const options = { ...recommended, preset: 'basic' } as const;
 const policy = { min_participants_per_group: 3, min_assumed_colluders: 1, max_round_rho_units: 2 ** 35 };
 /** Starts the service in this process, and returns the exit status and message that main.ts would produce. */
 async function tryConfig(fleet: CoordinatorFleet, config: object): Promise<string> {
@@ -194,16 +194,5 @@ export function testPlans(store: Store): void {
     } finally {
       await running.stop();
     }
-  });
-
-  it('serves the planned catalogue if the policy signs no layout', async () => {
-    const fleet = new CoordinatorFleet({ store, ...options });
-    const running = await TestCoordinator.start(fleet);
-    expect(await running.client.catalogue(fleet.cluster).finally(() => running.stop())).toEqual({
-      cluster: fleet.cluster,
-      keys,
-      fields: defaultFields({ unitsPerRequest: 32_768 }),
-      max_requests_per_router: 10_000,
-    });
   });
 }

@@ -30,6 +30,8 @@ export interface Program<Config> extends Service {
    * Implements `--check-config`: throws any startup error that can be detected from the configuration and its files.
    */
   check(config: Config, environment: NodeJS.ProcessEnv): Promise<unknown>;
+  /** Returns the problems that `--check-config` prints, although the service would start. */
+  listWarnings?(config: Config): readonly string[];
   start(process: ProcessContext<Config>): Promise<{ close(): Promise<void> }>;
   /** How long a shutdown waits for requests in progress. */
   graceMs(config: Config): number;
@@ -65,7 +67,8 @@ async function start<Config extends { id: string; logLevel: string }>(
   const { config, notices } = readSettings(program.schema, process.env);
   if (action === 'check-config') {
     await runConfigCheck(() => program.check(config, process.env));
-    process.stdout.write([...notices, 'the configuration is ok'].map((text) => `${text}\n`).join(''));
+    const warnings = program.listWarnings?.(config) ?? [];
+    process.stdout.write([...notices, ...warnings, 'the configuration is ok'].map((text) => `${text}\n`).join(''));
     return;
   }
   const isReadable = process.stdout.isTTY && action !== 'start-with-json';

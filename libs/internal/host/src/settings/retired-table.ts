@@ -82,6 +82,28 @@ export const RETIRED: readonly RetiredRow[] = [
 
   // Reward signals without signed pairs, and their unit `router`
   { setting: 'maxUnlistedObservations', effect: 'ignored', advice: 'maxObservations limits all waiting observations' },
+  {
+    setting: 'clusters.*.fields',
+    effect: 'ignored',
+    advice: 'the policy signs the measures and their bounds, which `secagg fleet policy --measures` changes',
+  },
+  {
+    setting: 'clusters.*.maxRequestsPerRouter',
+    effect: 'ignored',
+    advice: 'the policy signs a limit per pair, which `secagg fleet policy --requests-per-pair` changes',
+  },
+  {
+    setting: 'clusters.*.privacy.unit',
+    effect: 'ignored',
+    advice: 'reward signals always have the unit `request`',
+    when: (value, cluster) => value === 'router' && !cluster.vector,
+  },
+  {
+    setting: 'clusters.*.privacy.routerClipNorm',
+    effect: 'ignored',
+    advice: 'only vector clusters use it',
+    when: (_value, cluster) => !cluster.vector,
+  },
 
   // Other settings
   { setting: 'auditorsPerRound', effect: 'ignored', advice: 'run `secagg audit` on a schedule instead' },
