@@ -1,4 +1,4 @@
-/** The coordinator's advice that applies only to fleets without `--owners`. */
+/** The coordinator's advice for fleets that lack the recommended terms. */
 import { rmSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
@@ -28,8 +28,8 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
     name: 'the coordinator of a fleet without periods',
     createFleet: () => new Fleet(['a', 'b']),
     start: async (fleet) => {
-      await fleet.initialise({ policy: `${TWO_NODES} --models m,n --tasks chat`, isEarlier: true });
-      fleet.configure({ fields: { quality: true } }, { autoEpochs: false, timings: { proposalTimeoutMs: 300_000 } });
+      await fleet.initialise({ policy: `${TWO_NODES} --owners one --dev --models m,n --tasks chat` });
+      fleet.configure({}, { autoEpochs: false, timings: { proposalTimeoutMs: 300_000 } });
       await fleet.startCoordinator();
       await fleet.enrol();
       await fleet.startNodes(SHORT_POLLS);
@@ -71,6 +71,15 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
         isFix: false,
       },
     ],
+  },
+  {
+    name: 'the coordinator of an unconverted cluster',
+    createFleet: () => new Fleet([]),
+    start: async (fleet) => {
+      await fleet.initialise({ policy: '--cluster eu --nodes a,b,c,d,e,f --models m --tasks chat', isEarlier: true });
+      await fleet.startCoordinator();
+    },
+    cases: [{ reason: 'cluster_unconverted', commands: ['fleet upgrade'], isFix: true }],
   },
   {
     name: 'the coordinator of a vector cluster',

@@ -82,10 +82,9 @@ export const SERIES = {
     ],
   },
 
-  'a fleet without periods or a signed layout': {
+  'a fleet without periods': {
     nodes: 5,
-    policy: '--cluster default --min-participants 4 --assumed-colluders 0 --unsafe-no-noise',
-    isEarlier: true,
+    policy: '--cluster default --owners one --dev --readers anyone --min-participants 4 --assumed-colluders 0',
     isExact: true,
     options: '--models m --tasks chat',
     changes: [
@@ -99,10 +98,8 @@ export const SERIES = {
         warns: /does not allow rounds without noise; change the plan/,
         finish: applyPlan({ privacy: { epsilon: 0.5 } }),
       },
-      { command: `${POLICY} --unit both` },
-      { command: 'cluster add-quality' },
-      { command: `${POLICY} --unit request` },
-      { command: `${POLICY} --input signals --max-latency-s 30 --max-usd-per-million-tokens 50` },
+      { command: `${POLICY} --unit request --verified-inputs off` },
+      { command: `${POLICY} --verified-inputs off --input signals --max-latency-s 30 --max-usd-per-million-tokens 50` },
       {
         command:
           'fleet policy --cluster other --new --salt 0123456789abcdef --models m --readers anyone --members router-0,router-1,router-2,router-3,router-4',
@@ -136,7 +133,6 @@ export const SERIES = {
       { command: 'cluster remove-task summary' },
       { command: `${POLICY} --tasks chat,translation` },
       { command: `${POLICY} --tasks chat,code_generation --dry-run`, warns: /discard the current period/ },
-      { command: 'cluster add-quality', rejects: /run secagg fleet policy --cluster default --measures/ },
       {
         command: 'cluster watch m n --judge j --config $CONFIG --operator $OPERATOR --dir $DIR',
         rejects: /--every-s 86400/,
@@ -213,5 +209,5 @@ export type SeriesName = keyof typeof SERIES;
 /** The series that `.ci/run all` runs. The scheduled tier runs the others. */
 export const FREQUENT_SERIES: readonly SeriesName[] = [
   'the privacy limits',
-  'a fleet without periods or a signed layout',
+  'a fleet without periods',
 ];

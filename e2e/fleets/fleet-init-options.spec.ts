@@ -5,15 +5,15 @@ import { json, secagg } from '../../apps/cli/test/support/secagg';
 const ROUTERS = ['a', 'b', 'c'];
 const COMMON = '--cluster eu --models m --candidates a,b,c --committee 3 --threshold 2 --min-participants 3';
 const FLEETS = {
-  router:
-    '--unit router --assumed-colluders 0 --epsilon 0.5 --delta 1e-9 --require-noise --budget-days 0 --members a,b,c ' +
+  lattice:
+    '--owners one --dev --verified-inputs off --assumed-colluders 0 --epsilon 0.5 --delta 1e-9 --require-noise --budget-days 0 --members a,b,c ' +
     '--sealing xwing --freshness-hours 0 --salt pepper-and-salt-and-more --valid-days 2 --max-epoch-hours 1 ' +
     '--suites rlwe-4096',
   event:
     '--unit request --assumed-colluders 1 --budget-epsilon 0.3 --budget-protects event --verified-inputs on ' +
     '--max-per-organisation 1 --freshness-hours 12 --freshness-grace-hours 1 --misbehaviour exclude',
   exact:
-    '--unit both --assumed-colluders 0 --unsafe-no-noise --quarantine-rounds 5 --suites rlwe-2048 ' +
+    '--owners one --dev --verified-inputs off --assumed-colluders 0 --unsafe-no-noise --quarantine-rounds 5 --suites rlwe-2048 ' +
     '--clock-tolerance-s 120 --tasks chat,search',
 };
 
@@ -62,7 +62,7 @@ describe.each(Object.entries(FLEETS))('with the generated configuration of the f
   it('publishes the first scheduled round', async () => {
     expect(await fleet.readResult(await fleet.finishRound(await fleet.waitForRound()))).toMatchObject({
       signal: { aggregation_round: 1, participant_count: 3 },
-      privacy: { unit: name === 'router' ? 'router' : 'request' },
+      privacy: { unit: 'request' },
     });
   });
 

@@ -1,7 +1,4 @@
-/**
- * Six unmodified GAP-371 routers send signals to a fleet without `--owners`, with default privacy. One node is behind a
- * faulty proxy.
- */
+/** Six unmodified GAP-371 routers send signals to a fleet with default privacy. One node is behind a faulty proxy. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -28,7 +25,9 @@ async function startNode(i: number): Promise<void> {
 }
 
 beforeAll(async () => {
-  await fleet.initialise({ policy: '--cluster eu --models gpt-4 --tasks chat,code', isEarlier: true });
+  await fleet.initialise({
+    policy: '--cluster eu --owners one --dev --input signals --measures success --models gpt-4 --tasks chat,code',
+  });
   const { url: origin } = await fleet.startCoordinator();
   proxy = await TestProxy.start(async (request) => {
     if (request.method !== 'POST' || !request.path.endsWith('/contributions')) return forwardRequest(request, origin);
@@ -67,14 +66,14 @@ async function sendSignal(i: number, period: number): Promise<string> {
 
 it.each([1, 2])('gives every node the true success rates of period %i', async (period) => {
   for (const i of ids.keys())
-    expect(await sendSignal(i, period)).toBe('204 signal_not_in_catalogue, signal_fields_withheld');
+    expect(await sendSignal(i, period)).toMatch(/^204 signal_not_in_catalogue/);
   if (period === 1) {
     await fleet.stopNode(ids[KILLED]);
     await startNode(KILLED);
   }
   await fleet.runRound();
   for (const [i, url] of urls.entries()) {
-    const { signal, without_latency, details, withheld, privacy, local_signal } = await get<PublishedSignal>(
+    const { signal, without_latency, details, privacy, local_signal } = await get<PublishedSignal>(
       url,
       '/v1/signal',
     );
@@ -88,7 +87,6 @@ it.each([1, 2])('gives every node the true success rates of period %i', async (p
       expect(
         Math.abs({ ...without_latency, ...signal.reward_signals }[key].success_rate - sum(0) / sum(1)),
       ).toBeLessThan(5 * error);
-      expect(withheld).toContainEqual(expect.objectContaining({ key, measure: 'avg_latency' }));
     }
   }
   expect([...uploads.values()].filter((attempts) => attempts >= 3).length).toBeGreaterThanOrEqual(period);
@@ -110,7 +108,7 @@ it('needs attention only for the unlisted pair', async () => {
   expect(due.filter(({ severity }) => severity !== 'note')).toMatchObject([{ reason: 'signal_not_in_catalogue' }]);
 });
 
-it('derives no latency for routing from the withheld values', async () => {
+it('derives no latency for routing in a fleet that does not collect it', async () => {
   const { priors } = await get<{ priors: { latency_s: unknown }[] }>(urls[0], '/v1/priors');
   expect(priors.map(({ latency_s }) => latency_s)).toEqual([null, null]);
 });

@@ -23,7 +23,7 @@ const services: ServiceProcess[] = [];
 
 beforeEach(() => {
   // The limits cover only what the services load at start-up. No round runs, so the fleet has the smallest policy.
-  fleet = new NodeFleet({ preset: 'unsigned-layout', routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ preset: 'basic', routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   for (const service of services.splice(0)) await service.kill();

@@ -103,7 +103,7 @@ describe('fleet init --owners', () => {
 
   it.each([
     ['with vectors', '--owners one --vector-length 4 --l2-bound 1'],
-    ['--unit request', '--owners one --unit router'],
+    ['--unit router has been removed', '--unit router'],
     ['--verified-inputs off', '--owners one --suites rlwe-4096'],
     ['512', `--owners one --models ${listNames(512)}`],
   ])('fails with "%s" before it writes anything', async (message, options) => {
@@ -133,13 +133,6 @@ describe('fleet init --owners', () => {
 });
 
 describe('fleet init', () => {
-  it('recommends owners in an older mode, where --epsilon is a limit', async () => {
-    const { recommendation, warnings } = await initFleet(fleet, `${NODES} --unit both --epsilon 2`);
-    expect(recommendation).toContain('--owners');
-    expect(String(warnings)).toContain('planned at epsilon 0.5');
-    expect(fleet.directory.record()).not.toHaveProperty('owners');
-  });
-
   it('combines repeated lists', async () => {
     await initFleet(fleet, '--nodes a,b --nodes c,d --models n --tasks code');
     expect(readConfiguration().clusters[0]).toMatchObject({ models: ['m', 'n'], tasks: ['chat', 'code', 'general'] });
@@ -260,10 +253,10 @@ describe('with several owners', () => {
 });
 
 describe('with an unused copy of the configuration', () => {
-  beforeEach(() => startWithoutOwners());
+  beforeEach(() => start('--dev'));
 
-  it('fails to add a model', async () => {
-    expect(await fleet.run('cluster add-model n')).toMatchObject({
+  it('fails to watch models', async () => {
+    expect(await fleet.run('cluster watch m,n')).toMatchObject({
       status: 1,
       out: '',
       err: expect.stringContaining('not active'),
@@ -279,7 +272,7 @@ describe('with an unused copy of the configuration', () => {
 describe('fleet upgrade', () => {
   it.each(['--periods', '--dev'])('signs the running plan of a fleet with %s', async (options) => {
     await startWithoutOwners(options);
-    await fleet.json(`cluster add-model n --config ${fleet.at('server/coordinator.json')}`);
+    expect(await applyPlan({ models: ['m', 'n'] })).toMatchObject({ status: 0 });
     const before = fleet.directory.policy();
     const { out, err } = await fleet.run('fleet upgrade --json');
     const { changes, warnings } = JSON.parse(out) as Record<string, unknown>;
@@ -401,8 +394,8 @@ describe('a later command', () => {
   });
 
   it('does not let the coordinator change the signed tasks', async () => {
-    await startWithoutOwners(`--tasks ${DEFAULT_TASKS.join()}`);
-    await fleet.json('fleet policy --cluster default --tasks chat');
+    await startWithoutOwners();
+    await applyPlan({ tasks: DEFAULT_TASKS });
     const { err } = await fleet.run('fleet upgrade --owners one');
     expect(readCluster().periods?.tasks).toEqual(['chat']);
     await fleet.operate(`fleet upgrade --owners one ${/--tasks [\w,-]+/.exec(err)?.[0]}`);

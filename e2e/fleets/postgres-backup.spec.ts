@@ -45,7 +45,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 
   beforeAll(async () => {
     fleet = new CoordinatorFleet({
-      preset: 'unsigned-layout',
+      preset: 'basic',
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
       minParticipants: 1,

@@ -17,7 +17,8 @@ it('retains the configured latency bound in the first signed layout', async () =
   const config = JSON.parse(readFileSync(path, 'utf8'));
   config.clusters[0].fields.latencyBoundSeconds = 300;
   writeFileSync(path, JSON.stringify(config));
-  await fleet.json('fleet policy --cluster eu --periods');
+  await deployCoordinator(fleet);
+  await fleet.json('fleet upgrade --input signals');
   expect(readLayout()?.max_latency_ms).toBe(300_000);
 });
 

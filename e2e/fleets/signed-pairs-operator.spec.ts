@@ -15,14 +15,12 @@ import { getDefaultSlotMs } from '../../apps/router-node/test/support/default-sl
 
 const REMEDY = 'secagg routers revoke router-3';
 const fleet = new CoordinatorFleet({
-  preset: 'unsigned-layout',
+  preset: 'basic',
   routers: 4,
   committee: { size: 1, threshold: 1 },
-  policy: { privacy_units: ['request'] },
-  fleetPolicy: { protocol_versions: [1, 3, 4] },
 });
 const { cluster } = fleet;
-const plan = { durationMs: 30_000, maxRequestsPerRouter: 10_000, minParticipantsPerGroup: 3, maxParticipants: 3 };
+const plan = { durationMs: 30_000, keys: ['m1:t1', 'm2:t1'], minParticipantsPerGroup: 3, maxParticipants: 3 };
 const logged: string[] = [];
 let running: TestCoordinator;
 

@@ -1,15 +1,7 @@
 /** The commands that choose a cluster's input, measures and periods. */
 import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { Fleet } from '../support/fleet';
-import {
-  admit,
-  deployCoordinator,
-  fetchPublished,
-  initFleet,
-  initFleetWithoutOwners,
-  joinFleet,
-  maintain,
-} from '../support/membership';
+import { admit, deployCoordinator, fetchPublished, initFleet, joinFleet, maintain } from '../support/membership';
 
 let fleet: Fleet;
 beforeEach(() => {
@@ -20,8 +12,8 @@ afterEach(() => fleet.close());
 const ALL = ['success', 'latency', 'quality', 'cost'];
 const readCluster = () => fleet.directory.policy().clusters[0];
 const readMinimum = async () => (await fetchPublished(fleet)).policy.clusters[0].min_participants_per_group;
-async function start(options: string, init = initFleet): Promise<void> {
-  await init(fleet, options);
+async function start(options: string): Promise<void> {
+  await initFleet(fleet, options);
   await deployCoordinator(fleet);
 }
 
@@ -30,7 +22,6 @@ describe('fleet init', () => {
     ['--nodes a,b,c', 'requests', 21_600_000],
     ['--nodes a,b,c --dev', 'requests', undefined],
     ['--nodes a,b,c --watch m,n', 'requests', 86_400_000],
-    ['--nodes a,b,c --unit router', undefined, undefined],
     ['--cluster eu', 'requests', 21_600_000],
     ['--cluster eu --dev', 'requests', undefined],
     ['--cluster eu --input signals --every-s 40', 'signals', 40_000],
@@ -38,7 +29,7 @@ describe('fleet init', () => {
     await start(options);
     const { layout, periods } = readCluster();
     expect([layout?.input, periods?.min_ms]).toEqual([input, periodMs]);
-    expect(layout?.measures.slice(0, 4)).toEqual(input && ALL);
+    expect(layout?.measures.slice(0, 4)).toEqual(ALL);
   });
 
   it.each([
@@ -73,17 +64,14 @@ describe('the minimum of a cluster with periods', () => {
   });
 });
 
-it.each([
-  ['watch m,n', { min_ms: 86_400_000 }],
-  ['add-task writing', { tasks: ['chat', 'writing'] }],
-])('runs cluster %s only after the policy has changed', async (command, periods) => {
-  await start('--nodes a,b,c', initFleetWithoutOwners);
-  const line = `cluster ${command} --config ${fleet.at('server', 'coordinator.json')}`;
+it('runs cluster watch only after the policy has a daily period', async () => {
+  await start('--nodes a,b,c');
+  const line = `cluster watch m,n --config ${fleet.at('server', 'coordinator.json')}`;
   const [, remedy] = /run secagg (.*), and then/.exec((await fleet.run(line)).err) ?? [];
   await fleet.json(remedy);
   await fleet.json('fleet publish');
   await fleet.json(line);
-  expect(readCluster().periods).toMatchObject(periods);
+  expect(readCluster().periods).toMatchObject({ min_ms: 86_400_000 });
 });
 
 describe('join with --input signals', () => {

@@ -11,7 +11,6 @@ import { describeComparisons, setUpComparisons } from '../../apps/cli/src/featur
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { Services } from '../support/services';
-import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(300_000);
@@ -49,15 +48,11 @@ async function fetchWatched() {
 }
 
 /** Starts the fleet that later commands act on. */
-async function startFleet(
-  name: string,
-  policy: string,
-  init = (...args: string[]) => json('fleet', 'init', ...args),
-): Promise<void> {
+async function startFleet(name: string, policy: string): Promise<void> {
   process.env.SECAGG_FLEET_DIR = join(root, name);
   url = `http://127.0.0.1:${await freePort()}`;
-  fleet = await init(
-    ...`f ${policy} --coordinator ${url} --watch usual,better,worse --judge judge`.split(' '),
+  fleet = await json(
+    ...`fleet init f ${policy} --coordinator ${url} --watch usual,better,worse --judge judge`.split(' '),
     '--dir',
     join(root, name),
   );
@@ -124,7 +119,7 @@ describe('fleet init --watch', () => {
     ['--watch a,A', 'differ only in case'],
     ['--watch a,b --judge j,k', 'one model'],
     ['--watch a,b --routers 5000', 'at most 1000'],
-    ['--watch a,b --unit router', 'requires --unit request'],
+    ['--watch a,b --unit router', 'has been removed'],
     ['--models a --judge j', 'requires --watch'],
     ['--models a --tasks secagg.watch', 'reserved'],
   ])('rejects %s', async (options, message) => {
@@ -272,21 +267,13 @@ describe('the cluster commands', () => {
   });
 });
 
-// With signed pairs, the policy determines the models and the measures, and excludes vectors.
-describe('the cluster commands without signed pairs', () => {
-  beforeAll(() => startFleet('unsigned', '--cluster eu', initEarlierFleet));
+describe('the cluster commands in a fleet without periods', () => {
+  beforeAll(() => startFleet('dev', '--cluster eu --dev'));
 
-  it.each(['watch a,b', 'add-model m', 'remove-model worse', 'set-vector --vector-length 4 --l2-bound 1'])(
-    'fail if %s edits only a copy',
-    async (change) => {
-      expect(await changeCopy(change)).toContain('serves a different catalogue');
-    },
-  );
-
-  it('give a cluster without scores or a schedule daily comparisons', async () => {
+  it('give a cluster without a schedule daily comparisons', async () => {
     const plan = {
       cluster: 'eu',
-      models: ['m'],
+      models: ['usual', 'better', 'worse'],
       minParticipantsPerGroup: 5,
       maxParticipants: 9,
       privacy: { epsilon: 0.5 },

@@ -85,8 +85,7 @@ jest.setTimeout(1_200_000);
 
   async function startFleet(): Promise<void> {
     await fleet.initialise({
-      policy: '--cluster eu --watch usual,better --judge judge',
-      isEarlier: true,
+      policy: '--cluster eu --owners one --dev --readers anyone --watch usual,better --judge judge',
     });
     await fleet.startCoordinator();
     const optIn = '--watch usual,better --judge judge --traffic all --daily-requests 500 --daily-comparisons 500';

@@ -1,10 +1,6 @@
-/**
- * Sets up a fleet with certificates and configuration that are issued by hand, which every release supports. Use it for
- * earlier releases, for the policies of fleets without `--owners`, and for a node that needs no coordinator.
- */
+/** Sets up a fleet with certificates and configuration that are issued by hand, instead of through invitations. */
 import { writeFileSync } from 'node:fs';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
-import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { type Fleet, NODE_DEFAULTS } from './fleet';
 import { type Environment } from './services';
 
@@ -15,7 +11,8 @@ import { type Environment } from './services';
  */
 export async function setUpManually(fleet: Fleet, options: readonly string[], plan: object = {}): Promise<void> {
   fleet.operator = 'alice';
-  const created = await initEarlierFleet(fleet.name, '--dir', fleet.directory.path, '--cluster', 'eu', ...options);
+  const init = `fleet init ${fleet.name} --cluster eu --owners one --dev --readers anyone --models m --tasks chat`;
+  const created = await fleet.operate(init, ...options);
   fleet.cluster = String(created.cluster);
   for (const id of fleet.ids) {
     await fleet.secagg('fleet', 'issue', id, '--roles', 'router,committee');

@@ -81,13 +81,10 @@ describe('a new fleet of reward signals', () => {
   });
 });
 
-it.each(['--vector-length 4 --l2-bound 1', '--models m --unit router'])(
-  'gives a fleet with %s no pairs, and private results',
-  async (options) => {
-    const { readers, layout } = (await create(`${URL} ${options}`)).readTerms();
-    expect([readers, layout?.pairs]).toEqual(['members', undefined]);
-  },
-);
+it('gives a vector fleet no pairs, and private results', async () => {
+  const { readers, layout } = (await create(`${URL} --vector-length 4 --l2-bound 1`)).readTerms();
+  expect([readers, layout?.pairs]).toEqual(['members', undefined]);
+});
 
 describe('a cluster that a later policy adds', () => {
   const MEMBERS = '--members a,b,c,d,e,f';

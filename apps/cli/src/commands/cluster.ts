@@ -1,6 +1,6 @@
 /**
  * The `cluster` commands, which reconfigure a running coordinator. They edit its configuration file, so they must run
- * on the same machine. If the policy signs the models and tasks, their commands publish a policy instead.
+ * on the same machine. The commands for models and tasks publish a policy instead.
  */
 import { command, group } from './command';
 import { clusterName, parseCluster } from '../fleet-directory/fleet-lookup';
@@ -9,14 +9,7 @@ import { fleetJudgeOption } from '../authority/policy/fleet-watch';
 import { addNames, type NameKind, removeNames, warnAboutNames } from '../authority/policy/catalogue-names';
 import { addVectorOptions } from '../authority/policy/vector-options';
 import { addConfigOptions, readClusters, apply } from '../authority/clusters/configuration';
-import {
-  addQuality,
-  watchModels,
-  changeNames,
-  setVector,
-  stopSchedule,
-  changeCluster,
-} from '../authority/clusters/changes';
+import { watchModels, changeNames, setVector, stopSchedule, changeCluster } from '../authority/clusters/changes';
 import { type TerminalForm } from '../terminal/form';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 import { cluster } from '../fleet-directory/fleet-options';
@@ -36,12 +29,12 @@ const createNameCommands = (kind: NameKind) => [
     .action((args, options, output) => {
       const names = parseNameArguments(args);
       for (const warning of warnAboutNames(kind, names)) output.err(`warning: ${warning}`);
-      return changeNames(kind, options, output, (before) => addNames(kind, before, names, options.new));
+      return changeNames(kind, options, (before) => addNames(kind, before, names, options.new));
     }),
   createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`, FLEET_FORMS[`cluster remove-${kind}`])
     .argument(`<${kind}s...>`)
-    .action((names, options, output) =>
-      changeNames(kind, options, output, (before) => {
+    .action((names, options) =>
+      changeNames(kind, options, (before) => {
         // Earlier releases stored names such as `a;b` and `["a"]`, which are not valid in a list.
         const stored = names.filter((name) => before.includes(name));
         const others = parseNameArguments(names.filter((name) => !before.includes(name)));
@@ -94,14 +87,6 @@ export const clusterCommand = () =>
       'stop starting the rounds of a vector cluster; a round in progress finishes',
       FLEET_FORMS['cluster stop-schedule'],
     ).action(stopSchedule),
-    createChangeCommand(
-      'add-quality',
-      'aggregate quality scores in future rounds, with most of the privacy budget',
-      FLEET_FORMS['cluster add-quality'],
-    ).action(async (options, output) => {
-      const { cluster, fields } = await changeCluster(options, output, addQuality);
-      return { cluster: clusterName(cluster, options.dir), fields };
-    }),
     addConfigOptions(
       command(
         'apply',

@@ -70,11 +70,9 @@ describe('the option --quotas', () => {
     });
   });
 
-  it.each([
-    ['--fleet-fields --quotas on', 'requires signed pairs'],
-    ['--keys 1601', 'pass --quotas off'],
-  ])('rejects %s', async (options, message) => {
-    expect(await secagg(...toArguments(options))).toMatchObject({ status: 2, err: expect.stringContaining(message) });
+  it('rejects more pairs than quotas allow', async () => {
+    const result = await secagg(...toArguments('--keys 1601'));
+    expect(result).toMatchObject({ status: 2, err: expect.stringContaining('pass --quotas off') });
   });
 
   it('shows no second figure for busy routers on a terminal', async () => {
@@ -88,10 +86,6 @@ describe('the option --quotas', () => {
 it.each([1, 2, 3.45, 4, 9, 16])('converts %d times the rho of a round, schedule and budget', (factor) => {
   for (const rho of [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO])
     expect(rhoToEpsilon(factor * rho, 1e-6)).toBeCloseTo(toEpsilon(factor * rho), 3);
-});
-
-it('covers signals if the fleet has no signed layout', async () => {
-  expect((await plan('--fleet-fields')).at_limit_epsilon_of_budget).toBeCloseTo(toEpsilon(4 * BUDGET_RHO), 2);
 });
 
 it('plans the epsilon of a person with 50 requests', async () => {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { type RoundLayout } from '@secagg/schema';
-import { accumulate, decodeSums, DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema/internal';
+import { accumulate, decodeSums, buildSignedFields, createSignedLayout, requestNorm } from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
 interface PrivacyPlan {
@@ -67,11 +67,16 @@ describe('the documented bounds for a changed request', () => {
 });
 
 describe('privacy plan', () => {
+  /** The input `signals` has one field for each sum, so the tests can build a round's sums by hand. */
+  const SIGNALS = '--owners one --quotas off --input signals'.split(' ');
+  const pairs = { models: ['m'], maxRequests: 1000 };
+  const fields = buildSignedFields(createSignedLayout({ input: 'signals', pairs }));
+
   it('bounds the exact epsilon of the worst change of a request', async () => {
-    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
+    const figures = await json('privacy', 'plan', '--epsilon', '0.5', ...SIGNALS);
     const layout = {
       keys: ['a:t'],
-      fields: defaultFields(DEFAULT_ROUND_PLAN.fields),
+      fields,
       max_requests_per_router: 1,
       max_participants: 1,
       word_bits: 32,
@@ -88,7 +93,7 @@ describe('privacy plan', () => {
       return (sum * 1e-3) / Math.sqrt(2 * Math.PI);
     };
     expect(integrateDelta(Number(figures.changed_request_epsilon))).toBeLessThan(1e-6);
-    expect(integrateDelta(0.9 * Number(figures.changed_request_epsilon))).toBeGreaterThan(1e-6);
+    expect(integrateDelta(Number(figures.epsilon) / 2)).toBeGreaterThan(1e-6);
   });
 
   it('reports a lower cost with more participants than the minimum', async () => {
@@ -113,12 +118,16 @@ describe('privacy plan', () => {
       '--routers',
       '40',
       '--min-participants',
-      '21',
+      '30',
+      '--threshold',
+      '2',
       '--keys',
       '12',
       '--requests',
       '500',
-      '--no-cost',
+      '--min-routers-per-pair',
+      '1',
+      ...SIGNALS,
     )) as {
       rho: number;
       rho_with_all_participants: number;
@@ -134,16 +143,15 @@ describe('privacy plan', () => {
     expect(spent).toBeLessThanOrEqual(budget.rho);
     expect(spent / budget.rho).toBeGreaterThan(0.9999);
     // A corrupt committee member and another router add no noise.
-    expect(actual / rho).toBeCloseTo(19 / 38, 4);
-    // Three fields of about 65536 units per request give a norm of sqrt(3)·65536. Then rho = norm^2/(2·19·s^2), and 40
-    // noise shares are summed.
-    const share = Math.sqrt((3 * 65536 ** 2) / (2 * 19 * rho));
+    expect(actual / rho).toBeCloseTo(28 / 38, 4);
+    // rho = norm^2/(2·28·s^2), and 40 noise shares are summed.
+    const share = Math.sqrt(requestNorm({ fields }) ** 2 / (2 * 28 * rho));
     expect(figures.noise_per_router / share).toBeCloseTo(1, 3);
-    expect(figures.standard_errors.total_samples / ((share * Math.sqrt(40)) / 65536)).toBeCloseTo(1, 3);
+    expect(figures.standard_errors.total_samples / ((share * Math.sqrt(40)) / fields[0].scale)).toBeCloseTo(1, 3);
     // Compare with the errors reported by a round in which all 500 requests succeeded.
-    const layout = { keys: ['m:t'], fields: defaultFields() } as unknown as RoundLayout;
+    const layout = { keys: ['m:t'], fields } as unknown as RoundLayout;
     const successes = layout.fields.map(({ name, bound_units: bound, centre_units: centre }) =>
-      name === 'latency' ? 0 : 500 * (bound - centre),
+      ['samples', 'successes'].includes(name) ? 500 * (bound - centre) : 0,
     );
     const { details } = decodeSums(layout, Float64Array.from(successes), {
       noiseVariance: 40 * figures.noise_per_router ** 2,
@@ -156,14 +164,14 @@ describe('privacy plan', () => {
 
   it('reports the errors of a round with the fields of a new fleet', async () => {
     const traffic = ['--requests', '500', '--scores', '25'];
-    const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields', ...traffic);
-    const layout = { keys: ['m:t'], fields: defaultFields(DEFAULT_ROUND_PLAN.fields) } as unknown as RoundLayout;
+    const figures = await json('privacy', 'plan', '--epsilon', '0.5', ...SIGNALS, ...traffic);
+    const layout = { keys: ['m:t'], fields } as unknown as RoundLayout;
     const sums = layout.fields.map(
       ({ name, bound_units: bound, centre_units: centre }) =>
         (name.startsWith('quality') ? 25 : 500) * (bound - centre),
     );
     const { details } = decodeSums(layout, Float64Array.from(sums), {
-      noiseVariance: 5 * Number(figures.noise_per_router) ** 2,
+      noiseVariance: 6 * Number(figures.noise_per_router) ** 2,
       header: {} as never,
       withholdBelow: 0,
     });

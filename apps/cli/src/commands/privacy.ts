@@ -123,12 +123,6 @@ const planOptions = () =>
       1,
     )
     .option('--latency-bound <s>', 'with --input signals, clip latencies to this many seconds', positive, 60)
-    .option('--no-cost', 'plan a fleet without a signed layout, and omit its cost fields')
-    .option('--quality', 'plan a fleet without a signed layout, and include its quality fields')
-    .option(
-      '--fleet-fields',
-      'plan a fleet without a signed layout, with the fields and weights that `fleet init` configures for it',
-    )
     .option(
       '--input <kind>',
       'what routers report: requests or signals (default: requests)',

@@ -6,6 +6,7 @@ import { readJson } from '../base/files';
 import { type FleetDirectory } from './fleet-directory';
 
 export interface PlannedPrivacy {
+  readonly unit?: string;
   readonly epsilon?: number;
   readonly deltaInverse?: number;
   readonly rho?: number | 'unsafe-none';

@@ -3,7 +3,6 @@ import { type Budget, epsilonToRho, planNoise, rhoToBudgetUnits, rhoToEpsilon } 
 import { costOfRound, DAY_MS, evenUnits, fitSchedule, unitsToRho } from '@secagg/dp-noise/internal';
 import {
   ASSUMED_ROUTERS,
-  HONEST_BY_DEFAULT,
   type Owners,
   planPairMinimum,
   protectionStatement,
@@ -18,12 +17,10 @@ import {
   createSignedLayout,
   DEFAULT_ROUND_PLAN,
   DEFAULT_WITHHOLD_BELOW,
-  defaultFields,
   findHighestLimit,
   findScoreLimit,
   fitsQuotas,
   getDenominator,
-  MAX_CHANGED_FACTOR,
   MAX_REQUESTS_PER_PAIR,
   MAX_STORED_REQUESTS,
   MEASURES,
@@ -57,9 +54,6 @@ interface PlanOptions {
   readonly requests: number;
   readonly requestsPerRequester: number;
   readonly latencyBound: number;
-  readonly cost?: boolean;
-  readonly quality?: boolean;
-  readonly fleetFields?: boolean;
   readonly input?: 'requests' | 'signals';
   readonly measures?: readonly string[];
   readonly minRoutersPerPair?: number;
@@ -69,12 +63,9 @@ interface PlanOptions {
   readonly maxScores?: number | undefined;
 }
 
-/** Fills in the omitted options as `fleet init` does, unless an option selects fields that it excludes. */
-function applyOwners(options: PlanOptions): PlanOptions {
-  const { input = 'requests', threshold, minParticipants, fleetFields, cost, quality } = options;
-  const excludesPairs = fleetFields || !cost || quality;
-  const { owners = excludesPairs ? undefined : DEFAULT_OWNERS } = options;
-  if (!owners) return options;
+/** Fills in the omitted options as `fleet init` does. */
+function applyOwners(options: PlanOptions) {
+  const { input = 'requests', threshold, minParticipants, owners = DEFAULT_OWNERS } = options;
   const { size: seats } = recommendCommittee({ nodes: Infinity, threshold });
   const { routers: nodes = Math.max(ASSUMED_ROUTERS, minParticipants ?? 0, options.separateCommittee ? 0 : seats) } =
     options;
@@ -113,9 +104,8 @@ function createLayout({
 }
 
 /** Warns if `fleet init` would reject quotas with the default limit per pair. */
-function checkQuotas({ quotas, keys, input, owners = DEFAULT_OWNERS }: PlanOptions): string[] {
+function checkQuotas({ quotas, keys, owners = DEFAULT_OWNERS }: PlanOptions): string[] {
   if (quotas !== 'on') return [];
-  if (!input) throw new UsageError('--quotas on requires signed pairs, which the other options exclude');
   if (!fitsQuotas(keys, 1))
     throw new UsageError(
       `quotas allow at most ${MAX_STORED_REQUESTS / MIN_QUOTA} pairs, but --keys is ${keys}; to plan without them, pass --quotas off`,
@@ -153,25 +143,10 @@ function planTraffic(
   return { closed_below_requests: neededRequests, counted_requests_per_router: minimum.requests };
 }
 
-function chooseFields(options: PlanOptions): ReturnType<typeof defaultFields> {
-  const { input, measures, latencyBound: latencyBoundSeconds, fleetFields, cost, quality = false } = options;
-  if (input && (fleetFields || !cost || quality))
-    throw new UsageError('--input replaces --fleet-fields, --no-cost and --quality; use --measures');
-  if (input) return buildSignedFields(createLayout(options));
-  if (measures) throw new UsageError('--measures requires --input');
-  if ((options.minRoutersPerPair ?? 1) > 1) throw new UsageError('--min-routers-per-pair requires --input');
-  return defaultFields({
-    latencyBoundSeconds,
-    ...(fleetFields ? { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true } : { cost, quality }),
-  });
-}
-
 export function planPrivacy(given: PlanOptions) {
   const options = applyOwners(given);
-  const { keys, requests, delta: atDelta, requestsPerRequester, threshold = 2 } = options;
-  const assumedColluders = (options.assumedColluders ?? 1) + (options.separateCommittee ? 0 : threshold - 1);
-  const minParticipants = options.minParticipants ?? assumedColluders + HONEST_BY_DEFAULT;
-  const routers = options.routers ?? minParticipants;
+  const { keys, requests, delta: atDelta, requestsPerRequester, threshold, minParticipants, routers } = options;
+  const assumedColluders = options.assumedColluders + (options.separateCommittee ? 0 : threshold - 1);
   if (assumedColluders >= minParticipants)
     throw new UsageError(
       `a round of ${minParticipants} with ${pluralise(assumedColluders, 'assumed colluder')} has no honest router; ` +
@@ -184,7 +159,7 @@ export function planPrivacy(given: PlanOptions) {
   const { scores = requests } = options;
   if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
   const quotaWarnings = checkQuotas(options);
-  const fields = chooseFields(options);
+  const fields = buildSignedFields(createLayout(options));
   const countedScores = Math.min(scores, routers * (findScoreLimit(fields) ?? Infinity));
   const sensitivity = requestNorm({ fields });
   const dimension = keys * fields.length;
@@ -216,8 +191,7 @@ export function planPrivacy(given: PlanOptions) {
   return {
     epsilon: epsilon(charged),
     changed_request_epsilon: epsilon(changedFactor * charged),
-    // A fleet without a signed layout also accepts signals.
-    ...summariseLimit(options, window, options.input ? changedFactor : MAX_CHANGED_FACTOR),
+    ...summariseLimit(options, window, changedFactor),
     rho: charged,
     tau: worstCase.tau,
     delta: atDelta,
@@ -251,7 +225,7 @@ export function planPrivacy(given: PlanOptions) {
  * noise. Errors of means are given at the ends of their range, where the count's noise matters most. In the middle of
  * the range, they are up to 1.4 times smaller.
  */
-function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, requests: number, scores: number) {
+function errorsPerKey(fields: ReturnType<typeof buildSignedFields>, noise: number, requests: number, scores: number) {
   const findField = (name: string) => fields.find((entry) => entry.name === name);
   const meanError = ({ name }: MeasureSpec) => {
     const field = findField(name);

@@ -161,7 +161,7 @@ export function testPlans(store: Store): void {
         const changed = clusters
           .map((terms) => (terms.cluster === other ? { ...terms, ...change } : terms))
           .sort((a, b) => a.cluster.localeCompare(b.cluster));
-        await running.client.putFleet(fleet.signDocuments({ committee, clusters: changed }));
+        await running.client.putFleet(fleet.signDocuments({ ...fleet.terms.fleet, committee, clusters: changed }));
         await running.client.startRound(
           cluster,
           operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster }),

@@ -1,6 +1,5 @@
-/** Changes one cluster's catalogue, measures, vector or schedule. */
+/** Changes one cluster's catalogue, vector or schedule. */
 import { type ClusterHash } from '@secagg/schema';
-import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
 import { checkAuthority } from '../../fleet-directory/authority-key';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, onlyCluster } from '../../fleet-directory/fleet-lookup';
@@ -29,18 +28,6 @@ interface ChangedSchedule {
 
 interface ChangedVector extends ChangedSchedule, Pick<ConfiguredCluster, 'vector'>, WithWarnings {}
 
-/** Retains the bounds and the resolution. If the cluster aggregates costs, they get the same weight as latency. */
-export function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
-  if (entry.vector) throw new UsageError('the cluster sums arbitrary vectors, so it has no quality scores');
-  const { quality, weights } = QUALITY_FIELD_OPTIONS;
-  const costWeights = entry.fields?.cost ? { cost: weights.latency, cost_samples: weights.latency } : {};
-  return {
-    adaptiveMinimum: true,
-    ...entry,
-    fields: { ...entry.fields, quality, weights: { ...weights, ...costWeights } },
-  };
-}
-
 /** A cluster that already watches models retains its schedule, and its judge unless another one is given. */
 export async function watchModels(
   models: string[],
@@ -49,7 +36,7 @@ export async function watchModels(
 ): Promise<ChangedWatch> {
   const { dir: directory, judge } = options;
   const changed = await changeCluster(options, output, (entry) => ({
-    ...(entry.fields?.quality || findSignedCluster(directory, entry.cluster)?.layout ? entry : addQuality(entry)),
+    ...entry,
     ...(!entry.watch && ({ trigger: DAILY_TRIGGER } satisfies ClusterChanges)),
     watch: createWatchSettings(models, judge ?? entry.watch?.judge),
   }));
@@ -61,12 +48,12 @@ export async function watchModels(
   };
 }
 
-export async function changeNames(
+/** @throws CommandError if the cluster signs no pairs */
+export function changeNames(
   kind: NameKind,
   options: ChangeOptions,
-  output: Output,
   change: (before: readonly string[]) => string[],
-): Promise<ChangedNames | CommandResult<ChangedNames>> {
+): Promise<CommandResult<ChangedNames>> {
   const field = `${kind}s` as const;
   const edit = (before: CatalogueNames): string[] => {
     const names = change(before[field]);
@@ -75,20 +62,19 @@ export async function changeNames(
     return names;
   };
   const { dir: directory, cluster: hash = onlyCluster(directory) } = options;
-  if (findSignedCluster(directory, hash)?.layout?.pairs) {
-    checkAuthority(directory);
-    return publishNames(options, hash, field, edit);
-  }
-  const after = await changeCluster(options, output, (entry) => {
-    if (entry.vector) throw new UsageError(`the cluster sums vectors, so it has no ${field}`);
-    if (!entry.models)
-      throw new UsageError('the cluster is configured with keys instead of models; use secagg cluster apply <file>');
-    return { ...entry, [field]: edit({ models: entry.models, tasks: entry.tasks ?? DEFAULT_TASKS }) };
-  });
-  return { cluster: clusterName(after.cluster, options.dir), [field]: after[field] };
+  const signed = findSignedCluster(directory, hash);
+  const name = clusterName(hash, directory);
+  if (!signed) throw new CommandError(`the policy in this directory has no cluster ${name}; see secagg fleet show`);
+  if (!signed.layout?.pairs)
+    throw new CommandError(
+      `the policy signs no ${field} for the cluster ${name}; a vector cluster has none, and a cluster of reward ` +
+        'signals needs secagg fleet upgrade first',
+    );
+  checkAuthority(directory);
+  return publishNames(options, hash, field, edit);
 }
 
-/** The fields that only a cluster with a catalogue has. */
+/** The fields that only a cluster with a catalogue has, including the retired ones. */
 const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'] as const;
 
 /** Removes the settings that do not apply to a cluster that sums vectors. */

@@ -24,6 +24,9 @@ import { type ClusterChanges } from '../../base/configuration-types';
 /** A cluster in the configuration file. The coordinator validates the remaining fields. */
 export interface ConfiguredCluster extends Omit<ClusterChanges, 'trigger'>, Pick<VectorSettings, 'trigger'> {
   readonly cluster: string;
+  /** Retired settings, which a stored file can still have. */
+  readonly fields?: object;
+  readonly maxRequestsPerRouter?: number;
 }
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient } from '@secagg/client';
 import { pause } from '@secagg/coordinator-api';
-import { type FieldOptions, SecaggError, type VectorShape } from '@secagg/schema';
+import { SecaggError, type VectorShape } from '@secagg/schema';
 import { DEFAULT_TASKS, isWatchKey, withoutNulls } from '@secagg/schema/internal';
 import { readJson } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
@@ -18,7 +18,6 @@ export interface ConfiguredCatalogue {
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
   readonly keys?: readonly string[];
-  readonly fields?: FieldOptions;
   readonly watch?: WatchSettings;
   readonly vector?: VectorShape;
 }
@@ -30,13 +29,12 @@ async function servesOtherCatalogue(
   signsPairs: boolean,
 ): Promise<boolean> {
   const entry = withoutNulls(configured, 2) as typeof configured;
-  const { cluster, models = [], tasks = DEFAULT_TASKS, keys = [], fields, watch, vector } = entry;
+  const { cluster, models = [], tasks = DEFAULT_TASKS, keys = [], watch, vector } = entry;
   const served = await client.catalogue(cluster, { attempts: 1 }).catch((error: unknown) => {
     if (!(error instanceof SecaggError)) throw error;
   });
   if (!served) return false;
   if (vector) return served.vector?.length !== vector.length;
-  if (fields?.quality && !served.fields.some(({ name }) => name === 'quality')) return true;
   if (signsPairs) return !isDeepStrictEqual(new Set(served.keys.filter(isWatchKey)), new Set(listWatchKeys(watch)));
   const expected = [
     ...keys,
@@ -64,8 +62,7 @@ export async function checkServed(
   }
   throw new CommandError(
     `the change is not active: it is saved in ${path}, but the coordinator serves a different catalogue; run the ` +
-      'command on the machine of each replica, and pass the file that the replica reads with --config. After secagg ' +
-      'fleet upgrade --owners, you can change models and tasks from the fleet directory',
+      'command on the machine of each replica, and pass the file that the replica reads with --config',
   );
 }
 

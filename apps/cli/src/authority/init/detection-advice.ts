@@ -1,23 +1,22 @@
 /** States the smallest loss that the fleet of `secagg fleet init` can detect. */
 import { estimateDetection, MAX_SMALL_FLEET, SMALL_FLEET_ADVICE } from '@secagg/regressions';
-import { type ClusterPolicy } from '@secagg/schema';
 import {
   buildSignedFields,
   DEFAULT_ROUND_PLAN,
   DEFAULT_TASKS,
-  defaultFields,
   getAdaptiveMinimum,
   requestNorm,
 } from '@secagg/schema/internal';
 import { type SignalSettings } from '../policy/vector-options';
-import { FIRST_FIELDS, MAX_PARTICIPANTS, planSignalCost, type RoundCost } from '../policy/first-plan';
+import { MAX_PARTICIPANTS, planCost, type RoundCost } from '../policy/first-plan';
+import { type PairCluster } from '../policy/owners/pair-cluster';
 import { UsageError } from '../../base/output';
 import { explainEncryptedPairs } from './assumed-traffic';
 
 const getIntervalMs = (content: SignalSettings): number => content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
 
 /** Returns the variance of the noise in a sum of `routers` contributions, for a round that costs `rho`. */
-function computeNoiseVariance(policy: ClusterPolicy, sensitivity: number, rho: number, routers: number): number {
+function computeNoiseVariance(policy: PairCluster, sensitivity: number, rho: number, routers: number): number {
   if (policy.unsafe_no_noise) return 0;
   const minimum = Math.max(policy.min_participants_per_group, getAdaptiveMinimum(routers));
   const honest = minimum - policy.min_assumed_colluders;
@@ -26,8 +25,8 @@ function computeNoiseVariance(policy: ClusterPolicy, sensitivity: number, rho: n
   return (routers * sensitivity ** 2) / (2 * rho * honest);
 }
 
-function estimateForFleet(policy: ClusterPolicy, content: SignalSettings, rho: number, routers: number) {
-  const fields = policy.layout ? buildSignedFields(policy.layout) : defaultFields(FIRST_FIELDS);
+function estimateForFleet(policy: PairCluster, content: SignalSettings, rho: number, routers: number) {
+  const fields = buildSignedFields(policy.layout);
   return estimateDetection({
     routers,
     watchedModels: content.watch?.models.length ?? 0,
@@ -40,7 +39,7 @@ function estimateForFleet(policy: ClusterPolicy, content: SignalSettings, rho: n
 }
 
 /** Returns the size for which to estimate. By default, the fleet has one router more than a round needs. */
-function chooseFleetSize(policy: ClusterPolicy, expected: number | undefined): number {
+function chooseFleetSize(policy: PairCluster, expected: number | undefined): number {
   const minimum = policy.min_participants_per_group;
   if (expected === undefined) return minimum + 1;
   const maximum = Math.max(MAX_PARTICIPANTS, minimum);
@@ -52,7 +51,7 @@ function chooseFleetSize(policy: ClusterPolicy, expected: number | undefined): n
 }
 
 /** Names the smallest larger fleet that beats one gateway, or other remedies if no size does. */
-function suggestRemedy(policy: ClusterPolicy, content: SignalSettings, rho: number, routers: number): string {
+function suggestRemedy(policy: PairCluster, content: SignalSettings, rho: number, routers: number): string {
   for (let size = routers + 1; size <= MAX_PARTICIPANTS; size++)
     if (estimateForFleet(policy, content, rho, size).beatsOneGateway) return `It needs about ${size} gateways`;
   return 'Use daily rounds or a higher epsilon';
@@ -60,15 +59,14 @@ function suggestRemedy(policy: ClusterPolicy, content: SignalSettings, rho: numb
 
 const formatLoss = (points: number | null): string => (points === null ? 'no loss' : `a loss of ${points} points`);
 
-/** Applies to rounds with the privacy unit `request`. */
 export function describeDetectableLoss(
-  policy: ClusterPolicy,
+  policy: PairCluster,
   content: SignalSettings,
   cost: RoundCost,
   expected?: number,
 ): string[] {
   const routers = chooseFleetSize(policy, expected);
-  const { rho } = planSignalCost(policy, cost);
+  const { rho } = planCost(policy, cost);
   const estimate = estimateForFleet(policy, content, rho, routers);
   // The minimum per pair does not apply to comparisons.
   const explanation = estimate.measure === 'success' && explainEncryptedPairs(policy, routers, getIntervalMs(content));

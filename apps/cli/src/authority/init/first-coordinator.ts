@@ -18,7 +18,7 @@ const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
 /** Returns the path of the coordinator's configuration. */
 export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url: string): string {
   const { authority, policy, content, localRounds, cost, capacity } = draft;
-  const { clusters, suites } = policy.terms;
+  const { clusters } = policy.terms;
   const [cluster] = clusters;
   for (const id of ['coordinator', 'operator'] as const) {
     const { publicKey, secretKey } = directory.partyKey(id);
@@ -43,7 +43,7 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
       {
         cluster: cluster.cluster,
         name: Object.keys(directory.record().clusters)[0],
-        ...('vector' in content ? createFirstVectorPlan(cluster, cost) : createFirstPlan(cluster, suites, cost)),
+        ...('vector' in content ? createFirstVectorPlan(cluster, cost) : createFirstPlan(cluster, cost)),
         ...content,
         ...localRounds,
       },

@@ -7,7 +7,7 @@ import { MAX_PARTICIPANTS, warnAboutEpsilon, warnAboutInterval } from '../policy
 import { describeWatch } from '../policy/fleet-watch';
 import { describePolicy, type PolicySummary } from '../policy/next-policy';
 import { chooseRetentionDays, describeDisk } from '../policy/owners/capacity';
-import { OWNERS_HINT } from '../policy/owners/options';
+import { hasPairs } from '../policy/owners/pair-cluster';
 import { describeDetectableLoss } from './detection-advice';
 import { type FleetDraft } from './fleet-draft';
 import { warnAboutSize } from './node-defaults';
@@ -22,7 +22,6 @@ interface DetectionSummary {
 export interface FleetSummary extends PolicySummary, Omit<DetectionSummary, 'routing'> {
   /** The disk space that the coordinator needs. */
   readonly disk?: string;
-  readonly recommendation?: string;
   readonly decay?: string;
   /** Present if the fleet sums vectors. */
   readonly plan?: VectorPlanSummary;
@@ -46,13 +45,12 @@ export function summariseFleet(draft: FleetDraft): FleetSummary {
 }
 
 function describeFleet(draft: FleetDraft): FleetSummary {
-  const { options, policy, content, cost, capacity } = draft;
+  const { options, policy, cost, capacity } = draft;
   const [cluster] = policy.terms.clusters;
   return {
     ...describePolicy(policy),
     ...(options.local && { periods: 'none, so that you can start a round at any time' }),
     ...(capacity && { disk: describeDisk(capacity, chooseRetentionDays(capacity)) }),
-    ...('models' in content && !options.owners && { recommendation: OWNERS_HINT }),
     ...describeDetection(draft),
     ...(cost.decay && { decay: describeDecay(cluster, cost.decay, options.delta) }),
   };
@@ -62,7 +60,7 @@ function describeFleet(draft: FleetDraft): FleetSummary {
 function describeDetection({ options, policy, content, cost }: FleetDraft): DetectionSummary {
   const { coordinator, nodes, routers } = options;
   const [cluster] = policy.terms.clusters;
-  const hasEstimate = 'models' in content && coordinator !== undefined && cluster.privacy_units.includes('request');
+  const hasEstimate = 'models' in content && coordinator !== undefined && hasPairs(cluster);
   if (!hasEstimate) {
     if (routers === undefined) return {};
     throw new UsageError('--routers requires --coordinator, and rounds with --unit request');
@@ -80,9 +78,6 @@ function warnAboutSignalRounds({ options, policy, content, cost }: FleetDraft): 
   // With `--decay`, rounds have no fixed cost. Without a coordinator, the fleet has no plan yet.
   if (cost.decay || options.coordinator === undefined) return [];
   const [cluster] = policy.terms.clusters;
-  const warnings: string[] = [];
-  const intervalMs = content.trigger?.everyMs ?? (options.owners ? DEFAULT_ROUND_PLAN.intervalMs : undefined);
-  if (intervalMs) warnings.push(...warnAboutInterval(cluster, cost.epsilon, intervalMs / 1000));
-  if (options.owners || options.epsilon) warnings.push(...warnAboutEpsilon(cluster, cost.epsilon));
-  return warnings;
+  const intervalMs = content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
+  return [...warnAboutInterval(cluster, cost.epsilon, intervalMs / 1000), ...warnAboutEpsilon(cluster, cost.epsilon)];
 }

@@ -44,8 +44,8 @@ export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
     )
     .option(
       '--unit <unit>',
-      `privacy unit that rounds may use: request, router, both, or example for vectors${clusterDefault('request')}`,
-      oneOf('request', 'router', 'both', 'example'),
+      `privacy unit: request for reward signals, and router or example for vectors${clusterDefault('request, or router for vectors')}`,
+      oneOf('request', 'router', 'example'),
     )
     .option(
       '--min-participants <n>',

@@ -180,7 +180,7 @@ function toClusterChanges(options: PolicyOptions, before: ClusterPolicy | undefi
   const { budgetDays, budgetProtects, verifiedInputs, quarantineRounds } = options;
   const changes: ClusterChanges = {};
   if (members !== undefined) changes.members = [...new Set(members)].sort() as PartyId[];
-  if (unit !== undefined) changes.privacy_units = unit === 'both' ? ['router', 'request'] : [unit];
+  if (unit !== undefined) changes.privacy_units = [unit];
   // The value `all` depends on the roster, so `preparePolicy` resolves it.
   if (typeof minParticipants === 'number') changes.min_participants_per_group = minParticipants;
   if (epsilon !== undefined) changes.max_round_rho_units = epsilonToUnits(epsilon, options);

@@ -5,7 +5,7 @@ import { applySignedLayout, clusterBudget, leastColluders, planLayout } from '@s
 import { type RoundConfig } from '@secagg/schema';
 import { getAdaptiveMinimum, MAX_WORD_BITS, MINUTE_MS } from '@secagg/schema/internal';
 import { type FleetDraft } from '../../authority/init/fleet-draft';
-import { planSignalCost } from '../../authority/policy/first-plan';
+import { planCost } from '../../authority/policy/first-plan';
 
 export interface PlannedRounds extends Pick<RoundConfig, 'layout'> {
   readonly privacy: Omit<RoundConfig['privacy'], 'delta_inverse'>;
@@ -19,7 +19,7 @@ export interface PlannedRounds extends Pick<RoundConfig, 'layout'> {
 /** @param draft a fleet with signed pairs and periods */
 export function planRounds({ policy: { terms }, cost }: FleetDraft, routers: number): PlannedRounds {
   const [cluster] = terms.clusters;
-  const { rho } = planSignalCost(cluster, cost);
+  const { rho } = planCost(cluster, cost);
   const emptyPlan = { keys: [], fields: [], maxRequestsPerRouter: 0, maxParticipants: routers };
   const plan = applySignedLayout(cluster, emptyPlan);
   const { shape, dimension, clipNorm: sensitivity } = planLayout({ ...plan, privacy: { unit: 'request', rho } });

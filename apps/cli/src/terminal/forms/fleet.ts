@@ -203,7 +203,6 @@ export const FLEET_FORMS = {
   'cluster unwatch': changed('Stopped the shared comparisons. The schedule is unchanged.', checkFleet),
   'cluster set-vector': changed("Set the cluster's vector.", checkFleet),
   'cluster stop-schedule': changed('Stopped the schedule.', checkFleet),
-  'cluster add-quality': changed('Added quality scores to future rounds.', checkFleet),
   'cluster apply': changed("Replaced the coordinator's clusters.", checkFleet),
   'routers invite': ownText,
   'routers list': routerList,

@@ -104,6 +104,21 @@ export const RETIRED: readonly RetiredRow[] = [
     advice: 'only vector clusters use it',
     when: (_value, cluster) => !cluster.vector,
   },
+  {
+    option: '--unit',
+    commands: ['fleet init', 'fleet up', 'fleet policy'],
+    advice: 'reward signals have the unit request, so omit the option; vectors have the unit router or example',
+    matches: (value, flags) =>
+      value === 'both' || (value === 'router' && (flags.includes('--models') || flags.includes('--watch'))),
+  },
+  { command: 'cluster add-quality', advice: 'add quality to `secagg fleet policy --measures`' },
+  { option: '--fleet-fields', commands: ['privacy plan'], advice: 'omit it to plan the measures of a new fleet' },
+  { option: '--no-cost', commands: ['privacy plan'], advice: 'omit cost from --measures' },
+  {
+    option: '--quality',
+    commands: ['privacy plan'],
+    advice: 'quality is planned by default, and --measures selects others',
+  },
 
   // Other settings
   { setting: 'auditorsPerRound', effect: 'ignored', advice: 'run `secagg audit` on a schedule instead' },

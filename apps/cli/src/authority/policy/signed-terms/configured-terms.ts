@@ -20,6 +20,7 @@ export interface ConfiguredPlan extends LocalPlan {
   readonly keys?: readonly string[];
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
+  /** A retired setting, whose bounds a conversion adopts. */
   readonly fields?: FieldOptions;
   readonly watch?: WatchSettings;
   readonly vector?: object;
@@ -58,37 +59,25 @@ export function checkPlanChanges(
 ): void {
   for (const plan of after) {
     const signed = findSignedCluster(directory, plan.cluster);
-    if (!signed?.layout) continue;
+    if (!signed?.layout?.pairs) continue;
     checkPlanFits(signed, plan);
     const previous = before.find(({ cluster }) => cluster === plan.cluster);
-    const change = findLayoutChange(signed.layout, previous, plan) ?? findPeriodChange(signed, previous, plan);
-    if (!change) continue;
-    const name = shellQuote(clusterName(plan.cluster, directory));
-    throw new CommandError(
-      `the policy signs ${change.term}; run secagg fleet policy --cluster ${name} ${change.option}, and then secagg fleet publish`,
-    );
+    if (previous) checkNamesUnchanged(signed.layout.pairs, previous, plan);
+    checkRetiredSettings(previous, plan);
+    checkIntervalUnchanged(directory, signed, previous, plan);
   }
 }
 
-/** A signed term that a plan tries to change, and the option of `secagg fleet policy` that changes it. */
-interface SignedChange {
-  readonly term: string;
-  readonly option: string;
-}
-
-/** @throws CommandError if the plan changes signed names, for which other commands exist */
-function findLayoutChange(
-  { measures, pairs }: NonNullable<ClusterPolicy['layout']>,
-  before: ConfiguredPlan | undefined,
-  after: ConfiguredPlan,
-): SignedChange | undefined {
-  if (after.fields && !isDeepStrictEqual(after.fields, before?.fields))
-    return { term: `the bounds and the measures (${measures.join(', ')})`, option: '--measures NAMES' };
-  if (!pairs) return undefined;
-  if (before) checkNamesUnchanged(pairs, before, after);
-  if (after.maxRequestsPerRouter && after.maxRequestsPerRouter !== before?.maxRequestsPerRouter)
-    return { term: 'a limit per pair, which replaces maxRequestsPerRouter', option: '--requests-per-pair N' };
-  return undefined;
+/** The coordinator ignores these settings, so a change would silently have no effect. */
+function checkRetiredSettings(before: ConfiguredPlan | undefined, after: ConfiguredPlan): void {
+  const options = { fields: '--measures', maxRequestsPerRouter: '--requests-per-pair' };
+  for (const setting of ['fields', 'maxRequestsPerRouter'] as const)
+    if (after[setting] && !isDeepStrictEqual(after[setting], before?.[setting]))
+      throw new CommandError(
+        `the setting ${setting} is retired; remove it, and use secagg fleet policy ${options[setting]}`,
+      );
+  if (after.privacy?.unit === 'router' && before?.privacy?.unit !== 'router')
+    throw new CommandError('signed pairs have the privacy unit request; remove privacy.unit from the plan');
 }
 
 /** The coordinator ignores a plan's names if the policy signs them, so a plan may only catch up with the policy. */
@@ -107,25 +96,20 @@ function checkNamesUnchanged(pairs: SignedPairs, before: ConfiguredPlan, after: 
 export const haveSameNames = (names: readonly string[], others: readonly string[] | undefined): boolean =>
   isDeepStrictEqual(new Set(names), new Set(others));
 
-/** A plan may retain its tasks and its interval, or adopt the signed ones. Any other value needs a new policy. */
-function findPeriodChange(
-  { periods, layout }: ClusterPolicy,
+/** A plan may retain its interval, or adopt the signed one. Any other value needs a new policy. */
+function checkIntervalUnchanged(
+  directory: FleetDirectory,
+  { cluster, periods }: ClusterPolicy,
   before: ConfiguredPlan | undefined,
   after: ConfiguredPlan,
-): SignedChange | undefined {
-  if (!periods) return undefined;
-  // With signed pairs, `checkNamesUnchanged` covers the tasks.
-  if (!layout?.pairs) {
-    const allowedTasks = [formatDetectableTasks(before?.tasks), formatDetectableTasks(periods.tasks ?? [])];
-    if (!allowedTasks.includes(formatDetectableTasks(after.tasks)))
-      return {
-        term: 'the tasks that nodes detect, so it must change before this command',
-        option: `--tasks ${shellQuote((after.tasks ?? DEFAULT_TASKS).join())}`,
-      };
-  }
+): void {
   const everyMs = after.trigger?.everyMs;
-  if (!everyMs || everyMs === before?.trigger?.everyMs || everyMs === periods.min_ms) return undefined;
-  return { term: 'the interval, so it must change before this command', option: `--every-s ${everyMs / 1000}` };
+  if (!periods || !everyMs || everyMs === before?.trigger?.everyMs || everyMs === periods.min_ms) return;
+  const name = shellQuote(clusterName(cluster, directory));
+  throw new CommandError(
+    'the policy signs the interval, so it must change before this command; run secagg fleet policy ' +
+      `--cluster ${name} --every-s ${everyMs / 1000}, and then secagg fleet publish`,
+  );
 }
 
 /** Returns the plan's bounds as options, so that a cluster retains them when its policy first signs a layout. */

@@ -52,7 +52,7 @@ export function describePeriods(policy: ClusterPolicy): string | undefined {
   return note && `${note.detail}; ${note.action}`;
 }
 
-export const EPSILON_IS_A_LIMIT =
+const EPSILON_IS_A_LIMIT =
   "--epsilon only raises the policy's limit; to spend more in each round, set privacy.epsilon in the coordinator's " +
   'plan with secagg cluster apply';
 
