@@ -207,7 +207,4 @@ export const SERIES = {
 export type SeriesName = keyof typeof SERIES;
 
 /** The series that `.ci/run all` runs. The scheduled tier runs the others. */
-export const FREQUENT_SERIES: readonly SeriesName[] = [
-  'the privacy limits',
-  'a fleet without periods',
-];
+export const FREQUENT_SERIES: readonly SeriesName[] = ['the privacy limits', 'a fleet without periods'];

@@ -65,18 +65,14 @@ async function sendSignal(i: number, period: number): Promise<string> {
 }
 
 it.each([1, 2])('gives every node the true success rates of period %i', async (period) => {
-  for (const i of ids.keys())
-    expect(await sendSignal(i, period)).toMatch(/^204 signal_not_in_catalogue/);
+  for (const i of ids.keys()) expect(await sendSignal(i, period)).toMatch(/^204 signal_not_in_catalogue/);
   if (period === 1) {
     await fleet.stopNode(ids[KILLED]);
     await startNode(KILLED);
   }
   await fleet.runRound();
   for (const [i, url] of urls.entries()) {
-    const { signal, without_latency, details, privacy, local_signal } = await get<PublishedSignal>(
-      url,
-      '/v1/signal',
-    );
+    const { signal, without_latency, details, privacy, local_signal } = await get<PublishedSignal>(url, '/v1/signal');
     expect(signal.participant_count).toBe(6);
     expect(privacy.epsilon).toBeLessThanOrEqual(0.5);
     expect(local_signal?.counted).toBe(i === ROUNDING ? 188 : 5004);

@@ -29,8 +29,6 @@ it('retains the combinations of fleet init', async () => {
     signals: '--input signals',
     periods: '--periods',
     vectors: '--vector-length 8 --l2-bound 1',
-    router: '--unit router',
-    both: '--unit both',
     watch: '--watch m,n',
     lattice: '--suites rlwe-4096',
     xwing: '--sealing xwing',

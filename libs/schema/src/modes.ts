@@ -5,7 +5,6 @@
 
 export const MODE_NAMES = {
   layout: 'a signed layout',
-  pairs: 'signed pairs',
   proofs: 'proofs for signed pairs',
   vectors: 'vectors',
   otherUnit: 'the privacy unit router or example',
@@ -69,7 +68,6 @@ export function getModes(terms: ModeTerms): Modes {
   const suites = terms.suite === undefined ? terms.suites : [terms.suite];
   return {
     layout: layout?.input !== undefined,
-    pairs: announcesPairs || layout?.pairs !== undefined,
     proofs: announcesPairs ? terms.verified_inputs !== undefined : layout?.pairs?.proofs,
     vectors: (terms.vector ?? layout?.vector) !== undefined,
     otherUnit: units?.some((unit) => unit !== 'request'),

@@ -1,7 +1,7 @@
 /** Derives a new fleet from its definition, in memory. */
 import { systemRandom } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol/internal';
-import { DEFAULT_ROUND_PLAN, findConflict } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
 import { checkDecay } from '../policy/decay-option';
 import { type RoundCost } from '../policy/first-plan';
@@ -10,7 +10,6 @@ import { type KnownFleet, type NextPolicy, type NextPolicyOptions, preparePolicy
 import { type Capacity, estimateCapacity } from '../policy/owners/capacity';
 import { hasPairs } from '../policy/owners/pair-cluster';
 import { checkPlanFits } from '../policy/signed-terms/configured-terms';
-import { type SignedTermOptions } from '../policy/signed-terms/options';
 import {
   checkMaxParticipants,
   chooseFirstContent,
@@ -53,12 +52,7 @@ export function draftFleet(name: string, given: FleetDefinition, isMaintained: b
   const content = chooseFirstContent(options, chooseFirstWatch(options));
 
   const authority = createAuthority(name, systemRandom);
-  const policy = preparePolicy(
-    authority,
-    describeNewFleet(options),
-    undefined,
-    buildPolicyOptions(options, content, isMaintained),
-  );
+  const policy = preparePolicy(authority, describeNewFleet(options), undefined, buildPolicyOptions(options, content));
   const [cluster] = policy.terms.clusters;
   if ('models' in content) checkPlanFits(cluster, content);
   checkMaxParticipants(options, cluster.min_participants_per_group);
@@ -102,27 +96,16 @@ const describeNewFleet = ({ nodes, committee, decay }: FleetDefinition): KnownFl
 });
 
 /** Completes the options with the privacy unit, the models and the interval that the policy must allow. */
-function buildPolicyOptions(options: FleetDefinition, content: Content, isMaintained: boolean): NextPolicyOptions {
+function buildPolicyOptions(options: FleetDefinition, content: Content): NextPolicyOptions {
   const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
   const intervalMs = content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
   return {
-    ...((isMaintained || options.owners) && chooseSignedDefaults({ ...options, unit })),
+    ...('models' in content && !options.dev && { periods: true }),
     ...options,
     ...('models' in content && { models: content.models }),
     unit,
     everyS: intervalMs / 1000,
   };
-}
-
-/**
- * A fleet that has owners or is maintained signs a layout and periods by default. It signs neither if another option
- * conflicts with one of them, and `--dev` omits only the periods.
- */
-function chooseSignedDefaults(options: FleetDefinition): SignedTermOptions {
-  const { unit = 'request', dev } = options;
-  const modes = { otherUnit: unit !== 'request' };
-  if (findConflict({ ...modes, layout: true }, 'layout')) return {};
-  return dev ? { input: 'requests' } : { input: 'requests', periods: true };
 }
 
 /** A local fleet's round closes as soon as every node has contributed. Without `--every-s`, it starts on request. */

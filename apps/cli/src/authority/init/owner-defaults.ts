@@ -1,15 +1,15 @@
 /** Chooses the owners of a new fleet, and the options that follow from them. */
 import { type Owners, recommendCommittee } from '@secagg/protocol/internal';
 import { SCORES_PER_PAIR } from '@secagg/schema/internal';
-import { DEFAULT_OWNERS, excludesSignedPairs, recommendClusterOptions } from '../policy/owners/recommended-options';
+import { DEFAULT_OWNERS, recommendClusterOptions } from '../policy/owners/recommended-options';
 import { rejectConflicts } from '../policy/signed-terms/conflicts';
 import { hasVectorOptions } from '../policy/vector-options';
 import { type FleetDefinition } from './fleet-definition';
 import { describeSize } from './node-defaults';
 
-/** Returns undefined for vectors, and for the modes that exclude signed pairs. */
+/** Returns undefined for vectors. */
 export const chooseOwners = (given: FleetDefinition): Owners | undefined =>
-  given.owners ?? (hasVectorOptions(given) || excludesSignedPairs(given) ? undefined : DEFAULT_OWNERS);
+  given.owners ?? (hasVectorOptions(given) ? undefined : DEFAULT_OWNERS);
 
 /**
  * Returns the options that the fleet's owners imply. It retains every explicit value.

@@ -38,7 +38,7 @@ import {
   readConfiguredBounds,
 } from '../policy/signed-terms/configured-terms';
 import { warnAboutNewTerms } from '../policy/signed-terms/describe';
-import { needsSignedLayout } from '../policy/signed-terms/options';
+import { needsSignedPairs } from '../policy/signed-terms/options';
 import { addClusterDefaults } from './new-cluster';
 import { dropRemovedModes } from './removed-modes';
 
@@ -132,20 +132,16 @@ function checkPeriodOptions(options: NextPolicyOptions, cluster: ClusterPolicy |
     throw new UsageError('--every-s and --tasks require a --cluster with --periods');
 }
 
-/** Uses the plan's interval, tasks and bounds for terms that the cluster does not sign yet and that no option sets. */
+/** Uses the plan's interval and bounds for terms that the cluster does not sign yet and that no option sets. */
 function withPlanDefaults(
   options: NextPolicyOptions,
   cluster: ClusterPolicy | undefined,
   plan: ConfiguredPlan | undefined,
 ): NextPolicyOptions {
-  let { everyS, tasks } = options;
-  if (!cluster?.periods) {
-    everyS ??= getIntervalSeconds(plan);
-    if (!willSignPairs(options, cluster)) tasks ??= plan?.tasks;
-  }
-  const signsFirstLayout = !cluster?.layout && needsSignedLayout(options);
+  const everyS = options.everyS ?? (cluster?.periods ? undefined : getIntervalSeconds(plan));
+  const signsFirstLayout = !cluster?.layout && needsSignedPairs(options);
   const bounds = signsFirstLayout && options.input !== 'requests' ? readConfiguredBounds(plan) : {};
-  return { ...bounds, ...options, everyS, tasks };
+  return { ...bounds, ...options, everyS };
 }
 
 function getIntervalSeconds(plan: ConfiguredPlan | undefined): number | undefined {

@@ -4,7 +4,7 @@ import { UsageError } from '../../base/output';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 import { checkCatalogue } from '../policy/catalogue-names';
 import { type NextPolicyOptions, rejectAmbiguousCluster } from '../policy/next-policy';
-import { DEFAULT_OWNERS, excludesSignedPairs, recommendClusterOptions } from '../policy/owners/recommended-options';
+import { DEFAULT_OWNERS, recommendClusterOptions } from '../policy/owners/recommended-options';
 
 /**
  * Gives the cluster the terms that `fleet init` would sign for the fleet's owners.
@@ -23,9 +23,8 @@ export function addClusterDefaults(
       'anyone can read the results of this fleet, and so could read those of a new cluster; pass --readers members to ' +
         'restrict every cluster, or --readers anyone',
     );
-  if (excludesSignedPairs(options)) {
-    if (options.models)
-      throw new UsageError("these options exclude --models; list the models in the coordinator's plan");
+  if (options.unit === 'router' || options.unit === 'example') {
+    if (options.models) throw new UsageError(`--unit ${options.unit} is for vectors, and excludes --models`);
     return options;
   }
   if (!options.models)

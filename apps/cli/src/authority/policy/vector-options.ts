@@ -99,7 +99,6 @@ export function createVectorSettings(options: VectorOptions, before?: VectorShap
 
 type FirstContentOptions = VectorOptions & {
   readonly coordinator?: string;
-  readonly owners?: string;
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
   readonly unit?: string;
@@ -112,22 +111,17 @@ export function chooseFirstContent(
   watch?: WatchSettings,
 ): SignalSettings | VectorSettings {
   const models = options.models ?? watch?.models ?? [];
-  if (options.tasks && models.length === 0) throw new UsageError('--tasks requires --coordinator and --models');
+  if (options.tasks && models.length === 0) throw new UsageError('--tasks requires --models');
   return hasVectorOptions(options) ? createFirstVector(options, models) : createFirstSignals(options, models, watch);
 }
 
 function createFirstSignals(
-  { coordinator, owners, tasks, unit, everyS }: FirstContentOptions,
+  { tasks, unit, everyS }: FirstContentOptions,
   models: readonly string[],
   watch: WatchSettings | undefined,
 ): SignalSettings {
-  // Only the coordinator's plan or signed pairs can store the models and the interval.
-  const storesModels = (coordinator ?? owners) !== undefined;
-  if (storesModels !== models.length > 0)
-    throw new UsageError(
-      '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
-    );
-  if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
+  if (unit !== undefined && unit !== 'request')
+    throw new UsageError(`--unit ${unit} requires --vector-length and --l2-bound`);
   const settings: SignalSettings = {
     models: [...new Set(models)],
     ...(tasks && ({ tasks: [...new Set(tasks)] } satisfies ClusterChanges)),
@@ -136,7 +130,6 @@ function createFirstSignals(
   checkCatalogue(settings.models, settings.tasks);
   if (everyS === undefined) return watch ? { ...settings, trigger: DAILY_TRIGGER } : settings;
 
-  if (!storesModels) throw new UsageError('--every-s requires --coordinator');
   checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
   const everyMs = everyS * 1000;
   return { ...settings, trigger: { kind: 'interval', everyMs } };

@@ -62,7 +62,3 @@ export const minRoutersPerPairOption = [
     '(initially 3, or 4 with a 3-of-7 committee, and 1 with --owners one)',
   parseRoutersPerPair,
 ] as const;
-
-export const OWNERS_HINT =
-  'we recommend --owners one|several, which limits each model–task pair and excludes routers with invalid ' +
-  'contributions; secagg fleet upgrade accepts it for an existing fleet';

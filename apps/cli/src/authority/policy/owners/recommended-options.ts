@@ -10,12 +10,6 @@ import { type NextPolicyOptions } from '../next-policy';
 
 export const DEFAULT_OWNERS: Owners = 'several';
 
-/** Returns true if an option selects a mode that signed pairs exclude. */
-export function excludesSignedPairs(options: NextPolicyOptions): boolean {
-  const { unit = 'request' } = options;
-  return unit !== 'request';
-}
-
 /**
  * Returns the cluster options that `--owners` implies. It retains every explicit value.
  * @param threshold the committee's threshold, from which the minimum of routers per pair follows

@@ -1,13 +1,11 @@
 /**
  * Applies the options of options.ts to the signed terms of a cluster's policy.
  *
- * Without signed terms, the coordinator's plan alone determines what a round contains. Signed terms move that choice to
- * the authority, in three optional parts:
+ * A cluster of reward signals has these terms, and a vector cluster has none of them:
  * - The `layout` fixes the input, the measures and their bounds.
- * - The layout's `pairs` also fix the models and tasks, limit the requests per model–task pair, and can require proofs,
- *   a minimum of routers per pair, quotas and a limit on scores. `--owners` adds the pairs.
- * - `periods` make every sum cover the same span of time, which is at least `min_ms` long. They need a layout, so
- *   `--periods` adds one.
+ * - The layout's `pairs` fix the models and tasks, limit the requests per model–task pair, and can require proofs, a
+ *   minimum of routers per pair, quotas and a limit on scores.
+ * - The optional `periods` make every sum cover the same span of time, which is at least `min_ms` long.
  *
  * An omitted option keeps its signed value, or gets its default if the cluster has no such value yet. There are three
  * exceptions: `--owners` resets the limit per pair, further pairs can lower that limit, and any input other than
@@ -37,7 +35,7 @@ import { chooseRequestLimit, explainOversizedQuotas } from '../owners/quotas';
 import { chooseScoreLimit } from '../owners/score-limit';
 import { formatDetectableTasks } from './configured-terms';
 import { rejectConflicts } from './conflicts';
-import { hasBounds, needsSignedLayout, type SignedTermOptions } from './options';
+import { hasBounds, needsSignedPairs, type SignedTermOptions } from './options';
 
 /** A node deletes its data after a week by default, and a round may be late. */
 const MAX_PERIOD_S = (6 * DAY_MS) / 1000;
@@ -52,9 +50,9 @@ export function applySignedTerms(
   hash: ClusterHash | undefined,
   options: SignedTermOptions,
 ): PolicyTerms {
-  // These options need no layout if they remove a term, but they still apply to one cluster.
+  // These options need no pairs if they remove a term, but they still apply to one cluster.
   const setsPairTerm = options.minRoutersPerPair ?? options.quotas ?? options.maxScoresPerPair;
-  if (hash === undefined && (needsSignedLayout(options) || setsPairTerm))
+  if (hash === undefined && (needsSignedPairs(options) || setsPairTerm))
     throw new UsageError('cluster options require --cluster <id>');
   const clusters = terms.clusters.map((cluster) =>
     updateCluster(cluster, cluster.cluster === hash ? options : {}, terms),
@@ -65,9 +63,15 @@ export function applySignedTerms(
 }
 
 function updateCluster(cluster: ClusterPolicy, options: SignedTermOptions, terms: PolicyTerms): ClusterPolicy {
-  const willSignPairs = cluster.layout?.pairs !== undefined || options.owners !== undefined;
-  if (!willSignPairs) rejectPairOptions(options);
-  if (!cluster.layout && !needsSignedLayout(options)) return cluster;
+  if (!cluster.layout?.pairs && options.owners === undefined) {
+    const changesPeriods = cluster.periods !== undefined && (options.everyS ?? options.tasks) !== undefined;
+    if (needsSignedPairs(options) || changesPeriods)
+      throw new UsageError(
+        'these options require signed pairs; a vector cluster has none, and secagg fleet upgrade gives them to a ' +
+          'cluster of reward signals',
+      );
+    return cluster;
+  }
 
   const layout = updateLayout(cluster.layout, options, terms);
   const updated = { ...cluster, layout, ...(layout.pairs && { max_groups: 1 }) };
@@ -75,19 +79,8 @@ function updateCluster(cluster: ClusterPolicy, options: SignedTermOptions, terms
   return { ...updated, periods: updatePeriods(cluster.periods, layout, options) };
 }
 
-/** Rejects the options that apply only to signed pairs. */
-function rejectPairOptions(options: SignedTermOptions): void {
-  const { requestsPerPair, minRoutersPerPair = 1, verifiedInputs, quotas } = options;
-  const remedy = 'requires --owners, which secagg fleet init and secagg fleet upgrade accept';
-  if (requestsPerPair !== undefined) throw new UsageError(`--requests-per-pair ${remedy}`);
-  if (minRoutersPerPair > 1) throw new UsageError(`--min-routers-per-pair ${remedy}`);
-  if (typeof options.maxScoresPerPair === 'number') throw new UsageError(`--max-scores-per-pair ${remedy}`);
-  if (quotas === 'on') throw new UsageError(`--quotas on ${remedy}`);
-  if (verifiedInputs === 'on') throw new UsageError(`--verified-inputs on ${remedy}`);
-}
-
 function updateLayout(before: SignedLayout | undefined, options: SignedTermOptions, terms: PolicyTerms): SignedLayout {
-  // The input `signals` also accepts requests, as a cluster without a signed layout does, so it suits every router.
+  // A converted cluster without a layout accepted both inputs, as `signals` does.
   const input = options.input ?? before?.input ?? 'signals';
   const measures = options.measures ?? retainMeasures(before, input);
 
@@ -95,8 +88,8 @@ function updateLayout(before: SignedLayout | undefined, options: SignedTermOptio
     throw new UsageError('--input requests needs no bounds; omit them, or pass --input signals');
 
   const pairs = updatePairs(before?.pairs, options);
-  if (measures?.includes('speed') && (input !== 'requests' || !pairs))
-    throw new UsageError('the measure speed requires --owners and --input requests');
+  if (measures?.includes('speed') && input !== 'requests')
+    throw new UsageError('the measure speed requires --input requests');
 
   const { maxLatencyS, maxUsdPerMillionTokens } = options;
   const layoutOptions = {

@@ -9,7 +9,6 @@ import { UsageError } from '../../../base/output';
 const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   ...MODE_NAMES,
   layout: 'a signed layout (--owners, --input, --measures or --periods)',
-  pairs: '--owners',
   proofs: 'the proofs of --owners',
   watch: '--watch',
   xwing: '--sealing xwing',
