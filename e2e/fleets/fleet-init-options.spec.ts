@@ -10,7 +10,7 @@ const FLEETS = {
     '--sealing xwing --freshness-hours 0 --salt pepper-and-salt-and-more --valid-days 2 --max-epoch-hours 1 ' +
     '--suites rlwe-4096',
   event:
-    '--unit request --assumed-colluders 1 --budget-epsilon 0.3 --budget-protects event --verified-inputs on ' +
+    '--dev --unit request --assumed-colluders 1 --budget-epsilon 0.3 --budget-protects event --verified-inputs on ' +
     '--max-per-organisation 1 --freshness-hours 12 --freshness-grace-hours 1 --misbehaviour exclude',
   exact:
     '--owners one --dev --verified-inputs off --assumed-colluders 0 --unsafe-no-noise --quarantine-rounds 5 --suites rlwe-2048 ' +

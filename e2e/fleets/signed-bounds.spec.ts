@@ -18,7 +18,7 @@ it('retains the configured latency bound in the first signed layout', async () =
   config.clusters[0].fields.latencyBoundSeconds = 300;
   writeFileSync(path, JSON.stringify(config));
   await deployCoordinator(fleet);
-  await fleet.json('fleet upgrade --input signals');
+  await fleet.operate('fleet upgrade --input signals');
   expect(readLayout()?.max_latency_ms).toBe(300_000);
 });
 

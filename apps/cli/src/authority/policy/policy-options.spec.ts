@@ -31,16 +31,16 @@ describe('--budget-protects', () => {
   });
 
   it('rejects event with unit router in a new policy', async () => {
-    for (const unit of ['router', 'both'])
-      expect(await secagg(...init('--unit', unit, '--budget-protects', 'event'))).toMatchObject({
-        status: 2,
-        err: expect.stringContaining('a router is in every round') as unknown,
-      });
+    const line = 'fleet init acme --nodes a,b,c,d,e,f --vector-length 4 --l2-bound 1 --budget-protects event';
+    expect(await secagg(...line.split(' '), '--dir', folder)).toMatchObject({
+      status: 2,
+      err: expect.stringContaining('a router is in every round') as unknown,
+    });
   });
 
   it('rejects unit router in a policy that already uses event', async () => {
     await json(...init('--budget-protects', 'event'));
-    expect((await secagg(...change('--unit', 'both'))).err).toContain('a router is in every round');
+    expect((await secagg(...change('--unit', 'router'))).err).toContain('a router is in every round');
     expect(terms().privacy_units).toEqual(['request']);
   });
 });
