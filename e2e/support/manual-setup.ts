@@ -53,12 +53,6 @@ const createNodeEnvironment = (fleet: Fleet, id: string): Environment => ({
   SECAGG_MAX_REQUESTS_PER_ROUND: '1000',
 });
 
-/** Starts every node, and forms the first committee. */
-export async function startCommittee(fleet: Fleet, settings: Environment = {}): Promise<void> {
-  await Promise.all(fleet.ids.map((id) => fleet.startNode(id, settings)));
-  await startEpoch(fleet);
-}
-
 export function startEpoch(fleet: Fleet): Promise<Record<string, unknown>> {
   return fleet.secagg('epoch', 'start', fleet.url, '--operator', `fleet/parties/${fleet.operator}`);
 }
