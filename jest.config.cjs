@@ -29,8 +29,7 @@ module.exports = {
   testTimeout: 300_000,
   // A worker with a large heap can need more than the default 500 ms to exit on a busy machine.
   workerGracefulExitTimeout: 10_000,
-  // Restart a worker that has accumulated this much. Before Node.js 24, each finished spec also slows down every later
-  // promise in its worker, because Jest never disables the spec's AsyncLocalStorage.
+  // Restart a worker that has accumulated this much.
   workerIdleMemoryLimit: '700MB',
   // V8's own counters leave the code unchanged, so coverage barely slows down the cryptographic specs.
   coverageProvider: 'v8',

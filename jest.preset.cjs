@@ -29,7 +29,9 @@ module.exports = {
     ],
   },
   // Transform these packages, because they ship only ES modules and Jest runs CommonJS.
-  transformIgnorePatterns: ['/node_modules/(?!(cborg|@noble)/)'],
+  transformIgnorePatterns: [
+    '/node_modules/(?!(cborg|commander|fast-check|pure-rand|kysely|preact|@noble|kubernetes-models|@kubernetes-models)/)',
+  ],
   moduleNameMapper: {
     ...Object.fromEntries(aliases),
     '^cborg$': join(__dirname, 'node_modules/cborg/cborg.js'),

@@ -48,7 +48,7 @@ jobs:
     runs-on: ubuntu-latest
     # .ci/run installs Debian packages as root. It also tests the other versions of Node.js.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests kill process trees, so the container needs an init process to reap orphans.
       options: --init
     timeout-minutes: 45
@@ -71,7 +71,7 @@ jobs:
   images:
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged
       # Buildah stores its images here. Its overlay driver does not work on the container's own overlay file system.
       volumes: ['buildah:/var/tmp']
@@ -98,7 +98,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends nginx
       - run: sudo git config --system --add safe.directory '*'
@@ -117,7 +117,7 @@ jobs:
     if: github.event_name == 'schedule' || (github.event_name == 'workflow_dispatch' && !inputs.skip-scheduled)
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 330
     steps:
@@ -139,7 +139,7 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     timeout-minutes: 120
     steps:
@@ -170,7 +170,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: npm run demo
         working-directory: secagg-main (1)

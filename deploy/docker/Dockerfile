@@ -3,10 +3,10 @@
 # To build the images and push them to your registry, see docs/reference/deploy.md, "In containers".
 
 # To use a mirror or another Debian-based image with Node.js and npm, pass --build-arg BASE_IMAGE=NAME.
-ARG BASE_IMAGE=node:24.21.0-bookworm-slim
+ARG BASE_IMAGE=node:26.15.1-bookworm-slim
 
 # Dependabot reads only FROM lines, so this unused stage repeats the image. If it updates this line, update the ARG too.
-FROM node:24.21.0-bookworm-slim AS dependabot
+FROM node:26.15.1-bookworm-slim AS dependabot
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src

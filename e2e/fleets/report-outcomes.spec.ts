@@ -1,6 +1,6 @@
 /** Checks that a node's status accounts for every report, and notices if many are lost. */
 import { writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createPayload, createSpan, wrapSpans } from '../../apps/router-node/test/support/named-calls';
 import { Fleet } from '../support/fleet';
 
@@ -153,7 +153,7 @@ describe('with a random mix of reports on every route', () => {
     );
   const sendMix = (): Promise<void> =>
     fc.assert(
-      fc.asyncProperty(fc.tuple(...[observations, litellm, traces, scores, logs].map(drawBatch)), async (batches) => {
+      fc.property(fc.tuple(...[observations, litellm, traces, scores, logs].map(drawBatch)), async (batches) => {
         for (const [route, kinds, mode] of batches) await send(route, kinds, mode);
         await checkStatus();
       }),

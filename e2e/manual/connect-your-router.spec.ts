@@ -153,7 +153,7 @@ await provider.shutdown();
 `,
   );
   const before = await fleet.status('router-0');
-  await shell(`${only('OpenTelemetry', 'bash env')}\n"${join(tools, 'node-22/bin/node')}" ai-7.mjs`);
+  await shell(`${only('OpenTelemetry', 'bash env')}\nnode ai-7.mjs`);
   expect((await fleet.status('router-0')).tasks?.given).toBe(Number(before.tasks?.given) + 1);
   const { cost } = await fleet.node('router-0').client.rankUsage();
   expect(cost).toMatchObject({ chosen_usd: expect.closeTo(0.0012, 9), unbilled_usd: expect.closeTo(0, 9) });
@@ -193,7 +193,7 @@ async function runProgram(text: string): Promise<string> {
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     alias: { '@secagg/client': join(workspace, 'libs/client/src/index.ts') },
     tsconfig: join(workspace, 'tsconfig.base.json'),

@@ -7,8 +7,7 @@ import { parse } from 'csv-parse/sync';
 function decode(bytes) {
   const utf16 = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
   const text = new TextDecoder(utf16 ?? (isUtf8(bytes) ? 'utf-8' : 'windows-1252')).decode(bytes);
-  // Some versions of Node.js decode Windows-1252 as Latin-1, which lacks the euro sign.
-  return text.replaceAll('\x80', '€').replace(/\r\n?/g, '\n');
+  return text.replace(/\r\n?/g, '\n');
 }
 
 /** The locale decides what "1,250" means. A guess from the data would let one row change the values of all others. */

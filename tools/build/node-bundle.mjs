@@ -10,7 +10,7 @@ export const NODE_BUNDLE = {
   tsconfig: 'tsconfig.base.json',
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   format: 'esm',
 };
 

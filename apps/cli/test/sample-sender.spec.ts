@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { listen } from '@secagg/test-support/ports';
 import { savedSample } from '@secagg/test-support/saved-sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readSample } from '../src/source-check/signals/read-sample';
 
 interface Signal {
@@ -91,7 +91,7 @@ it('sends the period that the check reads, without retries', () => {
     .array(timestamps, { minLength: 20, maxLength: 20 })
     .map((times) => [FROM, TO, ...times].map(createSignal))
     .chain((signals) => savedSample([signals[0], ...signals]));
-  const property = fc.asyncProperty(samples, async (contents) => {
+  const property = fc.property(samples, async (contents) => {
     const paths = saveFiles(contents);
     const sample = await readSample(paths);
     expect(sample.filter(({ signal }) => !signal)).toEqual([]);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import sodium from 'libsodium-wrappers';
 import { type PartyId } from '@secagg/schema';
 import released from '../vectors/at-rest.json';
@@ -63,7 +63,7 @@ describe('atRest', () => {
     const native = libsodium();
     const libraries = [aeadOverNoble, await loadWasmCipher(), ...(native ? [aeadOverLibsodium(native)] : [])];
     const any = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });
-    fc.assert(
+    await fc.assert(
       fc.property(any(32), any(24), fc.uint8Array(), fc.uint8Array({ maxLength: 200 }), (k, nonce, about, text) => {
         const expected = sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(text, about, null, nonce, k);
         for (const aead of libraries) {
@@ -77,17 +77,17 @@ describe('atRest', () => {
     );
   });
 
-  it('round-trips under the same key and context', () => {
-    fc.assert(
+  it('round-trips under the same key and context', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.string(), (plaintext, context) => {
         expect(hex(storeKey.open(storeKey.seal(plaintext, context), context))).toBe(hex(plaintext));
       }),
     );
   });
 
-  it('rejects modified or truncated blobs and a wrong key or context', () => {
+  it('rejects modified or truncated blobs and a wrong key or context', async () => {
     const blob = storeKey.seal(secret, 'a');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(blob.length * 8 - 1), (bit) => {
         const damaged = blob.slice();
         damaged[bit >> 3] = blob[bit >> 3] ^ (1 << (bit & 7));

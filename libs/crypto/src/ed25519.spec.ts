@@ -1,6 +1,6 @@
 import { hash, randomBytes } from 'node:crypto';
 import { ed25519 as reference } from '@noble/curves/ed25519.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import sodium from 'libsodium-wrappers';
 import edgeCases from '../vectors/eddsa-edge-cases.json';
 import vectors from '../vectors/rfc8032-ed25519.json';
@@ -57,8 +57,8 @@ describe.each(libraries)('Ed25519 with $library', ({ ed25519 }) => {
     expect(ed25519.verify(bytes(vector.publicKey), bytes(vector.message), bytes(vector.signature))).toBe(true);
   });
 
-  it('produces the same keys and signatures as libsodium', () => {
-    fc.assert(
+  it('produces the same keys and signatures as libsodium', async () => {
+    await fc.assert(
       fc.property(seed, message, (secretKey, text) => {
         const theirs = sodium.crypto_sign_seed_keypair(secretKey);
         const signature = ed25519.sign(secretKey, text);
@@ -71,8 +71,8 @@ describe.each(libraries)('Ed25519 with $library', ({ ed25519 }) => {
     );
   });
 
-  it('rejects any bit flip in the key, message or signature', () => {
-    fc.assert(
+  it('rejects any bit flip in the key, message or signature', async () => {
+    await fc.assert(
       fc.property(seed, message, fc.nat(), (secretKey, text, bit) => {
         const parts = [
           ed25519.publicKey(secretKey),
@@ -136,10 +136,10 @@ describe.each(libraries)('Ed25519 with $library', ({ ed25519 }) => {
     expect(accepted).toBeGreaterThan(0);
   });
 
-  it('agrees with libsodium on corrupted and recombined signatures', () => {
+  it('agrees with libsodium on corrupted and recombined signatures', async () => {
     const strange = [...smallOrderEncodings, ...[0n, 2n, 18n].map((y) => littleEndian(Point.Fp.ORDER + y))];
     const half = (whole: Uint8Array, index: number) => whole.slice(32 * index, 32 * index + 32);
-    fc.assert(
+    await fc.assert(
       fc.property(seed, message, fc.nat(), fc.constantFrom(...strange), fc.nat(5), (key, text, bit, point, damage) => {
         const [publicKey, signature] = [ed25519.publicKey(key), ed25519.sign(key, text)];
         const [pointR, scalar] = [half(signature, 0), half(signature, 1)];

@@ -1,5 +1,5 @@
 import { createHmac, hkdfSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import vectors from '../vectors/rfc5869-hkdf-sha256.json';
 import { hkdf, hkdfExpand, hkdfExtract, hmacSha256 } from './hkdf';
 
@@ -16,9 +16,9 @@ describe('HKDF-SHA256', () => {
     },
   );
 
-  it('agrees with OpenSSL for lengths up to the maximum', () => {
+  it('agrees with OpenSSL for lengths up to the maximum', async () => {
     const data = fc.uint8Array({ maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         data,
         data,
@@ -52,8 +52,8 @@ describe('HKDF-SHA256', () => {
 });
 
 describe('HMAC-SHA256', () => {
-  it('agrees with OpenSSL for long keys and multi-part messages', () => {
-    fc.assert(
+  it('agrees with OpenSSL for long keys and multi-part messages', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 150 }),
         fc.array(fc.uint8Array({ maxLength: 700 }), { maxLength: 4 }),

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import sodium from 'libsodium-wrappers';
 import { generateIdentityKey, signMessage, verifyMessage } from './identity';
 
@@ -19,8 +19,8 @@ const lengthPrefixed = (content: string) => {
 beforeAll(() => sodium.ready);
 
 describe('signMessage and verifyMessage', () => {
-  it('signs the documented domain-separated encoding, as checked with libsodium', () => {
-    fc.assert(
+  it('signs the documented domain-separated encoding, as checked with libsodium', async () => {
+    await fc.assert(
       fc.property(domain, bytes, (where, body) => {
         const signature = signMessage(secretKey, where, body);
         const signed = Buffer.concat([lengthPrefixed(`secagg/1/${where.type}`), lengthPrefixed(where.fleet), body]);
@@ -40,8 +40,8 @@ describe('signMessage and verifyMessage', () => {
     }
   });
 
-  it('binds a signature unambiguously to its type, fleet and body', () => {
-    fc.assert(
+  it('binds a signature unambiguously to its type, fleet and body', async () => {
+    await fc.assert(
       fc.property(domain, bytes, domain, bytes, (where, body, otherWhere, otherBody) => {
         const same =
           where.type === otherWhere.type && where.fleet === otherWhere.fleet && Buffer.compare(body, otherBody) === 0;

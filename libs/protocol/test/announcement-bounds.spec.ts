@@ -196,7 +196,7 @@ function computeUnits(config: RoundConfig, routers: number): number {
 describe.each(Object.entries({ ...ROSTERS, ...MODES }))(
   'whatever a coordinator announces with %s',
   (_name, setting) => {
-    it("charges at least the cost that all routers' noise would give", () => {
+    it("charges at least the cost that all routers' noise would give", async () => {
       const scenario = start(setting);
       const [router] = scenario.fleet.routers;
       let accepted = 0;
@@ -209,7 +209,7 @@ describe.each(Object.entries({ ...ROSTERS, ...MODES }))(
           charge?.kind === 'charged' ? charge.units : 0,
         );
       });
-      fc.assert(property, { numRuns: 300 });
+      await fc.assert(property, { numRuns: 300 });
       expect(accepted).toBeGreaterThan(20);
     });
   },

@@ -97,10 +97,10 @@ describe('an invitation', () => {
       expect(catchCode(() => parseInvitation(text))).toBe('malformed');
   });
 
-  it('parses when complete and is rejected when truncated', () => {
+  it('parses when complete and is rejected when truncated', async () => {
     const token = invited();
     const name = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 40 }).filter((text) => text.length <= 128);
-    fc.assert(
+    await fc.assert(
       fc.property(name, fc.uint8Array({ minLength: 32, maxLength: 32 }), fc.nat(), (clusterName, secret, cut) => {
         const whole = { ...token, secret, cluster_name: clusterName };
         const text = invitationText(whole);
@@ -110,12 +110,12 @@ describe('an invitation', () => {
     );
   });
 
-  it('is rejected as malformed for arbitrary text', () => {
+  it('is rejected as malformed for arbitrary text', async () => {
     const text = fc.oneof(
       fc.string({ unit: codePoint }),
       fc.base64String().map((rest) => `secagg1-${rest}`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (other) => expect(catchCode(() => parseInvitation(other))).toBe('malformed')),
       { numRuns: 500 },
     );

@@ -48,8 +48,8 @@ const someList = fc
   .integer({ min: 1, max: 40 })
   .chain((size) => fc.record({ size: fc.constant(size), index: fc.nat(size - 1), gap: fc.nat(size) }));
 
-it('rejects any altered leaf, index, path, list or report', () => {
-  fc.assert(
+it('rejects any altered leaf, index, path, list or report', async () => {
+  await fc.assert(
     fc.property(someList, fc.nat(), fc.nat(7), ({ size, index, gap }, at, bit) => {
       const one = decided[size];
       const name = even(size)[index];

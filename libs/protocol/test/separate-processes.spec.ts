@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { buildSync } from 'esbuild';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type CoordinatorKeys,
   createSecureAggregationKeys,
@@ -143,13 +143,22 @@ it('ignores replayed, altered and malformed messages during a round', async () =
 
   for (const request of recorded) await coordinator.handle(request);
   const redirected = recorded.filter((request) => request.round).map((request) => ({ ...request, round }));
-  const altered = fc.sample(fc.tuple(fc.constantFrom(...recorded), fc.nat(), fc.nat(7)), { seed: 1, numRuns: 200 });
+  const altered = await fc.sample(fc.tuple(fc.constantFrom(...recorded), fc.nat(), fc.nat(7)), {
+    seed: 1,
+    numRuns: 200,
+  });
   for (const [request, position, bit] of altered) {
     const body = Buffer.from(request.body, 'base64');
     body[position % body.length] ^= 1 << bit;
     await coordinator.handle({ ...request, body: body.toString('base64') });
   }
-  const malformed = [undefined, '', '{', 'x'.repeat(33 * 2 ** 20), ...fc.sample(fc.json(), { seed: 1, numRuns: 50 })];
+  const malformed = [
+    undefined,
+    '',
+    '{',
+    'x'.repeat(33 * 2 ** 20),
+    ...(await fc.sample(fc.json(), { seed: 1, numRuns: 50 })),
+  ];
   for (const message of [...redirected, ...malformed])
     expect(JSON.parse(await coordinator.handle(message))).toHaveProperty('error.code');
   expect(keys.party.steps).toBe(steps);

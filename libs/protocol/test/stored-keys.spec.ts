@@ -1,5 +1,5 @@
 /** The JSON form of keys and receipts, and a node's behaviour on an unreliable connection. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type FederatedRewardSignal, SecaggError } from '@secagg/schema';
 import {
   type CoordinatorConnection,
@@ -48,14 +48,14 @@ describe('stored keys', () => {
     expect(() => parseRouterKeys(JSON.stringify(keys.coordinator))).toThrow('secagg-router-keys');
   });
 
-  it('are rejected without being quoted if any character changes', () => {
+  it('are rejected without being quoted if any character changes', async () => {
     const compact = JSON.stringify(keys.routers[0]);
     const property = fc.property(fc.nat(compact.length - 1), (i) => {
       const damaged = compact.slice(0, i) + (compact[i] === 'A' ? 'B' : 'A') + compact.slice(i + 1);
       expect(() => parseRouterKeys(damaged)).toThrow(SecaggError);
       expect(() => parseRouterKeys(damaged)).not.toThrow(/[\w+/]{20}/);
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 });
 

@@ -6,9 +6,9 @@ const wrap = (text: string, levels: number) => `${'['.repeat(levels)}${text}${']
 const depthOf = (value: unknown): number =>
   typeof value === 'object' && value !== null ? 1 + Math.max(0, ...Object.values(value).map(depthOf)) : 0;
 
-it('accepts any JSON up to the limit and rejects one more level', () => {
+it('accepts any JSON up to the limit and rejects one more level', async () => {
   const strings = fc.string({ unit: fc.constantFrom(...'[]{}":\\a') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.jsonValue(), fc.dictionary(strings, strings)), (value) => {
       const text = wrap(JSON.stringify(value), MAX_JSON_DEPTH - depthOf(value));
       expect(check(text)).not.toThrow();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkOptions, type OptionList } from './options';
 
 interface Options {
@@ -42,10 +42,10 @@ describe('a key that resembles a missing sensitive option', () => {
     expect(warn).not.toHaveBeenCalled();
   });
 
-  it('is rejected after any slip of one letter', () => {
+  it('is rejected after any slip of one letter', async () => {
     const name = 'minParticipants';
     const letter = fc.constantFrom('', ...'abcdefghijklmnopqrstuvwxyz');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(name.length), fc.nat(1), letter, (at, removed, inserted) => {
         const key = name.slice(0, at) + inserted + name.slice(at + removed);
         fc.pre(key !== name);

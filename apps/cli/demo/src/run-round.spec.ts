@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal, type RewardSignal } from '@secagg/schema';
 import { compareSignals, findProblems } from './compare';
@@ -9,8 +9,8 @@ const ids = (count: number) => Array.from({ length: count }, (_, i) => `router-$
 const row = (i: number) => ({ model: 'm', task: 't', success: i % 2 === 0, latency_s: i });
 
 describe('rows', () => {
-  it('are assigned to router i mod R and to rounds in order', () => {
-    fc.assert(
+  it('are assigned to router i mod R and to rounds in order', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 200 }),
         fc.integer({ min: 1, max: 12 }),

@@ -49,11 +49,8 @@ function isTooOpenForLibpq(key: string): boolean {
 }
 
 /** Returns the certificates that Node.js trusts, and those in libpq's default file. */
-function listAuthorities({ HOME, NODE_EXTRA_CA_CERTS }: Environment): string {
-  // This function exists from Node.js 22.15, and also covers --use-system-ca.
-  const { getCACertificates } = tls as { getCACertificates?: () => string[] };
-  const trusted = getCACertificates?.() ?? [...tls.rootCertificates, readIfPresent(NODE_EXTRA_CA_CERTS)];
-  return [...trusted, readIfPresent(HOME && join(HOME, '.postgresql', 'root.crt'))].join('\n');
+function listAuthorities({ HOME }: Environment): string {
+  return [...tls.getCACertificates(), readIfPresent(HOME && join(HOME, '.postgresql', 'root.crt'))].join('\n');
 }
 
 /** Node.js also continues without a file of authorities that it cannot read, and prints its own warning. */

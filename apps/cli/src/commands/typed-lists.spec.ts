@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Command, type Option } from 'commander';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { json, secagg } from '../../test/support/secagg';
 import { getFullName } from '../target/command-line';
 import { parseTraffic } from '../features/compare/node-set-up';
@@ -62,9 +62,9 @@ describe.each(lists)('%s', (_, option) => {
   if (!NAME_LISTS.test(option.flags)) it('splits at spaces', () => expect(parse(`${a} ${b}`)).toEqual([a, b]));
 });
 
-it('reads any names from a JSON list as it does from commas', () => {
+it('reads any names from a JSON list as it does from commas', async () => {
   const names = fc.uniqueArray(fc.stringMatching(/^[a-z][\w.:/@-]{0,12}(\[1m\])?$/), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(names, (expected) => {
       expect([nameList(expected.join()), nameList(JSON.stringify(expected))]).toEqual([expected, expected]);
     }),

@@ -5,12 +5,6 @@ import { type Finding, ok, report } from './finding';
 
 /** The last day of each major version's security fixes, from https://github.com/nodejs/Release. */
 const END_OF_LIFE: Readonly<Record<number, string | undefined>> = {
-  20: '2026-04-30',
-  21: '2024-06-01',
-  22: '2027-04-30',
-  23: '2025-06-01',
-  24: '2028-04-30',
-  25: '2026-06-01',
   26: '2029-04-30',
 };
 

@@ -3,7 +3,7 @@ import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
 import { invitationText, invite } from '@secagg/protocol/internal';
 import { clusterHash, type InvitationToken, partyId } from '@secagg/schema/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseInvitations } from './invitation-file';
 import { formatShortInvitation } from './short-invitation';
 
@@ -40,12 +40,12 @@ describe.each<[string, (token: InvitationToken) => string]>([
     ['UTF-16 without a byte order mark', Buffer.from(text, 'utf16le')],
   ])('accepts %s', (_name, content) => expect(parse(content)).toEqual([invitationText(berlin)]));
 
-  it('accepts commands that are wrapped at any width', () => {
+  it('accepts commands that are wrapped at any width', async () => {
     const commands = [berlin, lagos].map((token) => `secagg join https://secagg.example ${format(token)} --start\n`);
     const property = fc.property(fc.integer({ min: 20, max: 400 }), (width) => {
       expect(parse(wrap(commands.join(''), width))).toEqual([berlin, lagos].map(invitationText));
     });
-    fc.assert(property, { numRuns: 50, examples: [[36], [40], [42], [43]] });
+    await fc.assert(property, { numRuns: 50, examples: [[36], [40], [42], [43]] });
   });
 
   it.each([

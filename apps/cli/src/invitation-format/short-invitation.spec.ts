@@ -3,7 +3,7 @@ import { systemRandom } from '@secagg/host';
 import { invitationText, invite } from '@secagg/protocol/internal';
 import { clusterHash, partyId } from '@secagg/schema/internal';
 import { codePoint } from '@secagg/test-support/code-point';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatShortInvitation, parseAnyInvitation } from './short-invitation';
 
 const operator = { id: partyId.parse('operator'), ...generateIdentityKey(systemRandom) };
@@ -15,7 +15,7 @@ const createToken = (cluster: string, organisation = 'demo') => {
 };
 const short = formatShortInvitation(createToken('ab'.repeat(32)));
 
-it('expands to the same signed token as the long form', () => {
+it('expands to the same signed token as the long form', async () => {
   const name = fc.string({ minLength: 1, maxLength: 20, unit: codePoint });
   const terms = [fc.stringMatching(/^[0-9a-f]{16,64}$/), name, fc.option(name)] as const;
   const property = fc.property(...terms, (cluster, organisation, clusterName) => {
@@ -23,7 +23,7 @@ it('expands to the same signed token as the long form', () => {
     for (const text of [formatShortInvitation(token), invitationText(token)])
       expect(invitationText(parseAnyInvitation(` ${text}\r\n`))).toBe(invitationText(token));
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 describe.each([short, invitationText(parseAnyInvitation(short))])('form %#', (text) => {

@@ -14,7 +14,7 @@ onLinux('an unsuitable machine', () => {
     'only root': () => (machine.isRoot = false),
     'not the package that the services use': () => (machine.script = __filename),
     'chmod -R a+rX /opt/secagg': () => machine.outcomes.set('find', { stdout: '/opt/secagg/lib\n' }),
-    'Node.js 20.19 or later': () => machine.outcomes.set('/opt', { status: 1, stderr: 'Node.js 20.19 or later' }),
+    'Node.js 26 or later': () => machine.outcomes.set('/opt', { status: 1, stderr: 'Node.js 26 or later' }),
     'install it system-wide': () => {
       machine.write('/root/.nvm/node', '');
       rmSync(machine.at('/usr/bin/node'));

@@ -1,7 +1,7 @@
 /** Tests the installer's parsers of environment files, units and nginx sites. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseUneditedSite, renderSite } from '../../src/installer/coordinator/site-template';
 import { readShipped } from '../../src/system/layout';
 import { parseVariableList, parseVariables, setVariables } from '../../src/system/environment-file';
@@ -16,9 +16,9 @@ describe('an environment file', () => {
     expect(parseVariables(text)).toEqual({ A: 'one two', B: 'x " \\n', C: 'a\nD=b', E: 'ab', G: '' });
   });
 
-  it('returns any value that was set, and retains the others', () => {
+  it('returns any value that was set, and retains the others', async () => {
     const variables = fc.dictionary(fc.constantFrom('A', 'B', 'C'), value);
-    fc.assert(
+    await fc.assert(
       fc.property(variables, variables, (first, second) => {
         const text = setVariables(setVariables("# It's a note", first), second);
         expect(parseVariables(text)).toEqual({ ...first, ...second });
@@ -63,10 +63,10 @@ describe('an edited unit', () => {
     );
   });
 
-  it('retains a line at any position, with either line ending', () => {
+  it('retains a line at any position, with either line ending', async () => {
     const lines = shipped.split('\n');
     const position = fc.integer({ min: lines.indexOf('[Service]') + 1, max: lines.indexOf('[Install]') });
-    fc.assert(
+    await fc.assert(
       fc.property(position, fc.constantFrom('\n', '\r\n'), (at, ending) => {
         const edited = [...lines.slice(0, at), '# A note', ' Nice=5', ...lines.slice(at)].join(ending);
         expect(toDropIn(edited)).toBe('[Service]\nNice=5\n');

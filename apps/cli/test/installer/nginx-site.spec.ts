@@ -1,7 +1,7 @@
 /** Tests how the coordinator's site fits the kernel, nginx's version and its other sites. */
 import { rmSync } from 'node:fs';
 import { needsLinux } from '@secagg/test-support/platform';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { listServers, splitDump } from '../../src/installer/coordinator/nginx-servers';
 import { createCertificate, readReleased, SITE, TestMachine } from './test-machine';
 
@@ -109,11 +109,11 @@ describe("nginx's configuration", () => {
     ]);
   });
 
-  it('ignores the text of comments and strings', () => {
+  it('ignores the text of comments and strings', async () => {
     const text = fc
       .array(fc.constantFrom('listen 1;', '}', '{', '#', ' ', "'", '\\"', 'server {'))
       .map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (comment, quoted) => {
         const main = `http { server { #${comment}\n return 200 "${quoted}"; set $a \${b}#c; listen "443"; } }`;
         expect(parse({ '/nginx.conf': main }).map(({ listeners }) => listeners.map(({ port }) => port))).toEqual([

@@ -168,5 +168,5 @@ export const kyselyOn = (pool: PostgresPool): Kysely<Tables> =>
 export const kyselyOnClient = (client: PostgresPoolClient): Kysely<Tables> => {
   const query: PostgresPoolClient['query'] = client.query.bind(client);
   const lent: PostgresPoolClient = { query, release: () => undefined };
-  return kyselyOn({ connect: () => Promise.resolve(lent), end: () => Promise.resolve() });
+  return kyselyOn({ options: {}, connect: () => Promise.resolve(lent), end: () => Promise.resolve() });
 };

@@ -87,7 +87,7 @@ function answeredRound(createLog?: (history: JournalEntry[]) => JournalLog) {
   } as unknown as RuntimeState;
   const driver = new RoundDriver(runtime);
   const polls = { contacts: { get: () => ({ lastMs: 0, isConnected: true }) }, routerActivity: new RouterActivity() };
-  const finisher = new RoundFinisher(runtime, polls, async () => undefined);
+  const finisher = new RoundFinisher(runtime, polls, () => undefined);
   const phase = () => coordinator.state.rounds.get(key)?.phase;
   return { key, left, journal, store, driver, finisher, errors, records, phase };
 }

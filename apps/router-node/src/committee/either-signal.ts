@@ -1,6 +1,6 @@
 /**
- * Runs `work` with a signal that aborts as soon as either signal does. Unlike `AbortSignal.any` in Node 20, this leaves
- * nothing attached to a signal that lasts as long as the process.
+ * Runs `work` with a signal that aborts as soon as either signal does. When `work` ends, nothing remains
+ * attached to a signal that lasts as long as the process.
  */
 export async function withEitherSignal<T>(
   first: AbortSignal,

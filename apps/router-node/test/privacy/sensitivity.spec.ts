@@ -19,17 +19,21 @@ const groups = [
   { name: 'mixed formats', formats: FORMATS },
 ].map(({ name, formats }, group) => ({
   name,
-  pairs: fc
-    .sample(neighbours(formats), { seed: group, numRuns: PAIRS_PER_FORMAT, unbiased: true })
-    .map((pair, i) => ({ ...pair, tasks: [`without-${group}-${i}`, `with-${group}-${i}`] })),
+  formats,
+  tasks: Array.from({ length: PAIRS_PER_FORMAT }, (_, i) => [`without-${group}-${i}`, `with-${group}-${i}`]),
 }));
-const pairs = groups.flatMap((group) => group.pairs);
+
+async function drawPairs({ formats, tasks }: (typeof groups)[number], seed: number) {
+  const drawn = await fc.sample(fc.noBias(neighbours(formats)), { seed, numRuns: PAIRS_PER_FORMAT });
+  return drawn.map((pair, i) => ({ ...pair, tasks: tasks[i] }));
+}
+let pairsByGroup: Awaited<ReturnType<typeof drawPairs>>[];
 
 /** The limit exceeds every history. The default limit would make the send slot too long for a held round. */
 const MAX_REQUESTS = 20;
 const fleet = new NodeFleet({
   preset: 'recommended-exact',
-  pairs: { models: MODELS, tasks: pairs.flatMap(({ tasks }) => tasks), maxRequests: MAX_REQUESTS },
+  pairs: { models: MODELS, tasks: groups.flatMap(({ tasks }) => tasks.flat()), maxRequests: MAX_REQUESTS },
   routers: 2,
   committee: { size: 1, threshold: 1 },
 });
@@ -47,12 +51,13 @@ async function report(node: TestNode, history: readonly Request[], task: string)
 }
 
 beforeAll(async () => {
+  pairsByGroup = await Promise.all(groups.map(drawPairs));
   await coordinator.listen();
   const settings = { SECAGG_EVALUATION_SCALE: '0..1' };
   for (const { id } of fleet.routers)
     nodes.push(await TestNode.start(fleet.environment(id, coordinator.port, settings)));
   coordinator.startEpoch();
-  for (const { common, extra, tasks } of pairs)
+  for (const { common, extra, tasks } of pairsByGroup.flat())
     await Promise.all([report(nodes[0], common, tasks[0]), report(nodes[1], [extra, ...common], tasks[1])]);
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   // With quotas, a node allows time for the places of every pair, however few requests it has.
@@ -83,9 +88,9 @@ function countOf(task: string, name: string): number {
   return MODELS.reduce((total, _, m) => total + vector[m * fields.length + index], 0) / fields[index].scale;
 }
 
-describe.each(groups)('with $name', ({ pairs: ofGroup }) => {
+describe.each(groups)('with $name', (group) => {
   it('moves the vector by at most the sensitivity per request', () => {
-    const distances = ofGroup.map(({ tasks }) => {
+    const distances = group.tasks.map((tasks) => {
       const [without, withExtra] = tasks.map(vectorOf);
       return Math.hypot(...withExtra.map((value, i) => value - without[i])) / config.privacy.clip_norm;
     });
@@ -94,7 +99,7 @@ describe.each(groups)('with $name', ({ pairs: ofGroup }) => {
   });
 
   it('counts each ordinary request and its score once', () => {
-    for (const { common, tasks } of ofGroup)
+    for (const { common, tasks } of pairsByGroup[groups.indexOf(group)])
       expect([countOf(tasks[0], 'samples'), countOf(tasks[0], 'quality_samples')]).toEqual([
         common.length,
         common.filter(({ score }) => score !== undefined).length,

@@ -1,11 +1,11 @@
-/** The workspace has `ai` 6. This spec repeats the specs of `@secagg/ai-sdk` with `ai` 7, which needs Node.js 22. */
+/** The workspace has `ai` 6. This spec repeats the specs of `@secagg/ai-sdk` with `ai` 7. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 const tools = join(homedir(), '.cache/secagg-tools');
-const node = join(tools, 'node-22/bin/node');
+const node = process.execPath;
 const isInstalled = existsSync(node) && existsSync(join(tools, 'ai-7/node_modules/ai'));
 if (!isInstalled) process.stderr.write('SKIPPED: ai 7 is not installed (.ci/install-programs)\n');
 

@@ -18,7 +18,7 @@ interface Installation {
 }
 
 const tools = join(homedir(), '.cache/secagg-tools');
-const OPENAI_7 = { program: join(tools, 'node-22/bin/node'), directory: join(tools, 'openai-7') };
+const OPENAI_7 = { program: process.execPath, directory: join(tools, 'openai-7') };
 const hasOpenAi7 = Object.values(OPENAI_7).every((path) => existsSync(path));
 if (!hasOpenAi7) process.stderr.write('SKIPPED: openai 7 is not installed (.ci/install-programs)\n');
 

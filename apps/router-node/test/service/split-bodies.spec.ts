@@ -7,7 +7,7 @@ import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { NodeFleet } from '../support/fleet';
 import { payload } from '../support/litellm-payloads';
 import { TestNode } from '../support/test-node';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { freePort } from '@secagg/test-support/ports';
 
 const ROWS = 3;
@@ -95,35 +95,29 @@ describe.each(formats)('a body of $type for $path', ({ path, type, create, obser
 
   it('is processed whole, wherever it is split', async () => {
     const encodings = fc.constantFrom(...(Object.keys(encoders) as (keyof typeof encoders)[]));
-    const property = fc.asyncProperty(
-      cuts,
-      encodings,
-      fc.boolean(),
-      fc.boolean(),
-      async (at, name, chunked, pauses) => {
-        const body = (encoders[name] as (bytes: Uint8Array) => Buffer)(create());
-        const pieces = split(body, at);
-        const before = await countWaiting();
-        const response = await send(
-          [
-            ...head,
-            `content-encoding: ${name}`,
-            chunked ? 'transfer-encoding: chunked' : `content-length: ${body.length}`,
-          ],
-          chunked ? [...pieces, Buffer.alloc(0)].map(toChunk) : pieces,
-          { pauses },
-        );
-        expect(response).toMatch(/^HTTP\/1.1 20[02]/);
-        if (path === '/v1/scores') expect(response).toContain(`"accepted":${ROWS}`);
-        expect(await countWaiting()).toBe(before + observations);
-      },
-    );
+    const property = fc.property(cuts, encodings, fc.boolean(), fc.boolean(), async (at, name, chunked, pauses) => {
+      const body = (encoders[name] as (bytes: Uint8Array) => Buffer)(create());
+      const pieces = split(body, at);
+      const before = await countWaiting();
+      const response = await send(
+        [
+          ...head,
+          `content-encoding: ${name}`,
+          chunked ? 'transfer-encoding: chunked' : `content-length: ${body.length}`,
+        ],
+        chunked ? [...pieces, Buffer.alloc(0)].map(toChunk) : pieces,
+        { pauses },
+      );
+      expect(response).toMatch(/^HTTP\/1.1 20[02]/);
+      if (path === '/v1/scores') expect(response).toContain(`"accepted":${ROWS}`);
+      expect(await countWaiting()).toBe(before + observations);
+    });
     await fc.assert(property, { numRuns: 25 });
   });
 
   it.each(['shorter', 'longer'])('is not processed if it is %s than declared', async (kind) => {
     const before = await countWaiting();
-    const property = fc.asyncProperty(cuts, fc.integer({ min: 1, max: 20 }), async (at, difference) => {
+    const property = fc.property(cuts, fc.integer({ min: 1, max: 20 }), async (at, difference) => {
       const body = Buffer.from(create());
       // The excess must be more than a final newline, because HTTP ignores empty lines after a body (RFC 9112, 2.2).
       const excess = type === LINES_TYPE ? difference + 1 : difference;

@@ -1,5 +1,5 @@
 /** Builds nested spans and their orders of arrival, and states how they must count, independently of the node. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NOW_MS, type OutcomesByModel, OWN_TAG } from './span-store';
 
 export type Values = Record<string, string>;

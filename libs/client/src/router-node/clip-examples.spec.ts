@@ -1,5 +1,5 @@
 import { createVectorLayout, decodeVector, encodeVector, getVectorSensitivity } from '@secagg/schema/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sumClippedExamples } from './clip-examples';
 
 const LENGTH = 20;
@@ -10,7 +10,7 @@ const gradient = fc.oneof(
   { weight: 1, arbitrary: fc.array(fc.double(), { minLength: LENGTH, maxLength: LENGTH }) },
 );
 
-it('moves the encoded vector by at most the sensitivity per example', () => {
+it('moves the encoded vector by at most the sensitivity per example', async () => {
   const shapes = fc.record({
     length: fc.constant(LENGTH),
     l2Bound: fc.constantFrom(0.001, 1, 7.5),
@@ -30,7 +30,7 @@ it('moves the encoded vector by at most the sensitivity per example', () => {
       expect(Math.max(...b.map(Math.abs))).toBeLessThanOrEqual(shape.maxExamples * n);
     },
   );
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 it('scales only the examples that exceed the bound', () => {

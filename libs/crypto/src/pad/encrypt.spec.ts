@@ -52,8 +52,8 @@ const vectors = (count: number) =>
   });
 
 describe('encryptVector', () => {
-  it('is additively homomorphic', () => {
-    fc.assert(
+  it('is additively homomorphic', async () => {
+    await fc.assert(
       fc.property(vectors(5), ({ bits, list, seed }) => {
         const random = unsafeRandom(seed);
         const dimension = list[0]?.length;
@@ -79,8 +79,8 @@ describe('encryptVector', () => {
     [3, 2],
     [4, 2],
     [5, 3],
-  ])('requires the threshold to decrypt, with %i members and threshold %i', (m, t) => {
-    fc.assert(
+  ])('requires the threshold to decrypt, with %i members and threshold %i', async (m, t) => {
+    await fc.assert(
       fc.property(vectors(1), ({ bits, list: [x], seed }) => {
         const dimension = x.length;
         const pad = pads('router');

@@ -44,8 +44,8 @@ const anyPiece = fc.nat(2 ** 30 - 1).map((mask) => mask as SubsetMask);
 const round: PadRound = { suite: 'pad', fleet: 'f', cluster: 'ab'.repeat(8), round: 1, configHash: new Uint8Array(32) };
 
 describe('stream key derivation', () => {
-  it('computes HKDF-SHA256 of the seed with the full context', () => {
-    fc.assert(
+  it('computes HKDF-SHA256 of the seed with the full context', async () => {
+    await fc.assert(
       fc.property(anyRound, fc.string(), anyPiece, bytes32, (context, routerId, piece, seed) => {
         const key = padContext(context)(routerId).streamKey(piece, seed);
         expect(Buffer.from(key)).toEqual(keyByDefinition(context, routerId, piece, seed));
@@ -53,8 +53,8 @@ describe('stream key derivation', () => {
     );
   });
 
-  it('gives the same keys in a batch', () => {
-    fc.assert(
+  it('gives the same keys in a batch', async () => {
+    await fc.assert(
       fc.property(anyRound, fc.string(), fc.array(fc.tuple(anyPiece, bytes32)), (context, routerId, list) => {
         const [pieces, seeds] = [list.map(([piece]) => piece), list.map(([, seed]) => seed)];
         const keys = padContext(context)(routerId).streamKeys(pieces, seeds);
@@ -90,8 +90,8 @@ describe('stream key derivation', () => {
 });
 
 describe('Keystream', () => {
-  it('matches AES-256-CTR from a zero counter for any read sizes', () => {
-    fc.assert(
+  it('matches AES-256-CTR from a zero counter for any read sizes', async () => {
+    await fc.assert(
       fc.property(
         bytes32,
         fc.array(fc.integer({ min: 1, max: 600 }), { minLength: 1, maxLength: 5 }),

@@ -14,11 +14,11 @@ const createWords = (bits: number, dimension: number) => {
 };
 
 describe('PackedSum', () => {
-  it.each(Array.from({ length: 48 }, (_, i) => i + 1))('adds and subtracts %i-bit words mod 2^b', (bits) => {
+  it.each(Array.from({ length: 48 }, (_, i) => i + 1))('adds and subtracts %i-bit words mod 2^b', async (bits) => {
     const steps = dimensions.chain((dimension) =>
       fc.array(fc.tuple(fc.boolean(), createWords(bits, dimension)), { minLength: 2, maxLength: 5 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (list) => {
         const { length } = list[0][1];
         const sum = new PackedSum(length, bits);

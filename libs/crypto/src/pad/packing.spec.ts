@@ -24,16 +24,16 @@ const vector = wordBits.chain((bits) =>
 );
 
 describe('vector packing', () => {
-  it('concatenates the words into one little-endian integer', () => {
-    fc.assert(
+  it('concatenates the words into one little-endian integer', async () => {
+    await fc.assert(
       fc.property(vector, ({ bits, words }) => {
         expect([...pack(Float64Array.from(words), bits)]).toEqual(packByDefinition(words.map(BigInt), bits));
       }),
     );
   });
 
-  it('round-trips from any offset in a larger buffer', () => {
-    fc.assert(
+  it('round-trips from any offset in a larger buffer', async () => {
+    await fc.assert(
       fc.property(vector, fc.nat(5), ({ bits, words }, shift) => {
         const packed = pack(Float64Array.from(words), bits);
         const surrounded = new Uint8Array(packed.length + 10).fill(0xff);
@@ -60,8 +60,8 @@ describe('vector packing', () => {
     },
   );
 
-  it('rejects input of the wrong length', () => {
-    fc.assert(
+  it('rejects input of the wrong length', async () => {
+    await fc.assert(
       fc.property(vector, fc.constantFrom(-1, 1, 2), ({ bits, words }, difference) => {
         const length = packedLength(words.length, bits) + difference;
         expect(() => unpack(new Uint8Array(length), bits, words.length)).toThrow(
@@ -71,8 +71,8 @@ describe('vector packing', () => {
     );
   });
 
-  it('rejects non-zero padding bits', () => {
-    fc.assert(
+  it('rejects non-zero padding bits', async () => {
+    await fc.assert(
       fc.property(vector, ({ bits, words }) => {
         const packed = pack(Float64Array.from(words), bits);
         for (let bit = bits * words.length; bit < 8 * packed.length; bit++) {

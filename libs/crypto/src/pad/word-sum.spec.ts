@@ -37,8 +37,8 @@ const steps = shape.chain(({ bits, dimension }) => {
 });
 
 describe('WordSum', () => {
-  it('agrees with BigInt arithmetic mod 2^b after every step', () => {
-    fc.assert(
+  it('agrees with BigInt arithmetic mod 2^b after every step', async () => {
+    await fc.assert(
       fc.property(steps, ({ bits, dimension, limbs, list }) => {
         const sum = new WordSum(dimension, bits, limbs);
         let expected = new Array<bigint>(dimension).fill(0n);

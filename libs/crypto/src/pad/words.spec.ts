@@ -6,14 +6,14 @@ describe.each<KernelKind>(['simd', 'scalar'])('the %s kernel', (kind) => {
   const kernel = new Kernel(kind);
   const start = kernel.take(0);
 
-  it('adds packed words and wipes its memory', () => {
+  it('adds packed words and wipes its memory', async () => {
     const vector = fc.constantFrom(16, 35, 48).chain((bits) =>
       fc.record({
         bits: fc.constant(bits),
         list: fc.array(fc.integer({ min: 0, max: 2 ** bits - 1 }), { minLength: 1, maxLength: 30 }),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(vector, fc.bigInt(0n, 2n ** 64n - 1n), ({ bits, list }, before) => {
         const words = new BigUint64Array(list.length).fill(before);
         const packed = pack(Float64Array.from(list), bits);

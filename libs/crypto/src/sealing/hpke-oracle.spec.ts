@@ -61,7 +61,7 @@ function xWingOracle(): Oracle {
     decap: async ({ recipientKey, enc }: { recipientKey: unknown; enc: ArrayBuffer }) =>
       new Uint8Array(XWing.decapsulate(new Uint8Array(enc), recipientKey as Uint8Array)).buffer,
   };
-  return oracle(kem as unknown as CoreKem, new Aes256Gcm(), async (key) => key);
+  return oracle(kem as unknown as CoreKem, new Aes256Gcm(), async (key) => key as never);
 }
 
 const suites: readonly [string, Hpke, Oracle][] = [

@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sealingSuite, sealingSuiteIds } from './suites';
 import { unsafeReplayRandom } from './unsafe-replay-random';
 
@@ -30,9 +30,9 @@ describe.each(sealingSuiteIds)('%s', (id) => {
     expect(hex(opener.publicKey)).toBe(hex(publicKey));
   });
 
-  it('round-trips messages without modifying its inputs', () => {
+  it('round-trips messages without modifying its inputs', async () => {
     const data = fc.uint8Array({ maxLength: 600 });
-    fc.assert(
+    await fc.assert(
       fc.property(data, data, data, (someInfo, someAad, plaintext) => {
         const inputs = [someInfo, someAad, plaintext, publicKey, secretKey];
         const before = inputs.map(hex);
@@ -81,12 +81,12 @@ describe.each(sealingSuiteIds)('%s', (id) => {
     expect(encapsulate()).not.toBe(encapsulate());
   });
 
-  it('rejects a bit flip in the encapsulation, context or ciphertext', () => {
+  it('rejects a bit flip in the encapsulation, context or ciphertext', async () => {
     const plaintext = new Uint8Array(40).fill(9);
     const { encapsulation, ciphertext } = suite.seal(recipient, info, aad, plaintext, random);
     // The curve ignores the top bit of an X25519 encapsulation, but the key derivation does not, so flipping it must
     // also fail.
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(1 << 20), (bit) => {
         const attempts = [
           () => suite.open(opener, flipped(encapsulation, bit), info, aad, ciphertext),

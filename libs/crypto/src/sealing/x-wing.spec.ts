@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { ml_kem768_x25519 as XWing } from '@noble/post-quantum/hybrid.js';
 import { ml_kem768 } from '@noble/post-quantum/ml-kem.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import vectors from '../../vectors/xwing.json';
 import released from '../../vectors/xwing-released.json';
 import { xWing } from './x-wing';
@@ -50,9 +50,9 @@ describe('X-Wing', () => {
     expect(seed && hex(seed)).toBe('00'.repeat(64));
   });
 
-  it('agrees with @noble/post-quantum byte for byte', () => {
+  it('agrees with @noble/post-quantum byte for byte', async () => {
     const seed = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });
-    fc.assert(
+    await fc.assert(
       fc.property(seed(32), seed(64), (secretKey, encapsulationSeed) => {
         const expected = XWing.keygen(secretKey);
         const theirs = XWing.encapsulate(expected.publicKey, encapsulationSeed);

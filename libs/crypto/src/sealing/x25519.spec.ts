@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { x25519 as reference } from '@noble/curves/ed25519.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { libsodium } from '../libsodium';
 import { hasSmallOrder, x25519OverLibsodium, x25519OverOpenSsl, x25519Point, x25519Secret } from './x25519';
 
@@ -39,8 +39,8 @@ describe.each(libraries)('X25519 with $library', ({ x25519 }) => {
     );
   });
 
-  it('agrees with @noble/curves for any scalar and u-coordinate', () => {
-    fc.assert(
+  it('agrees with @noble/curves for any scalar and u-coordinate', async () => {
+    await fc.assert(
       fc.property(key, key, (scalar, point) => {
         const secret = x25519.secret(scalar);
         expect(hex(secret.publicKey)).toBe(hex(reference.getPublicKey(scalar)));
@@ -50,8 +50,8 @@ describe.each(libraries)('X25519 with $library', ({ x25519 }) => {
     );
   });
 
-  it('gives the same results for ephemeral and long-term keys', () => {
-    fc.assert(
+  it('gives the same results for ephemeral and long-term keys', async () => {
+    await fc.assert(
       fc.property(key, key, (scalar, point) => {
         const [once, often] = [x25519.ephemeral(scalar), x25519.secret(scalar)];
         expect(hex(once.publicKey)).toBe(hex(often.publicKey));
@@ -74,8 +74,8 @@ describe('X25519', () => {
     expect(hasSmallOrder(x25519Point(bytes(point)))).toBe(true);
   });
 
-  it('does not flag ordinary points as small-order', () => {
-    fc.assert(
+  it('does not flag ordinary points as small-order', async () => {
+    await fc.assert(
       fc.property(key, (scalar) => !hasSmallOrder(x25519Point(x25519Secret(scalar).publicKey))),
       { numRuns: 50 },
     );

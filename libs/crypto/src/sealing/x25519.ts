@@ -1,4 +1,4 @@
-import { createPrivateKey, createPublicKey, diffieHellman, type KeyObject } from 'node:crypto';
+import { createPublicKey, diffieHellman, type KeyObject } from 'node:crypto';
 import { preferLibsodium, type Libsodium } from '../libsodium';
 import { base64url, secretBytes, secretKeyObject, wipe } from '../wipe';
 import { checkLength } from '../check-length';
@@ -73,19 +73,10 @@ export function x25519OverLibsodium(sodium: Libsodium): X25519 {
 }
 
 /**
- * The OpenSSL implementation. Public and ephemeral keys are imported as JWK (RFC 8037), the only encoding that bypasses
- * OpenSSL 3's slow generic decoder. On Node 20, a secret key takes 38 µs as JWK and 450 µs as PKCS#8. Nearly all of the
- * 38 µs is spent deriving the public key, which is needed anyway. A public key takes 6 µs as JWK and 100 µs as SPKI.
- * `generateKeyPairSync` takes 41 µs but does not accept a random source.
- *
- * JWK leaves a base64 copy of the secret on the JavaScript heap that cannot be wiped, so it is not used for epoch keys.
+ * The OpenSSL implementation. Public keys are imported as JWK (RFC 8037), which bypasses OpenSSL 3's slow generic
+ * decoder. Secret keys are not, because JWK would leave a base64 copy on the JavaScript heap that cannot be wiped.
  */
 export function x25519OverOpenSsl(): X25519 {
-  /** Imports a secret key from `d` alone. The public key is derived from `d`, and `x` is ignored. */
-  const importSecretOnlyKey = (scalar: Uint8Array): KeyObject =>
-    createPrivateKey({ key: { kty: 'OKP', crv: 'X25519', x: '', d: base64url(scalar) }, format: 'jwk' });
-  /** Node 26 also requires the public key in a JWK, but it imports PKCS#8 almost as quickly. */
-  const acceptsSecretOnlyKey = succeeds(() => importSecretOnlyKey(new Uint8Array(x25519Length)));
   const wrapSecret = (key: KeyObject): X25519Secret => ({
     publicKey: new Uint8Array(Buffer.from(createPublicKey(key).export({ format: 'jwk' }).x as string, 'base64url')),
     agree: ({ key: point }) => shared(key, point as KeyObject),
@@ -94,8 +85,7 @@ export function x25519OverOpenSsl(): X25519 {
   });
   return {
     secret: (scalar) => wrapSecret(secretKeyObject('X25519', scalar)),
-    ephemeral: (scalar) =>
-      wrapSecret(acceptsSecretOnlyKey ? importSecretOnlyKey(scalar) : secretKeyObject('X25519', scalar)),
+    ephemeral: (scalar) => wrapSecret(secretKeyObject('X25519', scalar)),
     point: (bytes) => ({
       bytes: new Uint8Array(bytes),
       key: createPublicKey({ key: { kty: 'OKP', crv: 'X25519', x: base64url(bytes) }, format: 'jwk' }),
@@ -143,13 +133,4 @@ let probe: X25519Secret | undefined;
 export function hasSmallOrder(point: X25519Point): boolean {
   probe ??= x25519Secret(new Uint8Array(x25519Length).fill(1));
   return probe.agree(point) === undefined;
-}
-
-function succeeds(act: () => unknown): boolean {
-  try {
-    act();
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -26,8 +26,8 @@ const part = fc.oneof(
 );
 
 describe('domainHash', () => {
-  it('computes SHA-256 over the length-prefixed label and parts', () => {
-    fc.assert(
+  it('computes SHA-256 over the length-prefixed label and parts', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.array(part, { maxLength: 6 }), (label, parts) => {
         const message = encodeByDefinition(label, parts);
         expect(Buffer.from(domainMessage(label, ...parts))).toEqual(message);

@@ -84,8 +84,8 @@ describe('Merkle tree', () => {
     expect(verifyInclusion(leaves[index] as Uint8Array, index, size, path.map(fromHex), tree.root)).toBe(true);
   });
 
-  it('matches the root of the recursive definition', () => {
-    fc.assert(fc.property(someLeaves(0), (data) => expect(merkleRoot(data)).toEqual(rootByDefinition(data))));
+  it('matches the root of the recursive definition', async () => {
+    await fc.assert(fc.property(someLeaves(0), (data) => expect(merkleRoot(data)).toEqual(rootByDefinition(data))));
   });
 
   it('proves every leaf of every small tree', () => {
@@ -98,8 +98,8 @@ describe('Merkle tree', () => {
     }
   });
 
-  it('rejects a wrong leaf, index, size, root or path', () => {
-    fc.assert(
+  it('rejects a wrong leaf, index, size, root or path', async () => {
+    await fc.assert(
       fc.property(
         treeWithIndex,
         fc.nat(),

@@ -46,9 +46,9 @@ describe('verifyNeighbours', () => {
     }
   });
 
-  it('rejects an altered leaf, path or index', () => {
+  it('rejects an altered leaf, path or index', async () => {
     const some = fc.constantFrom(...gaps.filter(({ size }) => size > 0));
-    fc.assert(
+    await fc.assert(
       fc.property(some, fc.boolean(), fc.nat(), fc.nat(7), ({ size, before, after, tree }, first, at, bit) => {
         const which = before && (first || !after) ? 'before' : 'after';
         const genuine = (which === 'before' ? before : after) as ProvenLeaf;

@@ -11,10 +11,9 @@
  */
 import { readFileSync } from 'node:fs';
 import start from 'node-seal';
-import { withOlderExceptions } from './with-older-exceptions.mjs';
 
 const wasm = readFileSync(new URL('seal_throws.wasm', import.meta.resolve('node-seal')));
-const seal = await start({ wasmBinary: withOlderExceptions(wasm) });
+const seal = await start({ wasmBinary: wasm });
 
 const { action, degree, primes, spare, plainModulus, ...request } = JSON.parse(readFileSync(0, 'utf8'));
 const modulus = (value) => new seal.Modulus(BigInt(value));

@@ -50,7 +50,7 @@ describe('with the weights of fleet init and the default limits', () => {
   });
 });
 
-it('accepts traffic at both limits for any weights and bounds', () => {
+it('accepts traffic at both limits for any weights and bounds', async () => {
   const weight = fc.constantFrom(0.125, 0.375, 1, 3);
   const options = fc.record({
     quality: fc.boolean(),
@@ -60,7 +60,7 @@ it('accepts traffic at both limits for any weights and bounds', () => {
   });
   // The limits include the values at which a counter needs one more digit.
   const limit = fc.constantFrom(1, 15, 16, 255, 256);
-  fc.assert(
+  await fc.assert(
     fc.property(options, limit, limit, fc.constantFrom(0, 0.1, 3), (fields, requests, scoreLimit, noise) => {
       const terms = planTerms(fields, requests, Math.min(requests, scoreLimit), noise);
       expectAccepted(terms, createVector(terms, requests, terms.maxScored));

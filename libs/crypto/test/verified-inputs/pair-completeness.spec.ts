@@ -47,7 +47,7 @@ function expectProvable(terms: InputTerms, vector: Float64Array): void {
   expect(unpack(proofs.cipher.open(sum, masks, 1), bits, vector.length)).toEqual(expected);
 }
 
-it('proves no data, and any request or comparison up to its limit', () => {
+it('proves no data, and any request or comparison up to its limit', async () => {
   const optional = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> => fc.option(value, { nil: undefined });
   const request = fc.record({
     success: fc.boolean(),
@@ -57,7 +57,7 @@ it('proves no data, and any request or comparison up to its limit', () => {
     tokens: fc.constant(100),
     output_tokens: optional(fc.constantFrom(99, 100, 1e9)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(settings, fc.constantFrom('requests', 'signals'), request, fraction, (options, input, row, load) => {
       const speed = input === 'requests' && row.output_tokens ? ['speed'] : [];
       const terms = createPairTerms({ ...options, input, measures: [...options.measures, ...speed] });
@@ -74,7 +74,7 @@ it('proves no data, and any request or comparison up to its limit', () => {
   );
 });
 
-it('proves exact, rounded and scaled signals', () => {
+it('proves exact, rounded and scaled signals', async () => {
   const signal = fc.record({
     samples: fc.constantFrom(1, 7, 2500, 2501, 333_333, 999_999_937),
     rate: fraction,
@@ -82,7 +82,7 @@ it('proves exact, rounded and scaled signals', () => {
     coverage: fraction,
     isRounded: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(settings, fc.array(signal, { minLength: 1, maxLength: 3 }), (options, signals) => {
       const terms = createPairTerms({ ...options, input: 'signals' });
       const { layout, variance } = terms;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fixed, ln, ONE, over, times, toNumber } from '../../test/support/exact-logarithm';
 import { epsilonToRho, rhoToEpsilon } from './conversion';
 
@@ -70,8 +70,8 @@ describe('zCDP conversion', () => {
     expect(above).toBeLessThan(1e-13 * least + 1e-14);
   };
 
-  it('returns a tight upper bound on the minimum epsilon', () => {
-    fc.assert(
+  it('returns a tight upper bound on the minimum epsilon', async () => {
+    await fc.assert(
       fc.property(allRhos, fc.oneof(logarithmic(1e-300, 0.9), deltas), (rho, delta) => isLeastEpsilon(rho, delta)),
       { numRuns: 150 },
     );
@@ -85,8 +85,8 @@ describe('zCDP conversion', () => {
     [2 ** -40, 8.0876172554427e-116],
   ])('stays above the minimum at large orders: rho %d, delta %d', isLeastEpsilon);
 
-  it('converts back to rho, rounding down', () => {
-    fc.assert(
+  it('converts back to rho, rounding down', async () => {
+    await fc.assert(
       fc.property(rhos, deltas, (rho, delta) => {
         const epsilon = rhoToEpsilon(rho, delta);
         fc.pre(epsilon > 0);
@@ -97,8 +97,8 @@ describe('zCDP conversion', () => {
     );
   });
 
-  it('increases with rho and decreases with delta', () => {
-    fc.assert(
+  it('increases with rho and decreases with delta', async () => {
+    await fc.assert(
       fc.property(rhos, deltas, (rho, delta) => {
         expect(rhoToEpsilon(rho * 1.01, delta)).toBeGreaterThanOrEqual(rhoToEpsilon(rho, delta));
         expect(rhoToEpsilon(rho, delta / 2)).toBeGreaterThanOrEqual(rhoToEpsilon(rho, delta));

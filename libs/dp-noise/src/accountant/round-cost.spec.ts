@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { costOfRound, costOfSum, rhoToBudgetUnits, UNITS_PER_RHO, unitsToRho } from './round-cost';
 
 const release = { shareVariance: { numerator: 10_000, denominator: 1 }, sensitivity: 300, dimension: 14 };
 
 describe('costOfSum', () => {
-  it('returns rho in units of 2^-40, rounded up', () => {
-    fc.assert(
+  it('returns rho in units of 2^-40, rounded up', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 4, max: 2 ** 31 }),
         fc.integer({ min: 1, max: 2 ** 16 }),
@@ -92,8 +92,8 @@ describe('costOfRound', () => {
     expect(costOfRound(release, [12, 9, 30], 2).units).toBe(Math.max(...each));
   });
 
-  it('never exceeds the worst-case charge', () => {
-    fc.assert(
+  it('never exceeds the worst-case charge', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 4000 }),
         fc.integer({ min: 1, max: 500 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rhoToEpsilon } from './conversion';
 import { contributorsToCount, privacyOfSum, tauOfSum } from './sum-of-gaussians';
 
@@ -80,8 +80,8 @@ describe('privacy of a sum of discrete Gaussians', () => {
     }
   });
 
-  it('stays within 1% above the cost of a continuous Gaussian', () => {
-    fc.assert(
+  it('stays within 1% above the cost of a continuous Gaussian', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 1000 }),
         fc.double({ min: 1.2, max: 1e6, noNaN: true }),

@@ -1,5 +1,5 @@
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PrivacyBudget } from '../index';
 import { encodeMean, encodeSum, type NoisyValue, type ValueBounds } from './bounded-values';
 
@@ -39,12 +39,12 @@ describe.each([
     }
   });
 
-  it('holds for arbitrary doubles, bounds, positions and costs', () => {
+  it('holds for arbitrary doubles, bounds, positions and costs', async () => {
     const finite = fc.double({ noNaN: true, noDefaultInfinity: true });
     const value = fc.oneof(fc.double({ noNaN: true }), fc.double({ min: -2, max: 2, noNaN: true }));
     const range = fc.tuple(finite, finite).filter(([lower, upper]) => upper / 2 > lower / 2);
     const cost = fc.integer({ min: 0, max: 52 }).map((bits) => 2 ** bits + 1);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(value), value, fc.nat(10), range, cost, (values, added, at, [lower, upper], units) => {
         const { distance, limit } = measure(values, added, at, { lower, upper }, units);
         return distance <= limit;

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { chiSquareTail } from '../../test/support/statistics';
 import { PrivacyBudget } from '../index';
 import { ledgerFromJSON } from '../ledger/from-json';
@@ -96,7 +96,7 @@ describe('count', () => {
 });
 
 describe('spend', () => {
-  it('agrees with a list of costs across restarts and windows', () => {
+  it('agrees with a list of costs across restarts and windows', async () => {
     const steps = fc.array(fc.record({ hours: fc.nat(60), share: fc.integer({ min: 1, max: 20 }) }), { maxLength: 25 });
     const property = fc.property(steps, fc.integer({ min: 1, max: 4 }), (releases, windowDays) => {
       let nowMs = NOON;
@@ -114,7 +114,7 @@ describe('spend', () => {
         budget = PrivacyBudget.fromJSON(JSON.stringify(budget), options);
       }
     });
-    fc.assert(property, { ...runs, numRuns: 20 });
+    await fc.assert(property, { ...runs, numRuns: 20 });
   });
 
   it('reports when an exhausted window refills', () => {
@@ -218,7 +218,7 @@ describe('a stored budget', () => {
     expect(() => PrivacyBudget.fromJSON(json)).toThrow(expect.objectContaining({ code: 'invalid' }));
   });
 
-  it('is restored unchanged or rejected, whatever a field contains', () => {
+  it('is restored unchanged or rejected, whatever a field contains', async () => {
     const property = fc.property(fc.constantFrom(...Object.keys(stored)), fc.jsonValue(), (field, value) => {
       const json = { ...stored, [field]: value };
       let outcome: unknown;
@@ -229,7 +229,7 @@ describe('a stored budget', () => {
       }
       expect(outcome).toEqual(json);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 });
 

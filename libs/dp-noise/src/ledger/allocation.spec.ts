@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allocateRound, type Allocation } from './allocation';
 
 describe('allocateRound', () => {
@@ -37,7 +37,7 @@ describe('allocateRound', () => {
     expect(allocateRound(decay, { remainingUnits: 2, rounds: 0 })).toBe(0);
   });
 
-  it('never allocates more than the remaining budget', () => {
+  it('never allocates more than the remaining budget', async () => {
     const allocations = fc.oneof(
       fc.record({ kind: fc.constant('fixed' as const), units: fc.integer({ min: 1 }) }),
       fc.record({ kind: fc.constant('horizon' as const), rounds: fc.integer({ min: 1 }) }),
@@ -49,7 +49,7 @@ describe('allocateRound', () => {
         }),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         allocations,
         fc.maxSafeNat(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   applyLedgerEvent,
   type ChargeKey,
@@ -240,7 +240,7 @@ describe('window', () => {
     expect(owner.balance(101 * DAY_MS).spentUnits).toBe(100);
   });
 
-  it('keeps every window of D x 24 hours within the budget', () => {
+  it('keeps every window of D x 24 hours within the budget', async () => {
     const steps = fc.array(
       fc.record({
         hours: fc.integer({ min: 0, max: 40 }),
@@ -251,7 +251,7 @@ describe('window', () => {
       }),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.integer({ min: 1, max: 5 }), (rounds, length) => {
         const owner = new Owner(days(length));
         const costs: { atMs: number; units: number }[] = [];
@@ -292,8 +292,8 @@ describe('ledger under random operations', () => {
     units: fc.integer({ min: 1, max: 60 }),
   });
 
-  it('matches a reference model and stays within the budget', () => {
-    fc.assert(
+  it('matches a reference model and stays within the budget', async () => {
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
         const owner = new Owner(lifetime(100));
         // The model holds the current cost of each cluster and round. A released charge costs 0.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allocateRound } from './allocation';
 import { applyLedgerEvent, DAY_MS, emptyLedger, type LedgerState } from './state';
 import { decideCharge, decideCorrection, decideRelease } from './decide';
@@ -125,9 +125,9 @@ it('does not spread an `event` budget over rounds', () => {
   expect(allocateRound({ kind: 'fixed', units: cap + 1 }, balance)).toBe(0);
 });
 
-it('keeps a request within its limit for any sequence of outcomes', () => {
+it('keeps a request within its limit for any sequence of outcomes', async () => {
   const outcome = fc.constantFrom('published', 'released', 'undecided', 'open');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.record({ units: fc.integer({ min: 1, max: 130 }), outcome })), (rounds) => {
       let state = emptyLedger();
       // The request is offered to every round. It becomes available again unless the round is still open or has

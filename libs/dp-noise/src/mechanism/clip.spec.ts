@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { clipToL2Ball, MAX_CLIP_MAGNITUDE } from './clip';
 
 const squaredNorm = (vector: Iterable<number>): bigint => [...vector].reduce((sum, x) => sum + BigInt(x) ** 2n, 0n);
@@ -19,8 +19,8 @@ const vectorAndBound = magnitude.chain((largest) =>
 );
 
 describe('clipToL2Ball', () => {
-  it('shrinks the vector into the ball and preserves its direction', () => {
-    fc.assert(
+  it('shrinks the vector into the ball and preserves its direction', async () => {
+    await fc.assert(
       fc.property(vectorAndBound, ({ vector, bound }) => {
         const before = vector.slice();
         const clipped = clipToL2Ball(vector, bound);
@@ -73,8 +73,8 @@ describe('clipToL2Ball', () => {
     expect(clipToL2Ball(new Float64Array(0), 1)).toBe(false);
   });
 
-  it('is idempotent', () => {
-    fc.assert(
+  it('is idempotent', async () => {
+    await fc.assert(
       fc.property(vectorAndBound, ({ vector, bound }) => {
         clipToL2Ball(vector, bound);
         expect(clipToL2Ball(vector, bound)).toBe(false);

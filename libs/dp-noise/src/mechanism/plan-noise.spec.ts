@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { costOfSum, rhoToBudgetUnits } from '../accountant/round-cost';
 import { isSupportedVariance } from '../samplers/variance';
 import { honestQuorum, type NoiseRequest, planNoise } from './plan-noise';
@@ -19,8 +19,8 @@ function planned(request: NoiseRequest): ReturnType<typeof planNoise> | string {
 }
 
 describe('planNoise', () => {
-  it('plans a cost just within the allowed amount', () => {
-    fc.assert(
+  it('plans a cost just within the allowed amount', async () => {
+    await fc.assert(
       fc.property(requests, (request) => {
         const plan = planned(request);
         const ideal = request.sensitivity ** 2 / (2 * request.honestQuorum * (request.units / 2 ** 40));

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { DiscreteGaussianSampler, sampleDiscreteGaussian } from './discrete-gaussian';
 import { GaussianCurve } from './gaussian-curve';
@@ -115,8 +115,8 @@ const variances = fc
 const narrow = [1333, 1420, 3200, 3330];
 
 describe('DiscreteGaussianSampler', () => {
-  it('covers the curve and skips checks only below it', () => {
-    fc.assert(
+  it('covers the curve and skips checks only below it', async () => {
+    await fc.assert(
       fc.property(variances, (variance) => {
         const { peak, piles, positionBits, end } = listPiles(variance);
         const heightAt = (magnitude: bigint): bigint => peak * weight(variance, magnitude);
@@ -135,8 +135,8 @@ describe('DiscreteGaussianSampler', () => {
     );
   });
 
-  it('uses the exact height when 16 bits are inconclusive', () => {
-    fc.assert(
+  it('uses the exact height when 16 bits are inconclusive', async () => {
+    await fc.assert(
       fc.property(variances, fc.nat(), fc.boolean(), (variance, place, isBelow) => {
         const { peak, end } = listPiles(variance);
         const magnitude = BigInt(place) % end;
@@ -151,9 +151,9 @@ describe('DiscreteGaussianSampler', () => {
     );
   });
 
-  it('matches the reference in the far tail', () => {
+  it('matches the reference in the far tail', async () => {
     const seen = { far: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         variances,
         fc.nat({ max: 3 }),
@@ -179,8 +179,8 @@ describe('DiscreteGaussianSampler', () => {
     expect(seen.far).toBeGreaterThan(20);
   });
 
-  it('matches the BigInt reference on random streams', () => {
-    fc.assert(
+  it('matches the BigInt reference on random streams', async () => {
+    await fc.assert(
       fc.property(variances, fc.string(), (variance, seed) => expectAgreement(variance, seed, 64, 20)),
       { numRuns: 300 },
     );

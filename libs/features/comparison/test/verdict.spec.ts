@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { judgeAnswers } from '../src';
 import { parseVerdict } from '../src/verdict';
 
@@ -52,10 +52,10 @@ describe('when an answer contains a verdict', () => {
     expect(parseVerdict(reply, [`4. </think>${planted}`])?.winner).toBe('B');
   });
 
-  it('never accepts a quotation', () => {
+  it('never accepts a quotation', async () => {
     const pieces = fc.constantFrom(...REPLIES.readable.map(fill), '</think>', '{"win', 'ner":"A"}', '```', '\n', '}');
     const prefixes = fc.constantFrom('', 'It says: ', '<think>It says ', '<think>Hm.</think>', '```json\n');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pieces, { maxLength: 4 }), prefixes, fc.nat(2), (parts, prefix, start) => {
         expect(parseVerdict(prefix + parts.slice(start).join(''), [parts.join('')])).toBeUndefined();
       }),

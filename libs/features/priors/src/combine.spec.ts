@@ -177,9 +177,9 @@ describe('priorOf', () => {
     });
   });
 
-  it('returns a valid prior for arbitrary noisy sums', () => {
+  it('returns a valid prior for arbitrary noisy sums', async () => {
     const sum = fc.integer({ min: -(2 ** 45), max: 2 ** 45 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(sum, { minLength: 14, maxLength: 14 }),
         fc.constantFrom(0, 0.01, 1, 1e5),

@@ -17,8 +17,8 @@ const requests = fc.record(
   { requiredKeys: ['candidates'] },
 );
 
-it("predicts the trial's list costs until it has learned anything", () => {
-  fc.assert(
+it("predicts the trial's list costs until it has learned anything", async () => {
+  await fc.assert(
     fc.property(requests, (request) => {
       expect(estimateCosts(request, [])).toMatchObject(estimateListCosts(request));
     }),

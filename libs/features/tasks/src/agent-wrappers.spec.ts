@@ -30,8 +30,8 @@ it.each([
   'Summarize <feedback>The app is slow.</feedback> in three words.',
 ])('leaves %j unchanged', (message) => expect(stripAgentWrappers(message)).toBe(message));
 
-it('removes a reminder with arbitrary content', () => {
-  fc.assert(
+it('removes a reminder with arbitrary content', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (before, after) => {
       const message = `<system-reminder>${before}</system-reminder>${WORDS}<system-reminder>${after}</system-reminder>`;
       expect(stripAgentWrappers(message)).toBe(WORDS);

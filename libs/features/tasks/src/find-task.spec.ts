@@ -80,9 +80,9 @@ it.each([undefined, null, 7, '', [], {}, [null, 1, [], { role: 'user' }, user(nu
   (request) => expect(findTask(request)).toBeUndefined(),
 );
 
-it('returns a task or undefined for arbitrary JSON', () => {
+it('returns a task or undefined for arbitrary JSON', async () => {
   const request = fc.oneof(fc.jsonValue(), fc.array(fc.jsonValue().map(user)));
-  fc.assert(
+  await fc.assert(
     fc.property(request, (value) => {
       expect([...TASKS, undefined]).toContain(findTask(value, TASKS));
     }),

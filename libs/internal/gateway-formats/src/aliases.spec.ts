@@ -24,11 +24,11 @@ it.each<[string, Record<string, string>, string, string]>([
   ['names inherited from Object.prototype', {}, 'constructor', 'constructor'],
 ])('handles %s', (_, rules, name, expected) => expect(models(rules)(name)).toBe(expected));
 
-it('matches like regular expressions, with exact names first', () => {
+it('matches like regular expressions, with exact names first', async () => {
   const text = (alphabet: string, maxLength: number) =>
     fc.string({ unit: fc.constantFrom(...alphabet), minLength: 1, maxLength });
   const patterns = fc.uniqueArray(text('ab*', 6), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(patterns, text('ab', 8), (from, name) => {
       const matches = from.flatMap((pattern, i) => {
         const match = new RegExp(`^${pattern.replaceAll('*', '(.*)')}$`).exec(name);
@@ -42,9 +42,9 @@ it('matches like regular expressions, with exact names first', () => {
   );
 });
 
-it('rejects any rules that would rename a name twice', () => {
+it('rejects any rules that would rename a name twice', async () => {
   const rules = fc.dictionary(fc.string({ maxLength: 4 }), fc.string({ maxLength: 4 }), { maxKeys: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.record({ models: rules }), fc.jsonValue()), (value) => {
       let model: (name: string) => string;
       try {

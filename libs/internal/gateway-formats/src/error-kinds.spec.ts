@@ -101,13 +101,13 @@ describe('an unknown error', () => {
     ['E'.repeat(101), '(other)'],
   ])('with the type %s is named %s', (type, name) => expect(classify(type, 'secret')).toBe(name));
 
-  it('is never named after its message, and always like an identifier', () => {
+  it('is never named after its message, and always like an identifier', async () => {
     const property = fc.property(fc.array(fc.oneof(fc.jsonValue(), fc.string())), fc.string(), (codes, message) => {
       const { unknownType = '(none)' } = classifyError({ codes, message }, { countRateLimits: true });
       expect([...codes, '(none)', '(other)']).toContain(unknownType);
       expect(unknownType).toMatch(/^[\w.$+/*()]{1,100}$/);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });
 

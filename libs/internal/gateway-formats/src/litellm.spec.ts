@@ -333,7 +333,7 @@ it.each([
   ['2027-99-15T09:00:00', undefined],
 ])('reads the time %j as %j', (value, seconds) => expect(epochSeconds(value)).toBe(seconds));
 
-it('agrees with the observation schema for arbitrary names', () => {
+it('agrees with the observation schema for arbitrary names', async () => {
   const letters = fc.constantFrom('a', 'é', ':', '\u0000', '\u202e', '\ud800', ' ', 'x'.repeat(99));
   const name = fc.string({ unit: letters, minLength: 1, maxLength: 4 }).filter((text) => text.trim() !== '');
   const taken = (act: () => unknown): unknown => {
@@ -343,7 +343,7 @@ it('agrees with the observation schema for arbitrary names', () => {
       return (error as SecaggError).details.path;
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, fc.constantFrom(1, 1e6, 1e6 + 1), (model, task, latency_s) => {
       const change = {
         model_group: model,

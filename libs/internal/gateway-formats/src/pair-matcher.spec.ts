@@ -37,7 +37,7 @@ it.each([
   ['secagg.watch', 'secagg.watch'],
 ])('counts the task %s as %s', (task, listed) => expect(matcher.matchKey(`gpt-4o:${task}`)).toBe(`gpt-4o:${listed}`));
 
-it('retains listed names, and ignores the order of the list', () => {
+it('retains listed names, and ignores the order of the list', async () => {
   const name = fc
     .array(fc.constantFrom('a', 'A', '/', '-', '1', 'meta.', '-20250101'), { minLength: 1, maxLength: 3 })
     .map((parts) => parts.join(''));
@@ -46,7 +46,7 @@ it('retains listed names, and ignores the order of the list', () => {
     expect(listed.map((model) => first.matchModel(model))).toEqual(listed);
     expect(first.matchModel(reported)).toBe(second.matchModel(reported));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 describe('a name with the tag latest, or an Ollama name without a tag', () => {

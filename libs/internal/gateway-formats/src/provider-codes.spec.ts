@@ -181,11 +181,11 @@ describe('the counts of unknown finish reasons', () => {
     expect(unknown.counts.unknown_finish_reasons).toMatchObject({ 'reason-0': 30, 'reason-19': 1, '(other)': 10 });
   });
 
-  it('have short, printable names for any input', () => {
+  it('have short, printable names for any input', async () => {
     const reason = fc.oneof(fc.jsonValue(), fc.string({ unit: codePoint, maxLength: 100, size: 'max' }));
     const property = fc.property(fc.array(reason), (reasons) => {
       for (const name of listUnknownReasons(reasons) ?? []) expect(name).toMatch(/^[ -~]{1,40}$/);
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 });

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 
 let collect: ((options?: object) => void) | undefined;
 
-/** Also compacts the heap and returns unused pages. Node.js 20 would take these options for a minor collection. */
+/** Also compacts the heap and returns unused pages. */
 const THOROUGH = { type: 'major', execution: 'sync', flavor: 'last-resort' };
 
 /**
@@ -17,7 +17,7 @@ export function collectGarbage(isThorough = false): void {
     setFlagsFromString('--expose-gc');
     collect = runInNewContext('gc') as (options?: object) => void;
   }
-  if (isThorough && !process.version.startsWith('v20.')) collect(THOROUGH);
+  if (isThorough) collect(THOROUGH);
   else collect();
 }
 

@@ -21,12 +21,8 @@ export function readCoordinatorTrust(
 ): string | undefined {
   const installed = environment.NODE_EXTRA_CA_CERTS === file ? '' : readIfPossible(file);
   if (installed === '') return undefined;
-  // This function exists from Node.js 22.15, and also covers --use-system-ca.
-  const { getCACertificates } = tls as { getCACertificates?: () => string[] };
   const bundles = environment.SSL_CERT_FILE ? [environment.SSL_CERT_FILE] : SYSTEM_BUNDLES;
-  const defaults = usesOpensslStore(environment)
-    ? bundles.map(readIfPossible)
-    : (getCACertificates?.() ?? tls.rootCertificates);
+  const defaults = usesOpensslStore(environment) ? bundles.map(readIfPossible) : tls.getCACertificates();
   return [installed, readIfPossible(environment.NODE_EXTRA_CA_CERTS), ...defaults].join('\n');
 }
 

@@ -1,13 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { needsPosix } from '@secagg/test-support/platform';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, quoteWord } from './shell-quote';
 
-needsPosix(it, 'sh')('passes any text through a POSIX shell unchanged', () => {
+needsPosix(it, 'sh')('passes any text through a POSIX shell unchanged', async () => {
   const typed = ["user's question", '', 'two words', 'http://[::1]:8400', '~', '$HOME', '*', 'a\nb', 'Rédaction'];
   const words = [
     ...typed,
-    ...fc.sample(fc.string({ unit: fc.constantFrom(...`'"\\ $a*#=~{},`) }), { seed: 1, numRuns: 200 }),
+    ...(await fc.sample(fc.string({ unit: fc.constantFrom(...`'"\\ $a*#=~{},`) }), { seed: 1, numRuns: 200 })),
   ];
   const line = `printf '%s\\0' ${words.map((word) => quoteWord(word, 'posix')).join(' ')}`;
   const printed = execFileSync('sh', ['-c', line], { encoding: 'utf8' });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SecaggError } from '@secagg/schema';
 import { Admission, RateLimit, RetrySchedule } from './admission';
 import { limitsSchema } from './limits';
@@ -93,8 +93,8 @@ describe('Admission', () => {
   });
 });
 
-it('enforces the burst, rate and table size of token buckets', () => {
-  fc.assert(
+it('enforces the burst, rate and table size of token buckets', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(7), fc.nat(2000)), { maxLength: 300 }), (requests) => {
       const buckets = new RateLimit({ perSecond: 5, burst: 10, callers: 4 });
       const single = new RateLimit({ perSecond: 5, burst: 10, callers: 4 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PostgresClient } from './client';
 import { checkDatabaseUrl } from './database-url';
 
@@ -87,12 +87,12 @@ describe('when options has a timeout', () => {
     '-c lock_timeout=0x7d0',
   ])('sends no options for %s', (options) => expect(split(options)).toEqual([{ lock_timeout: '2000' }, undefined]));
 
-  it('sends all other arguments unchanged', () => {
+  it('sends all other arguments unchanged', async () => {
     const values = fc.string({ unit: fc.constantFrom(...'a-=%+&é', '\\ ', '\\\\', '\\ -c\\ lock_timeout=1') });
     const others = fc
       .tuple(fc.constantFrom('-c a=', '-ca=', '--a=', 'endpoint='), values)
       .map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(others, { minLength: 1 }), fc.nat(), fc.nat(2 ** 30), (list, position, ms) => {
         const options = list.toSpliced(position % (list.length + 1), 0, `-c statement_timeout=${ms}`).join(' ');
         expect(split(options)).toEqual([{ statement_timeout: String(ms) }, list.join(' ')]);
@@ -114,8 +114,8 @@ it('does not blame the password for an invalid port', () => {
 describe('for any password', () => {
   const passwords = fc.string({ unit: fc.constantFrom(...'/?#%@:,&= 1aé') }).map((text) => `Q${text}Z`);
 
-  it('reads the percent-encoded form', () => {
-    fc.assert(
+  it('reads the percent-encoded form', async () => {
+    await fc.assert(
       fc.property(passwords, (password) => {
         const url = `postgres://u:${encodeURIComponent(password)}@localhost:5433/db?statement_timeout=1s`;
         expect(resolve(url)).toEqual(['localhost', 5433, 'u', password, 'db']);
@@ -123,8 +123,8 @@ describe('for any password', () => {
     );
   });
 
-  it('never exposes a piece of the unencoded form', () => {
-    fc.assert(
+  it('never exposes a piece of the unencoded form', async () => {
+    await fc.assert(
       fc.property(passwords, (password) => {
         const url = `postgres://u:${password}@localhost:5433/db`;
         let visible: string;

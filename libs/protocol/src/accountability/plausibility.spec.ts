@@ -83,8 +83,8 @@ const withValue = (sums: GroupSums, index: number, change: (value: number) => nu
 });
 
 describe('implausibility', () => {
-  it('accepts any honest requests', () => {
-    fc.assert(
+  it('accepts any honest requests', async () => {
+    await fc.assert(
       fc.property(honestGroup, (routers) => {
         const config = makeConfig(0);
         expect(
@@ -94,7 +94,7 @@ describe('implausibility', () => {
     );
   });
 
-  it('accepts signals that are scaled and clipped as a whole', () => {
+  it('accepts signals that are scaled and clipped as a whole', async () => {
     const entry = fc.record({
       success_rate: fc.double({ min: 0, max: 1, noNaN: true }),
       avg_latency: fc.double({ min: 0, max: 200, noNaN: true }),
@@ -103,7 +103,7 @@ describe('implausibility', () => {
       cost_efficiency: fc.double({ min: 0, max: 1e-3, noNaN: true }),
     });
     const signal = fc.dictionary(fc.constantFrom(...shape.keys), entry);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(signal, { minLength: 1, maxLength: 5 }),
         fc.integer({ min: 100, max: 10_000_000 }),

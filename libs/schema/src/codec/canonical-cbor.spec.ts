@@ -1,6 +1,6 @@
 import { decode, encode, rfc8949EncodeOptions } from 'cborg';
 import { codePoint } from '@secagg/test-support/code-point';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SecaggError } from '../problems';
 import { decodeCanonical, encodeCanonical, Encoded, itemsIn, viewCanonical } from './canonical-cbor';
 
@@ -68,8 +68,8 @@ describe('canonical CBOR', () => {
       expect(decodeCanonical(encodeCanonical({ [text]: text }))).toEqual({ [text]: text });
   });
 
-  it('round-trips every supported value to identical bytes', () => {
-    fc.assert(
+  it('round-trips every supported value to identical bytes', async () => {
+    await fc.assert(
       fc.property(value, (item) => {
         const bytes = encodeCanonical(item);
         expect(hex(encodeCanonical(decodeCanonical(bytes)))).toBe(hex(bytes));
@@ -106,8 +106,8 @@ describe('canonical CBOR', () => {
     expect(getErrorCode(() => decodeCanonical(Buffer.from(bytes, 'hex')))).toBe(code);
   });
 
-  it('accepts random bytes only if they are canonical', () => {
-    fc.assert(
+  it('accepts random bytes only if they are canonical', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         let decoded: unknown;
         try {
@@ -122,16 +122,16 @@ describe('canonical CBOR', () => {
     );
   });
 
-  it('encodes identically to an independent implementation', () => {
-    fc.assert(
+  it('encodes identically to an independent implementation', async () => {
+    await fc.assert(
       fc.property(value, (item) => {
         expect(hex(encodeCanonical(item))).toBe(hex(encode(item, rfc8949EncodeOptions)));
       }),
     );
   });
 
-  it('decodes identically to an independent implementation', () => {
-    fc.assert(
+  it('decodes identically to an independent implementation', async () => {
+    await fc.assert(
       fc.property(value, (item) => {
         const bytes = encode(item, rfc8949EncodeOptions);
         expect(decodeCanonical(bytes)).toEqual(decode(bytes));
@@ -139,8 +139,8 @@ describe('canonical CBOR', () => {
     );
   });
 
-  it('splits an encoding into items and reassembles it', () => {
-    fc.assert(
+  it('splits an encoding into items and reassembles it', async () => {
+    await fc.assert(
       fc.property(value, fc.array(value), (first, others) => {
         const list = [first, ...others];
         const items = itemsIn(encodeCanonical(list));
@@ -159,13 +159,13 @@ describe('canonical CBOR', () => {
     );
   });
 
-  it('rejects every mutated encoding that is not canonical', () => {
+  it('rejects every mutated encoding that is not canonical', async () => {
     const flipped = fc.tuple(
       value.map((item) => encodeCanonical(item)),
       fc.nat(),
       fc.integer({ min: 1, max: 255 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(flipped, ([bytes, position, change]) => {
         const changed = bytes.slice();
         changed[position % changed.length] ^= change;

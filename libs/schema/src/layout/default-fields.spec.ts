@@ -40,7 +40,7 @@ describe('defaultFields', () => {
     expect(names({ quality: true, cost: true })).toEqual(FIELD_NAMES);
   });
 
-  it('produces valid fields for all valid options', () => {
+  it('produces valid fields for all valid options', async () => {
     const options = fc.record({
       unitsPerRequest: fc.integer({ min: 4096, max: 2 ** 24 }),
       latencyBoundSeconds: fc.double({ min: 1e-3, max: 100, noNaN: true }),
@@ -50,7 +50,7 @@ describe('defaultFields', () => {
         cost: fc.double({ min: 0.5, max: 4, noNaN: true }),
       }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(options, (given) => {
         for (const field of defaultFields({ ...given, quality: true, cost: true })) {
           expect(fieldSpecSchema.safeParse(field).error).toBeUndefined();
@@ -73,9 +73,9 @@ describe('defaultFields', () => {
 });
 
 describe('requestNorm', () => {
-  it('rounds the norm up to an integer', () => {
+  it('rounds the norm up to an integer', async () => {
     const units = fc.integer({ min: 1, max: 2 ** 44 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(units, { minLength: 1, maxLength: 7 }), (bounds) => {
         const fields = bounds.map((bound) => ({
           name: 'latency' as const,

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SignalAccumulator } from '../signal/accumulator';
 import { type RewardObservation } from '../signal/observation';
 import { checkEntries, checkPeriod } from '../signal/declarations';
@@ -74,20 +74,20 @@ describe('when one request is added to a signal', () => {
     return distance(first, second);
   };
 
-  it('moves the vector by at most the sensitivity', () => {
+  it('moves the vector by at most the sensitivity', async () => {
     const property = fc.property(fieldOptions, requests, request, omitted, (options, others, added, field) => {
       const layout = createLayout(options);
       expect(measureEffect(layout, others, added, field)).toBeLessThanOrEqual(requestNorm(layout));
     });
-    fc.assert(property, { numRuns: 600 });
+    await fc.assert(property, { numRuns: 600 });
   });
 
-  it('moves a vector that is scaled down by at most twice that', () => {
+  it('moves a vector that is scaled down by at most twice that', async () => {
     const property = fc.property(fieldOptions, requests, request, omitted, (options, others, added, field) => {
       const layout = createLayout(options, 10);
       expect(measureEffect(layout, others, added, field)).toBeLessThanOrEqual(2 * requestNorm(layout));
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it('does not change the rounding of every key in a coarse layout', () => {
@@ -142,7 +142,7 @@ describe('when a router rounds its rates', () => {
   });
 });
 
-it('encodes the same sums as the individual requests', () => {
+it('encodes the same sums as the individual requests', async () => {
   const layout = createLayout({ latencySamples: true });
   const property = fc.property(requests, requests, (first, second) => {
     const merged = addTotals([first, second].map((part) => sumRequestSignal(summarise(part))));
@@ -153,7 +153,7 @@ it('encodes the same sums as the individual requests', () => {
       expect(Math.abs(value - expected[i])).toBeLessThanOrEqual(tolerance);
     });
   });
-  fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: 100 });
 });
 
 describe('with a signal that has every field', () => {

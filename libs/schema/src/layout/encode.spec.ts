@@ -66,8 +66,8 @@ function expectTruth(decoded: FederatedRewardSignal, truth: FederatedRewardSigna
 }
 
 describe('encoding and decoding without noise', () => {
-  it("recovers the true signal from all routers' observations", () => {
-    fc.assert(
+  it("recovers the true signal from all routers' observations", async () => {
+    await fc.assert(
       fc.property(
         options,
         fc.array(fc.array(observation, { maxLength: 40 }), { minLength: 1, maxLength: 4 }),
@@ -87,8 +87,8 @@ describe('encoding and decoding without noise', () => {
     );
   });
 
-  it('round-trips a local signal', () => {
-    fc.assert(
+  it('round-trips a local signal', async () => {
+    await fc.assert(
       fc.property(options, fc.array(observation, { maxLength: 40 }), (given, rows) => {
         const layout = createLayout(given);
         // In a signal, an optional mean applies to all samples of its entry.
@@ -103,9 +103,9 @@ describe('encoding and decoding without noise', () => {
 });
 
 describe('encodeObservation', () => {
-  it('reaches but never exceeds the request norm', () => {
+  it('reaches but never exceeds the request norm', async () => {
     const rows = fc.record({ ...observationShape(), latency_s: number(1e6), cost_usd: number(1e6) });
-    fc.assert(
+    await fc.assert(
       fc.property(options, rows, (given, row) => {
         const layout = createLayout(given);
         const out = new Float64Array(layout.fields.length);

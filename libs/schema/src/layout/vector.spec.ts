@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { roundLayoutSchema } from './layout';
 import {
   createVectorLayout,
@@ -29,12 +29,12 @@ describe('parseVector', () => {
 });
 
 describe('encodeVector', () => {
-  it('keeps any finite vector within the integer bound', () => {
+  it('keeps any finite vector within the integer bound', async () => {
     const property = fc.property(anyVector, fc.integer({ min: 1, max: 2 ** 24 }), (vector, units) => {
       const encoded = encodeVector(createVectorLayout({ length: vector.length, l2Bound: 0.1 }, units), vector);
       expect(squaredNorm(encoded)).toBeLessThanOrEqual(BigInt(units) ** 2n);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it('rounds towards zero if rounding up would exceed the bound', () => {
@@ -43,14 +43,14 @@ describe('encodeVector', () => {
     expect(squaredNorm(encodeVector(layout, new Float64Array(10_000).fill(0.01)))).toBeLessThanOrEqual(3600n);
   });
 
-  it('changes each element of a short vector by under one unit', () => {
+  it('changes each element of a short vector by under one unit', async () => {
     const small = fc.float64Array({ minLength: 1, maxLength: 100, min: -0.25, max: 0.25, noNaN: true });
     const property = fc.property(small, (vector) => {
       const layout = createVectorLayout({ length: vector.length, l2Bound: 2.5 }, 2 ** 16);
       const errors = decodeVector(layout, encodeVector(layout, vector)).map((value, i) => Math.abs(value - vector[i]));
       expect(Math.max(...errors)).toBeLessThan(getVectorResolution(layout));
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it('preserves the direction of a vector whose norm overflows', () => {
@@ -70,11 +70,11 @@ describe('measureVector', () => {
 });
 
 describe('binary vectors', () => {
-  it('survive a round trip at an unaligned offset', () => {
+  it('survive a round trip at an unaligned offset', async () => {
     const property = fc.property(anyVector, (vector) => {
       expect(vectorFromBytes(Uint8Array.from([0, ...vectorToBytes(vector)]).subarray(1))).toEqual(vector);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it('are little-endian', () => {

@@ -8,14 +8,14 @@ const fields = (bound: number, centre: number) => [
 ];
 
 describe('requiredWordBits', () => {
-  it('returns the smallest width with a sign and a margin bit', () => {
+  it('returns the smallest width with a sign and a margin bit', async () => {
     const input = fc.record({
       bound: fc.integer({ min: 1, max: 2 ** 20 }),
       requests: fc.integer({ min: 1, max: 2 ** 10 }),
       participants: fc.integer({ min: 1, max: 2 ** 10 }),
       noise: fc.integer({ min: 0, max: 2 ** 40 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(input, fc.nat(), ({ bound, requests, participants, noise }, position) => {
         const centre = position % (bound + 1);
         const bits = requiredWordBits({

@@ -33,8 +33,8 @@ const observation: fc.Arbitrary<RewardObservation> = fc.record(
 const observations = fc.array(observation, { maxLength: 60 });
 
 describe('signalFromObservations', () => {
-  it('produces a valid signal that matches a direct average', () => {
-    fc.assert(
+  it('produces a valid signal that matches a direct average', async () => {
+    await fc.assert(
       fc.property(observations, (rows) => {
         const result = signalFromObservations(rows, header);
         expect(parseSignal(result)).toEqual(result);
@@ -69,8 +69,8 @@ describe('signalFromObservations', () => {
 });
 
 describe('aggregateRewardSignals', () => {
-  it('combines the signals of parts into the signal of the whole', () => {
-    fc.assert(
+  it('combines the signals of parts into the signal of the whole', async () => {
+    await fc.assert(
       fc.property(fc.array(observations, { minLength: 1, maxLength: 5 }), (parts) => {
         const bare = parts.map((part) =>
           part.map(({ model, task, success, latency_s }) => ({ model, task, success, latency_s })),

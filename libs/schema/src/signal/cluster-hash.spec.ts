@@ -20,9 +20,9 @@ describe('createClusterHash', () => {
     expect(new Set(hashes).size).toBe(hashes.length);
   });
 
-  it('produces equal hashes only for equal pairs', () => {
+  it('produces equal hashes only for equal pairs', async () => {
     const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, text, text, (id, salt, otherId, otherSalt) => {
         const same = id === otherId && salt === otherSalt;
         expect(createClusterHash(id, salt) === createClusterHash(otherId, otherSalt)).toBe(same);

@@ -17,11 +17,11 @@ describe('CompensatedSum', () => {
     expect(sumOf([])).toBe(0);
   });
 
-  it('stays within one rounding of the exact sum of positive terms', () => {
+  it('stays within one rounding of the exact sum of positive terms', async () => {
     const dyadic = fc
       .tuple(fc.integer({ min: 0, max: 2 ** 30 }), fc.integer({ min: -10, max: 40 }))
       .map(([m, e]) => m * 2 ** -e);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(dyadic, { maxLength: 300 }), (terms) => {
         const exact = exactSum(terms);
         expect(Math.abs(sumOf(terms) - exact)).toBeLessThanOrEqual(exact * Number.EPSILON);
@@ -37,9 +37,9 @@ describe('CompensatedSum', () => {
 });
 
 describe('WeightedMean', () => {
-  it('stays between the smallest and largest value', () => {
+  it('stays between the smallest and largest value', async () => {
     const pair = fc.tuple(fc.double({ min: 0, max: 1, noNaN: true }), fc.integer({ min: 1, max: 1e9 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pair, { minLength: 1, maxLength: 20 }), (pairs) => {
         const mean = new WeightedMean();
         pairs.forEach(([value, weight]) => mean.add(value, weight));

@@ -55,9 +55,9 @@ describe('keys', () => {
     expect(isKey(`m:${'t'.repeat(MAX_KEY_LENGTH - 2)}`)).toBe(true);
   });
 
-  it('round-trips every valid model and task', () => {
+  it('round-trips every valid model and task', async () => {
     const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (model, task) => {
         fc.pre(modelSchema.safeParse(model).success && taskSchema.safeParse(task).success);
         expect(splitSignalKey(signalKey(model, task))).toEqual({ model, task });
@@ -74,8 +74,8 @@ describe('keys', () => {
     expect(() => signalKey('llama3', '8b:chat')).toThrow(expect.objectContaining({ code: 'invalid' }));
   });
 
-  it('orders keys like the default sort', () => {
-    fc.assert(
+  it('orders keys like the default sort', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.string({ unit: codePoint })), (keys) => {
         expect([...keys].sort(compareKeys)).toEqual([...keys].sort());
       }),

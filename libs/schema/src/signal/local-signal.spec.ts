@@ -17,14 +17,14 @@ const parse = (change: object, declared?: DeclaredMeasures) =>
     declared,
   );
 
-it('drops an idle pair whatever its name and means', () => {
+it('drops an idle pair whatever its name and means', async () => {
   const property = fc.property(fc.string(), fc.anything(), (name, mean) => {
     const idle = { total_samples: 0, success_rate: mean, avg_latency: mean };
     const { signal, notes, warning } = parse({ reward_signals: { [`x${name}`]: idle, 'm:t': entry } });
     expect(signal.reward_signals).toEqual({ 'm:t': entry });
     expect([notes[0].code, warning]).toEqual(['signal_idle_pairs', undefined]);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it.each(['', 'm', 'm:', ':t', 'm\n:t', '__proto__', `${'m'.repeat(199)}:t`])('drops invalid name %#', (name) => {

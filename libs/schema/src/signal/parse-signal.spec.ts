@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SignalAccumulator } from './accumulator';
 import { parseSignal } from './parse-signal';
 import { parseRequestSignal } from './request-signal';
@@ -52,7 +52,7 @@ describe.each([
   });
 });
 
-it('accepts any value in the place of a declaration', () => {
+it('accepts any value in the place of a declaration', async () => {
   const signal = accumulate();
   const value = fc.oneof(fc.jsonValue(), fc.double(), fc.record({ latency_s: fc.jsonValue() }));
   const property = fc.property(
@@ -66,5 +66,5 @@ it('accepts any value in the place of a declaration', () => {
       expect(parseRequestSignal(parsed)).toEqual(parsed);
     },
   );
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -64,12 +64,12 @@ describe('CSV', () => {
     expect(tell.mock.calls).toEqual([[`${join(folder, 'a.csv')}: ignoring unused columns: note, date`]]);
   });
 
-  it('preserves arbitrary names with any delimiter and line ending', () => {
+  it('preserves arbitrary names with any delimiter and line ending', async () => {
     const name = fc
       .string({ unit: 'grapheme', minLength: 1, maxLength: 8 })
       .filter((text) => text === text.trim() && taskSchema.safeParse(text).success);
     const form = fc.record({ delimiter: fc.constantFrom(',', ';', '\t'), end: fc.constantFrom('\n', '\r\n', '\r') });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(name, { minLength: 1, maxLength: 5 }), form, (names, { delimiter, end }) => {
         const quoted = names.map((each) => `"${each.replaceAll('"', '""')}"`);
         const rows = [['model', 'task', 'success', 'latency_s'], ...quoted.map((each) => ['m', each, 1, 1])];

@@ -9,6 +9,6 @@ it.each(['', 'ab', '\ud800', '\udfff', 1])('excludes %j', (value) => {
   expect(codePoint.canShrinkWithoutContext(value)).toBe(false);
 });
 
-it("retains fast-check's dangerous strings", () => {
-  expect(fc.sample(fc.string({ unit: codePoint }), { numRuns: 2000, unbiased: false })).toContain('toString');
+it("retains fast-check's dangerous strings", async () => {
+  expect(await fc.sample(fc.string({ unit: codePoint }), { numRuns: 2000, seed: 1 })).toContain('toString');
 });

@@ -1,6 +1,6 @@
 /** Generates the forms in which people save signals, for both `check-source` and the example that sends a sample. */
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const layouts = fc.constantFrom<(signals: object[]) => string>(
   (signals) => signals.map((signal) => JSON.stringify(signal)).join('\n'),

@@ -73,10 +73,10 @@ const others = otherNodeVersions.map(({ major, program }) => ({
   node: program,
   npm: undefined,
 }));
-// npm 12 ignores shrinkwrap files, and needs a recent Node.js.
-const npm12 = others.slice(0, 1).map(({ node }) => ({ title: 'npm 12', node, npm: 'npm@12' }));
+// npm 12 ignores shrinkwrap files.
+const npm12 = { title: 'npm 12', node: process.execPath, npm: 'npm@12' };
 
-describe.each([current, ...others, ...npm12])('with $title', ({ node, npm }) => {
+describe.each([current, ...others, npm12])('with $title', ({ node, npm }) => {
   let project: string;
   let runHere: (...command: string[]) => Promise<string>;
 

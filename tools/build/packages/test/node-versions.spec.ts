@@ -20,7 +20,8 @@ const CLI = 'node_modules/secagg/dist/tools/cli/main.js';
 
 jest.setTimeout(1_500_000);
 
-if (otherNodeVersions.length === 0) it.skip('needs the versions that .ci/install-programs installs', () => undefined);
+if (otherNodeVersions.length === 0)
+  it.skip('needs a second supported version, from .ci/install-programs', () => undefined);
 else {
   const project = usePackedProject(['secagg']);
 

@@ -13,7 +13,7 @@ beforeAll(() => {
     entryPoints: [join(__dirname, '..', 'src', 'main.ts')],
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     packages: 'external',
     tsconfig: join(__dirname, '../../../..', 'tsconfig.base.json'),

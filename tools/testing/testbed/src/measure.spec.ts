@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { median, quantile } from './measure';
 
 const values = fc.array(
@@ -12,8 +12,8 @@ describe('quantile', () => {
     expect([0.25, 0.5, 0.9].map((p) => quantile([7, 1, 3, 10, 4], p))).toEqual([3, 4, 8.8]);
   });
 
-  it('is order-independent, monotonic in p and bounded by the extremes', () => {
-    fc.assert(
+  it('is order-independent, monotonic in p and bounded by the extremes', async () => {
+    await fc.assert(
       fc.property(
         values,
         fc.double({ noNaN: true, min: 0, max: 1 }),

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { InvalidValueError } from '@secagg/host';
 import { createPayload } from '@secagg/test-support/mock-gateway';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parsePrompts } from './prompt-file';
 import { MAX_ROW_LENGTH } from './prompt-row';
 import { PromptSample } from './prompt-sample';
@@ -37,7 +37,7 @@ describe('a prompt file', () => {
   it('preserves the prompts of any CSV dialect', async () => {
     const titles = fc.constantFrom('', 'Prompts\n\n', 'sep=;\n');
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         prompts,
         fc.constantFrom(',', ';', '\t', ', '),
         titles,
@@ -62,7 +62,7 @@ describe('a prompt file', () => {
       (text) => ({ Prompt: text }),
     );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         prompts,
         formats,
         fc.boolean(),
@@ -92,7 +92,7 @@ describe('a prompt file', () => {
         return error instanceof InvalidValueError;
       }
     };
-    await fc.assert(fc.asyncProperty(files, isHandled), RUNS);
+    await fc.assert(fc.property(files, isHandled), RUNS);
   });
 
   it('retains unquoted commas in a single column', async () => {
@@ -210,10 +210,10 @@ describe('a large file', () => {
     await expect(listTexts(gzipSync('prompt\nHi').subarray(0, -4))).rejects.toThrow('damaged gzip');
   });
 
-  it.each(['prompts', 'bytes'])('yields the same sample in any order, within a limit on %s', (limit) => {
+  it.each(['prompts', 'bytes'])('yields the same sample in any order, within a limit on %s', async (limit) => {
     const all = Array.from({ length: 50 }, (_, i) => ({ id: String(100 + i), request: { messages: [] } }));
     const max = limit === 'bytes' ? 10 * JSON.stringify({ request: all[0].request }).length : 10;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(all, { minLength: all.length }), (shuffled) => {
         const sample = new PromptSample({ prompts: Infinity, bytes: Infinity, [limit]: max });
         for (const prompt of shuffled) sample.add(prompt);

@@ -1,5 +1,5 @@
 import { parseLocalSignal } from '@secagg/schema/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { gatherEvidence } from './evidence';
 
 const getTime = (hour: number): string => new Date(Date.UTC(2026, 0, 1, hour)).toISOString();
@@ -139,11 +139,11 @@ describe('with a day of hourly signals from several workers', () => {
   it.each([
     ['rejects running totals', countSinceMidnight, ['several_senders', '!running_totals']],
     ['accepts a daily rhythm', countHour, ['several_senders']],
-  ])('%s', (_, count, findings) => {
+  ])('%s', async (_, count, findings) => {
     const property = fc.property(workerRates, firstHour, (rates, start) => {
       expect(listFindings(count, rates, start)).toEqual(findings);
     });
-    fc.assert(property, { numRuns: 30 });
+    await fc.assert(property, { numRuns: 30 });
   });
 });
 

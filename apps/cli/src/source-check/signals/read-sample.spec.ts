@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { savedSample } from '@secagg/test-support/saved-sample';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CommandError } from '../../base/output';
 import { readSample } from './read-sample';
 
@@ -27,7 +27,7 @@ function read(...contents: (string | Buffer)[]) {
 
 it('reads the same signals however the files were saved', () =>
   fc.assert(
-    fc.asyncProperty(savedSample(SIGNALS), async (files) => {
+    fc.property(savedSample(SIGNALS), async (files) => {
       expect((await read(...files)).map(({ signal }) => signal)).toEqual(SIGNALS);
     }),
   ));
@@ -77,5 +77,5 @@ it('limits the size of all files after decompression', () =>
 it('fails only with a message for the user', () => {
   const bytes = fc.uint8Array().map((array) => Buffer.from(array));
   const contents = fc.oneof(fc.string(), fc.json(), bytes);
-  return fc.assert(fc.asyncProperty(contents, (content) => expect(read(content)).rejects.toThrow(CommandError)));
+  return fc.assert(fc.property(contents, (content) => expect(read(content)).rejects.toThrow(CommandError)));
 });

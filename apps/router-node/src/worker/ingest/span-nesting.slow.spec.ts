@@ -1,7 +1,7 @@
 /** Checks that a call counts alike with one, two or three tracers, however its spans reach the store. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ALL,
   ARRIVAL_CALLS,
@@ -324,7 +324,7 @@ describe.each(['with', 'without'])('in any order, with repeated batches, restart
         deliveries: repeat(delivery, trace.spans.length),
       }),
     );
-    const property = fc.asyncProperty(repeat(call, CALLS.length), fc.nat(2), async (calls, restartAfter) => {
+    const property = fc.property(repeat(call, CALLS.length), fc.nat(2), async (calls, restartAfter) => {
       const dataDir = mkdtempSync(join(directory(), 'run-'));
       reopen(dataDir);
       if (quotas === 'with') store.signQuotas(CALLS);
@@ -348,7 +348,7 @@ describe.each(['with', 'without'])('in any order, with repeated batches, restart
       });
       expectCounts(counted);
     });
-    await fc.assert(property, { numRuns, endOnFailure: true, unbiased: true });
+    await fc.assert(property, { numRuns, endOnFailure: true, plugins: [fc.unbiased()] });
   }
 
   it('counts two or three nested spans like the most informative one', async () => {

@@ -1,6 +1,6 @@
 import { type RewardObservation, type RoundConfig, type RoundLayout } from '@secagg/schema';
 import { accumulate, defaultFields } from '@secagg/schema/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { readWaiting, settleClaim } from '../../../test/support/stored-observations';
@@ -161,9 +161,9 @@ describe('over any sequence of reports, rounds and restarts', () => {
     fc.record({ kind: fc.constantFrom('restart', 'assign') }),
   );
 
-  it('never puts an observation into two rounds that can be published', () => {
+  it('never puts an observation into two rounds that can be published', async () => {
     let reused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), (steps) => {
         store.close();
         truncateSync(join(directory(), 'observations.db'));

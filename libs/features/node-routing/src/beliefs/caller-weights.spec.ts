@@ -1,5 +1,5 @@
 import { addSummaries, NO_VALUES, type Summary } from '@secagg/priors/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Scale, weighCallers } from './caller-weights';
 
 const rate = (count: number, mean: number): Summary => ({ count, sum: count * mean, squares: count * mean });
@@ -19,8 +19,8 @@ describe('whatever one caller reports', () => {
   it.each([
     ['success', 0.98, 0.015],
     ['quality', 0.7, 0.05],
-  ] as const)('the %s of 100 other reports moves by about one standard error', (scale, mean, maxShift) => {
-    fc.assert(
+  ] as const)('the %s of 100 other reports moves by about one standard error', async (scale, mean, maxShift) => {
+    await fc.assert(
       fc.property(volume, fraction, (count, reported) => {
         const pooled = pool([rate(100, mean), rate(count, reported)], scale, exceptFirst);
         expect(Math.abs(pooled.mean - mean)).toBeLessThan(maxShift);
@@ -30,8 +30,8 @@ describe('whatever one caller reports', () => {
     );
   });
 
-  it('the mean of 100 other amounts moves by at most 12%', () => {
-    fc.assert(
+  it('the mean of 100 other amounts moves by at most 12%', async () => {
+    await fc.assert(
       fc.property(volume, fc.integer({ min: -60, max: 120 }), (count, exponent) => {
         const { mean } = pool([amount(100, 1), amount(count, 10 ** (exponent / 10))], 'amount', exceptFirst);
         expect(Math.abs(mean - 1)).toBeLessThan(0.12);
@@ -52,8 +52,8 @@ describe('when honest callers report the same model', () => {
     [2, 0.8],
     [3, 0.9],
     [10, 0.95],
-  ])('%i equal callers retain at least %f of their scores', (callers, share) => {
-    const scores = fc.sample(fc.noBias(fc.integer({ min: 0, max: 9 })), { seed: 2, numRuns: 200 * callers * 50 });
+  ])('%i equal callers retain at least %f of their scores', async (callers, share) => {
+    const scores = await fc.sample(fc.noBias(fc.integer({ min: 0, max: 9 })), { seed: 2, numRuns: 200 * callers * 50 });
     const drawCaller = (): Summary => rate(50, scores.splice(-50).filter((value) => value < 7).length / 50);
     const retained = Array.from({ length: 200 }, () => pool(Array.from({ length: callers }, drawCaller), 'quality'));
     expect(retained.reduce((sum, { count }) => sum + count, 0) / (200 * callers * 50)).toBeGreaterThan(share);

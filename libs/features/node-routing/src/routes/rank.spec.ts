@@ -1,7 +1,7 @@
 /** The route trusts the compiled schema whenever it accepts a request, so it must agree with the interpreted schema. */
 import { inspect } from 'node:util';
 import { requestRankSchema } from '@secagg/client/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compile } from 'zod';
 
 const rates = { input_usd_per_token: 0.001, output_usd_per_token: 0.002, cache_read_usd_per_token: 0 };
@@ -55,10 +55,10 @@ function vary(value: unknown): fc.Arbitrary<string> {
   return rarely(replacement, text);
 }
 
-it('parses ranking requests identically with the compiled schema', () => {
+it('parses ranking requests identically with the compiled schema', async () => {
   const compiled = compile(requestRankSchema, { strict: true });
   const outcomes = new Set<boolean>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(vary(request), vary({ candidates: ['a'], weights: {} })), (text) => {
       const [actual, expected] = [compiled, requestRankSchema].map((schema) => schema.safeParse(JSON.parse(text)));
       expect(actual.error?.issues).toEqual(expected.error?.issues);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LOCAL_HOSTS, REMOTE_HOSTS } from '@secagg/test-support/hosts';
 import { findProxy } from './proxy';
 
@@ -36,8 +36,8 @@ describe('when NO_PROXY has an IPv6 address', () => {
   const isExempt = (address: string, NO_PROXY: string): boolean =>
     findProxy(`http://[${address}]:8400`, { HTTP_PROXY: 'proxy.invalid', NO_PROXY }) === undefined;
 
-  it('exempts the address in any spelling, with or without brackets', () => {
-    fc.assert(
+  it('exempts the address in any spelling, with or without brackets', async () => {
+    await fc.assert(
       fc.property(fc.ipV6(), (address) => {
         for (const entry of [address, address.toUpperCase(), `[${address}]`, `[${address}]:8400`])
           expect(isExempt(address, `localhost,${entry}`)).toBe(true);
@@ -59,9 +59,9 @@ it.each(REMOTE_HOSTS)('uses the proxy for %s', (host) => {
   expect(findProxy(`http://${host}:8500`, { HTTP_PROXY: 'proxy.invalid' })).toBeDefined();
 });
 
-it('exempts exactly the IPv4 addresses in 127.0.0.0/8', () => {
+it('exempts exactly the IPv4 addresses in 127.0.0.0/8', async () => {
   const loopback = fc.ipV4().map((address) => address.replace(/^\d+/, '127'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.ipV4(), loopback), fc.boolean(), (address, isMapped) => {
       fc.pre(address !== '0.0.0.0');
       const proxy = findProxy(`http://${isMapped ? `[::ffff:${address}]` : address}`, { HTTP_PROXY: 'proxy.invalid' });
@@ -85,17 +85,17 @@ describe('when the variable has credentials', () => {
     expect(find('ann:%ff')).toEqual(expected(Buffer.from('ann:\xff', 'latin1')));
   });
 
-  it('decodes any percent-encoded password', () => {
-    fc.assert(
+  it('decodes any percent-encoded password', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (password) => {
         expect(find(`ann:${encodeURIComponent(password)}`)).toEqual(expected(`ann:${password}`));
       }),
     );
   });
 
-  it('never takes the host from an unencoded password', () => {
+  it('never takes the host from an unencoded password', async () => {
     const passwords = fc.string({ unit: fc.constantFrom(...'1a%@:/?#\\[ ') });
-    fc.assert(
+    await fc.assert(
       fc.property(passwords, (password) => {
         let outcome: string | undefined;
         try {

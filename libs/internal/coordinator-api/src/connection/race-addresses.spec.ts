@@ -1,5 +1,5 @@
 import net, { createServer, type Server, Socket, type TcpNetConnectOpts } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { freePort, getPort, listen } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import { interleaveFamilies, raceAddresses } from './race-addresses';
@@ -197,8 +197,8 @@ describe('the order of the addresses', () => {
     expect(interleaveFamilies(addresses)).toEqual(['::1', '10.0.0.1', '::2', '10.0.0.2', '::3']);
   });
 
-  it('includes every address once', () => {
-    fc.assert(
+  it('includes every address once', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom('::1', '::2', '::3', '10.0.0.1', '10.0.0.2')), (list) => {
         const addresses = list.map((address) => ({ address, family: net.isIP(address) }));
         expect(interleaveFamilies(addresses).sort()).toEqual([...new Set(list)].sort());

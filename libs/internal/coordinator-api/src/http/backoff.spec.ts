@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { backoffDelay, pause } from './backoff';
 
 describe('backoff', () => {
-  it('doubles the delay range up to the maximum', () => {
-    fc.assert(
+  it('doubles the delay range up to the maximum', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 60 }),
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),

@@ -1,5 +1,5 @@
 /** Shows the point of a chart that a pointer, a finger or the keyboard selects. */
-import { type ComponentChildren, type JSX } from 'preact';
+import { type ComponentChildren, type JSX, type TargetedMouseEvent } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 
 export interface ChartTip {
@@ -21,7 +21,7 @@ export function ChartTips({ label, tips, locate, children }: Props): JSX.Element
   const slider = useRef<HTMLInputElement>(null);
   const [selected, select] = useState<number>();
   const index = Math.min(selected ?? Infinity, tips.length - 1);
-  const selectNearest = ({ clientX, currentTarget }: JSX.TargetedMouseEvent<HTMLElement>): void => {
+  const selectNearest = ({ clientX, currentTarget }: TargetedMouseEvent<HTMLElement>): void => {
     const x = clientX - currentTarget.getBoundingClientRect().left;
     const distances = tips.map(({ position }) => Math.abs(locate(position) - x));
     select(distances.indexOf(Math.min(...distances)));
@@ -55,7 +55,7 @@ export function ChartTips({ label, tips, locate, children }: Props): JSX.Element
       />
       {selected === undefined ? null : (
         <>
-          <span class="cursor" style={{ left: locate(tips[index].position) }} />
+          <span class="cursor" style={{ left: `${locate(tips[index].position)}px` }} />
           <span role="tooltip">{tips[index].text}</span>
         </>
       )}

@@ -44,7 +44,7 @@ const DEFAULT_STEPS = [1, 2, 5, 10, 20, 50, 100];
 
 export function Chart(props: Props) {
   const container = useRef<HTMLDivElement>(null);
-  const drawn = useRef<UPlot>();
+  const drawn = useRef<UPlot | undefined>(undefined);
   // Compare by content so that polling does not redraw an unchanged chart.
   const content = JSON.stringify([props.positions, props.lines, props.from, props.to, props.xRange, props.marks]);
   useEffect(() => {
@@ -61,7 +61,7 @@ export function Chart(props: Props) {
     };
   }, [content]);
   const { label, height = HEIGHT, tips } = props;
-  const chart = <div class="chart" style={{ height }} ref={container} role="img" aria-label={label} />;
+  const chart = <div class="chart" style={{ height: `${height}px` }} ref={container} role="img" aria-label={label} />;
   if (!tips) return chart;
   const locate = (position: number): number => (drawn.current?.valToPos(position, 'x', true) ?? 0) / devicePixelRatio;
   return (

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PERIOD_LABELS } from '../models/periods';
 import { COLUMNS } from '../models/rows';
 import { formatView, MAX_FILTER_LENGTH, parseView, type View } from './link';

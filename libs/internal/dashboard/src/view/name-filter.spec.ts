@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createNameFilter, findAmbiguousName, selectMatchingTerms } from './name-filter';
 
 const NAMES = ['GPT-4o', 'gpt-4o-mini', 'claude-3.5', 'claude-345', 'llama3:8b'];

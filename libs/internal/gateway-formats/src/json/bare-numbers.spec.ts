@@ -30,8 +30,8 @@ it.each([
     expect(through(text, Array<number>(text.length).fill(size))).toBe(expected);
 });
 
-it('leaves valid JSON unchanged for any chunk sizes', () => {
-  fc.assert(
+it('leaves valid JSON unchanged for any chunk sizes', async () => {
+  await fc.assert(
     fc.property(fc.json({ stringUnit: codePoint }), fc.array(fc.integer({ min: 1, max: 9 })), (text, sizes) => {
       expect(through(text, sizes)).toBe(text);
     }),

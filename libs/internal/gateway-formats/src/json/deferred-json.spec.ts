@@ -35,14 +35,14 @@ describe('with arbitrary JSON', () => {
     .tuple(texts, fc.nat(9))
     .map(([text, levels]) => '['.repeat(levels) + text + ']'.repeat(levels));
 
-  it('returns the same value as JSON.parse', () => {
+  it('returns the same value as JSON.parse', async () => {
     const property = fc.property(nestedTexts, (text) => {
       expect(JSON.stringify(parse(text).value)).toBe(JSON.stringify(JSON.parse(text)));
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 
-  it('counts each value once, however often it is read', () => {
+  it('counts each value once, however often it is read', async () => {
     const property = fc.property(nestedTexts, (original) => {
       const expected: unknown = JSON.parse(original);
       const text = JSON.stringify(expected, null, 1);
@@ -53,7 +53,7 @@ describe('with arbitrary JSON', () => {
       expect(getSpent()).toBe(countValues(expected));
       expect(1 + measureContainer(text, 0).values).toBe(countValues(expected));
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 });
 

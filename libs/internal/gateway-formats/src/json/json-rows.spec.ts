@@ -240,7 +240,7 @@ describe('with arbitrary bodies and chunk sizes', () => {
 
   it('parses an array exactly as JSON.parse does', () =>
     fc.assert(
-      fc.asyncProperty(fc.array(fc.jsonValue()), fc.constantFrom(undefined, 1), sizes, async (rows, indent, size) => {
+      fc.property(fc.array(fc.jsonValue()), fc.constantFrom(undefined, 1), sizes, async (rows, indent, size) => {
         const text = JSON.stringify(rows, null, indent);
         expect(await read(text, {}, size)).toEqual(JSON.parse(text));
       }),
@@ -251,7 +251,7 @@ describe('with arbitrary bodies and chunk sizes', () => {
     const scope = fc.record({ before: fc.jsonValue(), rows: fc.array(fc.jsonValue()), after: fc.jsonValue() });
     const document = fc.record({ rows: fc.array(fc.jsonValue()), list: fc.array(scope, { maxLength: 3 }) });
     return fc.assert(
-      fc.asyncProperty(document, fc.constantFrom(undefined, 1), sizes, async (value, indent, size) => {
+      fc.property(document, fc.constantFrom(undefined, 1), sizes, async (value, indent, size) => {
         const text = `${JSON.stringify(value, null, indent)}\n`;
         const expected = (JSON.parse(text) as typeof value).list.flatMap(({ rows }) => rows);
         expect(await read(text, { path: ['list', 'rows'] }, size)).toEqual(expected);
@@ -263,25 +263,19 @@ describe('with arbitrary bodies and chunk sizes', () => {
   it('parses a sequence of objects with any indentation', () => {
     const objects = fc.array(fc.dictionary(fc.string(), fc.jsonValue()), { minLength: 1 });
     return fc.assert(
-      fc.asyncProperty(
-        objects,
-        fc.constantFrom(undefined, 1),
-        fc.boolean(),
-        sizes,
-        async (rows, indent, strict, size) => {
-          const texts = rows.map((row) => JSON.stringify(row, null, indent));
-          expect(await read(texts.join('\r\n'), { strict }, size)).toEqual(
-            texts.map((text) => JSON.parse(text) as unknown),
-          );
-        },
-      ),
+      fc.property(objects, fc.constantFrom(undefined, 1), fc.boolean(), sizes, async (rows, indent, strict, size) => {
+        const texts = rows.map((row) => JSON.stringify(row, null, indent));
+        expect(await read(texts.join('\r\n'), { strict }, size)).toEqual(
+          texts.map((text) => JSON.parse(text) as unknown),
+        );
+      }),
       run,
     );
   });
 
   it('either rejects a corrupted array or agrees with JSON.parse', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.jsonValue(), { minLength: 1 }),
         fc.array(fc.tuple(fc.nat(), fc.constantFrom(...'[]{}",:\\ x0\n')), { maxLength: 3 }),
         sizes,

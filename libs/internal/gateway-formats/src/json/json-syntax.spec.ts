@@ -15,7 +15,7 @@ const texts = fc
   .map(([value, indent]) => JSON.stringify(value, null, indent));
 const fragments = fc.constantFrom(...'[]{}",:\\ \n\0\u00a0/ubx019aF-+.eE', 'true', 'null', '\\u00e9', '');
 
-it('agrees with JSON.parse on corrupted texts', () => {
+it('agrees with JSON.parse on corrupted texts', async () => {
   const changes = fc.array(fc.tuple(fc.nat(), fragments), { maxLength: 2 });
   const property = fc.property(texts, changes, (original, edits) => {
     const characters = [...original];
@@ -23,15 +23,15 @@ it('agrees with JSON.parse on corrupted texts', () => {
     const text = characters.join('');
     return (checkSyntax(text) === 'valid') === isAccepted(text);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
-it('agrees with JSON.parse on short sequences of tokens', () => {
+it('agrees with JSON.parse on short sequences of tokens', async () => {
   const property = fc.property(fc.array(fragments, { maxLength: 5 }), fc.boolean(), (parts, isQuoted) => {
     const text = isQuoted ? `"${parts.join('')}"` : parts.join('');
     return (checkSyntax(text) === 'valid') === isAccepted(text);
   });
-  fc.assert(property, { numRuns: 5000 });
+  await fc.assert(property, { numRuns: 5000 });
 });
 
 it('reports every incomplete beginning of valid JSON as truncated', () => {

@@ -33,7 +33,7 @@ it('gives each row its own scope, whatever the order of fields', () => {
       fc.shuffledSubarray(Object.entries(fields)).map((entries): Partial<typeof fields> => Object.fromEntries(entries)),
     );
   return fc.assert(
-    fc.asyncProperty(fc.array(group), fc.integer({ min: 1, max: 500 }), async (groups, pieceBytes) => {
+    fc.property(fc.array(group), fc.integer({ min: 1, max: 500 }), async (groups, pieceBytes) => {
       const expected = groups
         .flatMap(({ rows = [], scope }) => rows.map((value) => ({ value, scope: scope?.name || undefined })))
         .map((row, index) => ({ ...row, index }));

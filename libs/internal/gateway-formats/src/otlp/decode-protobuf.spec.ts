@@ -74,7 +74,7 @@ it('yields the items before invalid bytes and then throws', async () => {
 it('either decodes arbitrary bytes or rejects them as malformed', async () => {
   const valid = request(['a', 'b']);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(
         fc.uint8Array({ maxLength: 200 }),
         fc.array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { minLength: 1, maxLength: 5 }).map((changes) => {

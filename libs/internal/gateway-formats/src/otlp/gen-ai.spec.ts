@@ -298,7 +298,7 @@ describe('the content of an answer', () => {
   );
 });
 
-it('either maps arbitrary attributes or rejects them as invalid', () => {
+it('either maps arbitrary attributes or rejects them as invalid', async () => {
   const names = fc.constantFrom(
     'gen_ai.output.messages',
     'gen_ai.tool.definitions',
@@ -316,7 +316,7 @@ it('either maps arbitrary attributes or rejects them as invalid', () => {
     fc.double(),
     fc.boolean(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(names, value), (values) => {
       const rows = catchRejection(() => map(values));
       expect(Array.isArray(rows) || (rows as { code: string }).code === 'invalid').toBe(true);

@@ -17,7 +17,7 @@ describe('when one attribute has too many values', () => {
   const values = Array<object>(MAX_VALUES).fill({});
   const dense = encode({ attributes: [{ key: 'dense', value: { arrayValue: { values } } }] });
 
-  it('decodes the rest exactly as protobufjs does', () => {
+  it('decodes the rest exactly as protobufjs does', async () => {
     const { keyValues } = fc.letrec<{ value: object; keyValues: object[] }>((tie) => ({
       keyValues: fc.array(fc.record({ key: fc.string(), value: tie('value') }), { maxLength: 3 }),
       value: fc.oneof(
@@ -44,7 +44,7 @@ describe('when one attribute has too many values', () => {
       const [found, wanted] = [decoded, expected].map(({ attributes }) => [...readAttributes(attributes)]);
       expect(JSON.stringify(found)).toBe(JSON.stringify(wanted));
     });
-    fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: 50 });
   });
 
   it('throws only if that attribute is read', () => {

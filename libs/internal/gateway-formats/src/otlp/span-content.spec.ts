@@ -24,7 +24,7 @@ describe.each(['output.value', 'gen_ai.output.messages'])('the attribute %s', (n
     expect(map(output)).toMatchObject(PLAIN_SUCCESS);
   });
 
-  it("ignores the fields of a model's own JSON answer", () => {
+  it("ignores the fields of a model's own JSON answer", async () => {
     const word = fc.constantFrom('Jane is ill', 'failed', 'queued', 'cancelled', '');
     const key = fc.constantFrom(
       'status',
@@ -45,7 +45,7 @@ describe.each(['output.value', 'gen_ai.output.messages'])('the attribute %s', (n
       ),
     }));
     const answer = fc.oneof(value, fc.array(fc.dictionary(key, value), { minLength: 1, maxLength: 2 }));
-    fc.assert(fc.property(answer, (output) => expect(map(output)).toMatchObject(PLAIN_SUCCESS)));
+    await fc.assert(fc.property(answer, (output) => expect(map(output)).toMatchObject(PLAIN_SUCCESS)));
   });
 
   it.each([

@@ -1,5 +1,5 @@
 import { codePoint } from '@secagg/test-support/code-point';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseJsonFile } from './text-file';
 import { InvalidValueError } from './text-value';
 
@@ -35,8 +35,8 @@ describe('duplicate keys', () => {
     expect(parse('{"a": {"a": 1}, "b": [{"a": 2}, {"a": "\\"a\\":"}]}')).toHaveProperty('b.1.a', '"a":');
   });
 
-  it('finds a duplicate after any value', () => {
-    fc.assert(
+  it('finds a duplicate after any value', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: codePoint }), fc.json({ maxDepth: 4 }), (key, value) => {
         const literal = JSON.stringify(key);
         expect(() => parse(`[{${literal}: ${value}, ${literal}: 0}]`)).toThrow(' twice, at line 1, column 3 and ');
@@ -95,8 +95,8 @@ describe('nesting', () => {
 });
 
 describe('arbitrary input', () => {
-  it('agrees with JSON.parse on serialized values', () => {
-    fc.assert(
+  it('agrees with JSON.parse on serialized values', async () => {
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 6, stringUnit: codePoint }), (text) => {
         expect(parse(text)).toEqual(JSON.parse(text));
       }),
@@ -104,8 +104,8 @@ describe('arbitrary input', () => {
     );
   });
 
-  it('throws only InvalidValueError for corrupted files', () => {
-    fc.assert(
+  it('throws only InvalidValueError for corrupted files', async () => {
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 4 }), fc.nat(), fc.nat(255), (text, index, byte) => {
         const bytes = Buffer.from(text);
         bytes[index % bytes.length] = byte;

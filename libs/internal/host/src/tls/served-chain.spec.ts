@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findSiteAddress } from './served-chain';
 
 describe('findSiteAddress', () => {
@@ -26,8 +26,8 @@ describe('findSiteAddress', () => {
     expect(findSiteAddress('listen 80; ssl_protocols TLSv1.3;')).toBeUndefined();
   });
 
-  it('reads any port, whatever the comments contain', () => {
-    fc.assert(
+  it('reads any port, whatever the comments contain', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 65_535 }), fc.string(), (port, comment) => {
         const site = `# ${comment} listen 1 ssl;\nlisten ${port} ssl; # ${comment}\nserver_name a.test;`;
         expect(findSiteAddress(site)).toEqual({ address: '127.0.0.1', port, name: 'a.test' });

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { SecaggError } from '@secagg/schema';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { useTestFolder } from '../../test/support/test-directory';
 import { lockedBy } from '@secagg/test-support/lock';
 import { type Role } from '../journal';
@@ -51,8 +51,8 @@ afterEach(() => {
 });
 
 describe('StoredJournal', () => {
-  it('rebuilds the same state from any mix of steps, snapshots and restarts', () => {
-    fc.assert(
+  it('rebuilds the same state from any mix of steps, snapshots and restarts', async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.oneof(

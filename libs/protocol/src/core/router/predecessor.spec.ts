@@ -52,7 +52,7 @@ function replace(nowMs: number, changes: Partial<Predecessor> = {}): LedgerState
 const getSpent = (ledger: LedgerState, atMs: number, window = BUDGET.window): number =>
   ledgerBalance(ledger, { ...BUDGET, window }, atMs).spentUnits;
 
-it('covers all earlier nodes of a name in every later window', () => {
+it('covers all earlier nodes of a name in every later window', async () => {
   const anyTerms = fc.record({
     max_round_rho_units: fc.constant(1),
     min_period_ms: fc.integer({ min: 4 * HOUR, max: 2 * DAY }),
@@ -75,7 +75,7 @@ it('covers all earlier nodes of a name in every later window', () => {
       for (const window of [{ days: 1 }, { days: 30 }, 'lifetime'] as const)
         expect(getSpent(bound, atMs, window)).toBeGreaterThanOrEqual(getSpent(ledger, atMs, window));
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 it('lets a default fleet of any age continue without skipping rounds', () => {

@@ -28,8 +28,8 @@ it.each([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 20, 64, 65, 101])(
   },
 );
 
-it('ignores shifts and scales with the values', () => {
-  fc.assert(
+it('ignores shifts and scales with the values', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: -1000, max: 1000 }), { minLength: 2, maxLength: 80 }),
       fc.integer({ min: -1000, max: 1000 }),
@@ -41,8 +41,8 @@ it('ignores shifts and scales with the values', () => {
   );
 });
 
-it('stays bounded when a minority of values are arbitrary', () => {
-  fc.assert(
+it('stays bounded when a minority of values are arbitrary', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 3, max: 90 }),
       fc.array(fc.double({ min: -1e12, max: 1e12, noNaN: true }), { minLength: 44, maxLength: 44 }),

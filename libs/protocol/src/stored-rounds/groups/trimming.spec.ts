@@ -7,8 +7,8 @@ import { trimmedMean, trimmingCost, computeTrim } from './combine';
 const gaussian = gaussianFrom(uniform(9));
 
 describe('computeTrim', () => {
-  it('yields the median and always leaves values to average', () => {
-    fc.assert(
+  it('yields the median and always leaves values to average', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.double({ noNaN: true, min: -1e6, max: 1e6 }), { minLength: 3, maxLength: 60 }),
         (values) => {
@@ -27,9 +27,9 @@ describe('computeTrim', () => {
   });
 });
 
-it('keeps the trimmed mean within the honest range when outliers are trimmed', () => {
+it('keeps the trimmed mean within the honest range when outliers are trimmed', async () => {
   const value = fc.double({ noNaN: true, min: -1e9, max: 1e9 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 3, max: 40 }),
       fc.constantFrom('median' as const, 'trimmed-mean' as const),

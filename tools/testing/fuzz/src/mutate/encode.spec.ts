@@ -1,7 +1,7 @@
 import { type SecaggError } from '@secagg/schema';
 import { decodeCanonical, encodeCanonical } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Tree } from './values';
 import { encodeTree, someFaults } from './message';
 
@@ -25,14 +25,14 @@ const tree: fc.Arbitrary<Tree> = fc.letrec<{ node: Tree }>((tie) => ({
   ),
 })).node;
 
-it('matches the canonical encoder if no faults are enabled', () => {
-  fc.assert(
+it('matches the canonical encoder if no faults are enabled', async () => {
+  await fc.assert(
     fc.property(tree, (value) => expect(encodeTree(value, new UnsafeDraw('x'))).toEqual(encodeCanonical(value))),
   );
 });
 
-it('produces only canonical or rejected encodings if faults are enabled', () => {
-  fc.assert(
+it('produces only canonical or rejected encodings if faults are enabled', async () => {
+  await fc.assert(
     fc.property(tree, fc.string(), (value, seed) => {
       const bytes = encodeTree(value, new UnsafeDraw(seed), { ...someFaults, widerHead: 0.5 });
       try {

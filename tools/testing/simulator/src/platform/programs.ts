@@ -62,7 +62,7 @@ export async function bundlePrograms(workspace: string, outfile: string, patches
     bundle: true,
     platform: 'node',
     format: 'cjs',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     tsconfig: join(workspace, 'tsconfig.base.json'),
     // The services look for their worker script and dashboard next to this URL. The simulation needs neither file.

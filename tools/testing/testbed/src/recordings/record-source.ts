@@ -22,7 +22,7 @@ interface Reply {
 
 const UV = join(homedir(), '.cache/secagg-tools/uv/bin/uv');
 /** Agent frameworks need a later version than the oldest that Secagg supports. */
-const NODE = join(homedir(), '.cache/secagg-tools/node-24/bin/node');
+const NODE = process.execPath;
 const INSTALLERS = { java: installJava, javascript: installJavaScript, python: installPython };
 
 export async function recordSource(directory: string): Promise<void> {

@@ -51,7 +51,7 @@ const DRIVERS = {
   'python-gemini': pythonDriver,
   'python-bedrock': pythonDriver,
   'ai-6': createApplicationDriver(process.execPath, 'ai-application.mjs'),
-  'ai-7': createApplicationDriver(join(TOOLS, 'node-22/bin/node'), 'ai-application.mjs', join(TOOLS, 'ai-7')),
+  'ai-7': createApplicationDriver(process.execPath, 'ai-application.mjs', join(TOOLS, 'ai-7')),
 };
 
 export type Source = keyof typeof DRIVERS;

@@ -154,7 +154,9 @@ class Recorder {
 
   private async readResponses(): Promise<Record<string, Responses>> {
     const read = async (url: string, token: string | undefined, paths: readonly string[]): Promise<Responses> =>
-      Object.fromEntries(await Promise.all(paths.map(async (path) => [path, await fetchResponse(url + path, token)])));
+      Object.fromEntries(
+        await Promise.all(paths.map(async (path) => [path, await fetchResponse(url + path, token)] as const)),
+      );
     const cluster = ['rounds', 'rounds/1/outcome', 'rounds/1/transcript', 'signal'];
     const coordinator = ['/v1/fleet', ...cluster.map((path) => `/v1/clusters/${this.cluster}/${path}`)];
     const responses: Record<string, Responses> = { coordinator: await read(this.url, this.token, coordinator) };

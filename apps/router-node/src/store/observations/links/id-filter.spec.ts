@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { IdFilter } from './id-filter';
 import { ID_PREFIX_LENGTH } from './name-hasher';
 
 const createName = (id: number): string => `~${hash('sha256', String(id), 'base64url').slice(0, 22)}`;
 const createPrefix = (id: number): string => createName(id).slice(0, ID_PREFIX_LENGTH);
 
-it('never misses a stored id, despite expiry and rollbacks', () => {
+it('never misses a stored id, despite expiry and rollbacks', async () => {
   const steps = fc.array(fc.constantFrom('add', 'add', 'add', 'expire', 'rollBack', 'trim'), { size: 'large' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (history) => {
       const filter = new IdFilter(1024);
       const stored: { id: number; row: number }[] = [];

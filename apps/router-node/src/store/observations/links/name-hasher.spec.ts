@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ID_PREFIX_LENGTH, NameHasher } from './name-hasher';
 
 const digest = (text: string): string => createHash('sha256').update(text).digest('base64url');
@@ -11,9 +11,9 @@ function hashAsStored(name: string): string {
   return `~${idHash.slice(0, 6)}${digest(idHash.slice(6) + kind + time).slice(0, 16)}`;
 }
 
-it('hashes any name in the stored format', () => {
+it('hashes any name in the stored format', async () => {
   const names = fc.array(fc.string({ unit: fc.constantFrom(...'ab:@~/-.019\né') }));
-  fc.assert(
+  await fc.assert(
     fc.property(names, (batch) => {
       const hasher = new NameHasher(digest);
       for (const name of batch) {

@@ -1,7 +1,7 @@
 import { createHmac, hkdfSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { openObservationTables } from '../observation-tables';
 import { requesterHash } from './requester-hash';
@@ -10,11 +10,11 @@ const directory = useTestFolder();
 const key = new Uint8Array(32).fill(9);
 
 describe('a requester id', () => {
-  it("is hashed like OpenSSL's HMAC, with a derived key", () => {
+  it("is hashed like OpenSSL's HMAC, with a derived key", async () => {
     // Arbitrary code units include lone surrogates, and the lengths cross several blocks.
     const codeUnit = fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code));
     const id = fc.oneof(fc.string({ size: 'large' }), fc.string({ unit: 'binary' }), fc.string({ unit: codeUnit }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), fc.array(id), (identityKey, ids) => {
         const derived = Buffer.from(hkdfSync('sha256', identityKey, '', 'secagg/v1/requester-id', 32));
         const expected = ids.map((text) =>

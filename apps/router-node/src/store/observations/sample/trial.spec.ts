@@ -9,7 +9,7 @@ import { useTestFolder } from '../../../../test/support/test-directory';
 import { chooseData } from '../../../worker/rounds/choose-data';
 import { RowAdder } from '../../../worker/ingest/row-adder';
 import { RankingIds } from './ranking-ids';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const directory = useTestFolder();
 const rankingIds = new RankingIds(new Uint8Array(32).fill(1));
@@ -106,14 +106,14 @@ describe('a ranking id', () => {
     expect(rank(0)).toHaveLength(rank().length);
   });
 
-  it('is invalid if it is altered, invented or from another node', () => {
+  it('is invalid if it is altered, invented or from another node', async () => {
     const bytes = Buffer.from(rank(0), 'base64url');
     const altered = fc
       .nat(8 * bytes.length - 1)
       .map((bit) => Buffer.from(bytes.map((byte, i) => (i === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte))))
       .map((changed) => changed.toString('base64url'));
     const foreign = fc.constant(new RankingIds(new Uint8Array(32)).create('a', 0, nowMs));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(altered, foreign, fc.string()), (id) => rankingIds.read(id, 'a') === undefined),
       { numRuns: 500 },
     );

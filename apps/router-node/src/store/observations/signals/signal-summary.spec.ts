@@ -2,7 +2,7 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { acceptSignal } from '../../../worker/signals/accept-signal';
 import { describeSignals } from '../../../worker/signals/describe-signals';
@@ -72,7 +72,7 @@ describe('the summary', () => {
     fc.constantFrom(...(Object.keys(CHANGES) as (keyof typeof CHANGES)[])),
   );
 
-  it('matches the stored rows after any changes and rollbacks', () => {
+  it('matches the stored rows after any changes and rollbacks', async () => {
     const steps = fc.array(fc.tuple(name, fc.nat(4)), { minLength: 20, maxLength: 30 });
     const property = fc.property(steps, (changes) =>
       useStore(({ localSignal, transaction }) => {
@@ -100,6 +100,6 @@ describe('the summary', () => {
         }
       }),
     );
-    fc.assert(property, { numRuns: 15 });
+    await fc.assert(property, { numRuns: 15 });
   });
 });
