@@ -2,9 +2,7 @@ import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { chiSquareTail } from '../../test/support/statistics';
 import { PrivacyBudget } from '../index';
-import { ledgerFromJSON } from '../ledger/from-json';
-import { applyLedgerEvent, DAY_MS, emptyLedger } from '../ledger/state';
-import { ledgerBalance } from '../ledger/window';
+import { DAY_MS } from '../ledger/state';
 
 const NOON = Date.UTC(2026, 0, 1, 12);
 const runs = { numRuns: 100 };
@@ -230,32 +228,6 @@ describe('a stored budget', () => {
       expect(outcome).toEqual(json);
     });
     await fc.assert(property, runs);
-  });
-});
-
-describe('a ledger as JSON', () => {
-  const key = { cluster: 'a', configHash: 'b', atMs: NOON };
-  const ledger = (
-    [
-      { kind: 'charged', ...key, round: 1, units: 10 },
-      { kind: 'corrected', ...key, round: 1, units: 7 },
-      { kind: 'charged', ...key, round: 2, units: 20, carriedUnits: 1, endMs: NOON },
-    ] as const
-  ).reduce(applyLedgerEvent, emptyLedger());
-
-  it('retains open and settled charges', () => {
-    const restored = ledgerFromJSON(JSON.stringify(ledgerFromJSON(JSON.stringify(ledger))));
-    expect(restored).toEqual(ledger);
-    expect(ledgerBalance(restored, { units: 100, window: 'lifetime' }, NOON).spentUnits).toBe(27);
-  });
-
-  it('still passes its maps to a replacer function', () => {
-    const text = JSON.stringify(ledger, (_, value: unknown) => (value instanceof Map ? [...value] : value));
-    expect(JSON.parse(text).latestRounds).toEqual([['a', 2]]);
-  });
-
-  it('is rejected if the charges are missing', () => {
-    expect(() => ledgerFromJSON('{"open":{},"settled":{},"latestRounds":{},"latestDay":0}')).toThrow('ledger.entries');
   });
 });
 

@@ -3,7 +3,7 @@ import { epsilonToRho, rhoToEpsilon } from '../accountant/conversion';
 import { DEFAULT_DELTA } from '../accountant/default-delta';
 import { rhoToBudgetUnits, UNITS_PER_RHO, unitsToRho } from '../accountant/round-cost';
 import { DpNoiseError } from '../errors';
-import { readCount, readList, readObject } from '../ledger/from-json';
+import { readCount, readList, readObject } from './from-json';
 import { assumeSpent, DAY_MS, emptyLedger } from '../ledger/state';
 import { availableAt, type Budget, ledgerBalance } from '../ledger/window';
 import { addNoise, planNoise } from '../mechanism/plan-noise';

@@ -1,7 +1,6 @@
-/** Tests that no cost is lost when a ledger is stored, replayed or inherited. */
+/** Tests that no cost is lost when a ledger is replayed or inherited. */
 import { decideCharge } from './decide';
-import { ledgerFromJSON } from './from-json';
-import { addPastRound, applyLedgerEvent, assumeSpent, DAY_MS, emptyLedger, inheritCosts } from './state';
+import { addPastRound, applyLedgerEvent, DAY_MS, emptyLedger, inheritCosts } from './state';
 import { availableAt } from './window';
 
 const budget = { units: 100, window: { days: 30 } };
@@ -9,23 +8,6 @@ const invalid = expect.objectContaining({ code: 'invalid' });
 const request = { cluster: 'c', round: 1, configHash: 'h', units: 10 };
 const charge = { ...request, kind: 'charged', carriedUnits: 4, atMs: 7 * DAY_MS, endMs: 9 * DAY_MS } as const;
 const ledger = applyLedgerEvent(addPastRound(emptyLedger(), 20, 5 * DAY_MS), charge);
-
-describe('a stored ledger', () => {
-  it('retains optional, absent and zero values', () => {
-    const state = applyLedgerEvent(assumeSpent(ledger, 0, 0), { ...request, round: 2, kind: 'charged', atMs: 0 });
-    expect(ledgerFromJSON(JSON.stringify(state))).toStrictEqual(state);
-  });
-
-  it.each([
-    ['a negative cost', '"units":20', '"units":-20'],
-    ['a fractional cost', '"units":20', '"units":0.5'],
-    ['a null cost', '"units":10', '"units":null'],
-    ['a numeric cluster', '"cluster":"c"', '"cluster":1'],
-    ['a repeated day', '"settled":[', '"settled":[[5,{"units":1,"rounds":1}],'],
-  ])('is rejected with %s', (_, genuine, damaged) => {
-    expect(() => ledgerFromJSON(JSON.stringify(ledger).replace(genuine, damaged))).toThrow(invalid);
-  });
-});
 
 it.each(['round', 'atMs', 'units', 'carriedUnits', 'endMs'])('rejects an event whose %s is text', (field) => {
   expect(() => applyLedgerEvent(emptyLedger(), { ...charge, [field]: '1' })).toThrow(invalid);

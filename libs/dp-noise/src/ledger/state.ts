@@ -83,30 +83,13 @@ export interface LedgerState {
   readonly latestDay: number;
 }
 
-/** The value that `JSON.stringify` serialises for a ledger. */
-interface LedgerJson extends LedgerState {
-  readonly entries: {
-    readonly open: readonly OpenCharge[];
-    readonly settled: readonly (readonly [day: number, total: DayTotal])[];
-    readonly latestRounds: readonly (readonly [cluster: string, round: number])[];
-  };
-}
-
-/**
- * JSON has no maps, so this adds their contents as `entries`, which `ledgerFromJSON` reads. The maps stay in the result
- * for callers that convert them with a replacer function.
- */
-function toJSON(this: LedgerState): LedgerJson {
-  const { open, settled, latestRounds } = this;
-  return { ...this, entries: { open: [...open.values()], settled: [...settled], latestRounds: [...latestRounds] } };
-}
-
-/** Makes `JSON.stringify` preserve the charges. The method is not enumerable, so other encoders do not see it. */
-export const withJson = (state: LedgerState): LedgerState => Object.defineProperty(state, 'toJSON', { value: toJSON });
-
-/** Returns a ledger without charges. To store a ledger, use `JSON.stringify` and `ledgerFromJSON`. */
-export const emptyLedger = (): LedgerState =>
-  withJson({ open: new Map(), settled: new Map(), latestRounds: new Map(), latestDay: 0 });
+/** Returns a ledger without charges. */
+export const emptyLedger = (): LedgerState => ({
+  open: new Map(),
+  settled: new Map(),
+  latestRounds: new Map(),
+  latestDay: 0,
+});
 
 export { DAY_MS };
 
@@ -173,16 +156,16 @@ function closeCharge(state: LedgerState, event: LedgerEvent): { open: Map<string
  */
 export function applyLedgerEvent(state: LedgerState, event: LedgerEvent): LedgerState {
   assertEvent(event);
-  if (event.kind === 'charged') return withJson(charge(state, event));
+  if (event.kind === 'charged') return charge(state, event);
   const { open, closed } = closeCharge(state, event);
-  if (event.kind === 'released') return withJson({ ...state, open });
+  if (event.kind === 'released') return { ...state, open };
   if (event.units > closed.units) illegal(event, 'the correction exceeds the charge');
   // A result is public from the time it is opened, so the cost counts from that day. The day is never before the
   // charge, even if the clock was set back, and never after the round's end.
   const day = Math.min(Math.max(Math.floor(event.atMs / DAY_MS), closed.day), getEndDay(closed));
   const requestUnits = (closed.carriedUnits ?? 0) + event.units;
   const settled = addSettled(state.settled, day, { units: event.units, rounds: 1, requestUnits });
-  return withJson({ ...state, open, settled });
+  return { ...state, open, settled };
 }
 
 /**
@@ -194,7 +177,7 @@ export function endOpenCharges(state: LedgerState, longestDays: number): LedgerS
   const open = [...state.open].map(
     ([key, charge]) => [key, { ...charge, endDay: charge.endDay ?? charge.day + longestDays }] as const,
   );
-  return withJson({ ...state, open: new Map(open) });
+  return { ...state, open: new Map(open) };
 }
 
 /**
@@ -229,7 +212,7 @@ export function inheritCosts(
     counted.set(day, cost);
   }
   const latestDay = Math.max(state.latestDay, earlier.latestDay);
-  return { ledger: withJson({ ...state, settled, latestDay }), inherited: counted };
+  return { ledger: { ...state, settled, latestDay }, inherited: counted };
 }
 
 /**
@@ -244,7 +227,7 @@ export function assumeSpent(state: LedgerState, units: number, atMs: number): Le
     throw new DpNoiseError('invalid', `invalid assumed cost: expected a non-negative integer, got ${units}`, { units });
   const day = Math.max(Math.floor(atMs / DAY_MS), state.latestDay);
   const settled = addSettled(state.settled, day, { units, rounds: 0, requestUnits: units });
-  return withJson({ ...state, settled, latestDay: day });
+  return { ...state, settled, latestDay: day };
 }
 
 /**
@@ -253,5 +236,5 @@ export function assumeSpent(state: LedgerState, units: number, atMs: number): Le
  */
 export function addPastRound(state: LedgerState, units: number, atMs: number): LedgerState {
   const settled = addSettled(state.settled, Math.floor(atMs / DAY_MS), { units, rounds: 1, requestUnits: units });
-  return withJson({ ...state, settled });
+  return { ...state, settled };
 }
