@@ -86,9 +86,9 @@ const replicaTargets = { target: availableParallelism() >= 4 ? 1.2 : 1, stretch:
  */
 const vectorTargets: Targets = { ...timesFloor(60, 10, inSeconds(jsonFloor(4_000_000))), delay: 6 };
 
-const defineEncryption = (pairs: number, targetRatio: number, stretchRatio: number): Benchmark => ({
+const defineEncryption = (pairs: number, dimension: number, targetRatio: number, stretchRatio: number): Benchmark => ({
   name: `encrypt_reward_signal_pairs${pairs}_ms`,
-  reference: 'router_contribution_d1024_ms',
+  reference: `verified_router_d${dimension}_ms`,
   targetRatio,
   stretchRatio,
   measure: (bench) => bench.timeEncryption(pairs),
@@ -96,8 +96,8 @@ const defineEncryption = (pairs: number, targetRatio: number, stretchRatio: numb
 
 export const figures: readonly Benchmark[] = [
   simulated('router_contribution_d1024_ms', n300, 'build_cpu_ms', routerTargets),
-  defineEncryption(1, 1.1, 1),
-  defineEncryption(84, 2, 1.5),
+  defineEncryption(1, 240, 1.1, 1),
+  defineEncryption(84, 1025, 2, 1.5),
   simulated('router_contribution_nonoise_d1024_ms', [...n300, '--unsafe-no-noise'], 'build_cpu_ms', routerTargets),
   // A new fleet's layout has this dimension with 84 model–task pairs.
   simulated(

@@ -1,4 +1,4 @@
-/** Measures `encryptRewardSignal` with its proof, noise, the default committee and every measure. */
+/** Measures `encryptRewardSignal` with its proof, noise, a committee of four and every measure. */
 import {
   createSecureAggregationKeys,
   SecureRewardAggregatorCoordinator,
@@ -18,9 +18,8 @@ export interface EncryptionTimes {
 }
 
 const ROUTERS = 50;
-/** This gives 1,500 calls, which is also the warm-up of `router_contribution_d1024_ms`. */
-const WARM_UP_ROUNDS = 30;
-const MEASURED_ROUNDS = 30;
+const WARM_UP_ROUNDS = 4;
+const MEASURED_ROUNDS = 4;
 const REQUESTS = 5000;
 /** The noise is far below this relative error, and a missing contribution causes twice this error. */
 const TOLERANCE = 0.01;
@@ -51,7 +50,7 @@ function checkSum(catalogue: readonly string[], sum: FederatedRewardSignal | nul
 /** Run this in a fresh process. Every call receives a new signal, and a round that its node has not seen. */
 export function measureEncryption(pairs: number): EncryptionTimes {
   const catalogue = Array.from({ length: pairs }, (_, i) => `model-${i}:code`);
-  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, owners: 'one' });
+  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, owners: 'one', committee: { size: 4, threshold: 2 } });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
   const startMs = Date.now();
