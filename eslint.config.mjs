@@ -4,6 +4,7 @@ import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import { featureBoundary } from './tools/build/feature-boundary.mjs';
+import { storedRoundsBoundary } from './tools/build/stored-rounds-boundary.mjs';
 import { layers } from './tools/build/layers.mjs';
 import { libraries as publishedLibraries, locateLibrary } from './tools/build/published-libraries.cjs';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
@@ -392,6 +393,7 @@ export default tseslint.config(
     rules: { '@typescript-eslint/no-use-before-define': ['error', { functions: false, typedefs: false }] },
   },
   featureBoundary,
+  storedRoundsBoundary,
   ...protocolZones,
   ...layers,
 );

@@ -360,4 +360,3 @@ export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-mem
 export { LocalRouter } from './local/local-router';
 export { screenResult } from './local/screen-result';
 export { describeSampling, windowEpsilon } from './stored-rounds/sampled-ledger';
-export { allowsSampledRounds } from './stored-rounds/sampled-terms';

@@ -21,7 +21,6 @@ export { transcriptMessage } from './messages/transcript';
 export type { ClusterHash, EpochNumber, MemberIndex, PartyId, RandomBytes, RoundNumber, SubsetMask } from './ids';
 export type { PutOffReason } from './readiness';
 export type { DecodedSums, KeyDetails, Mean, Measure, Withheld } from './layout/decode';
-export type { FieldOptions } from './layout/default-fields';
 export type { FieldName, FieldSpec } from './layout/fields';
 export type { RoundLayout } from './layout/layout';
 export type { EntryWithoutLatency, ScreenedResult } from './layout/noisy-values';

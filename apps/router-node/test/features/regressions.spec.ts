@@ -12,11 +12,11 @@ import { startRegressions } from '@secagg/node-regressions/main';
 import { openRegressions } from '@secagg/node-regressions/worker';
 import { buildRegressionReport, RETAINED_ROUNDS, summariseRound } from '@secagg/regressions';
 import { until } from '@secagg/test-support/wait';
-import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema/internal';
+import { QUALITY_FIELD_OPTIONS, defaultFields } from '@secagg/schema/internal';
 import { observationMigrations } from '../../src/store/observations/observation-migrations';
 
 const FIRST_DEGRADED = 12;
-const fields = defaultFields(DEFAULT_ROUND_PLAN.fields);
+const fields = defaultFields(QUALITY_FIELD_OPTIONS);
 const range = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
 function createRound(round: number, models = 1): KnownRound {

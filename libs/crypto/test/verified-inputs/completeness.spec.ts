@@ -1,7 +1,6 @@
 /** An honest router is never excluded, whatever the cluster's fields are. */
 import * as fc from 'fast-check';
-import { type FieldOptions } from '@secagg/schema';
-import { defaultFields, fieldMagnitude, QUALITY_FIELD_OPTIONS } from '@secagg/schema/internal';
+import { defaultFields, fieldMagnitude, QUALITY_FIELD_OPTIONS, type FieldOptions } from '@secagg/schema/internal';
 import { InputProofs, type InputTerms, unpack, verifiedRequestNorm, verifiedWordBits } from '../../src/internal';
 import { noiseBounds } from '../../src/verified-inputs/bounds';
 import { coarsenFields, createProver } from '../support/router-limit-prover';

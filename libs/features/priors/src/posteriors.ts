@@ -14,7 +14,7 @@ import { type Beta, type Prior } from './prior';
 import { isLatencyWithheld, poolRatios, type WeightedCell } from './round-pooling';
 import { computeMoments } from './special';
 
-/** The bounds to use if no round specifies any. They match `defaultFields`. */
+/** The bounds to use if no round specifies any. They match the default bounds of a signal. */
 const DEFAULT_BOUNDS = { latency: 60, cost: 1e-4 };
 /** Without a histogram, no estimate is below this fraction of the bound. */
 const MIN_FRACTION = 1e-4;

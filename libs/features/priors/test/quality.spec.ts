@@ -1,4 +1,4 @@
-import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema/internal';
+import { QUALITY_FIELD_OPTIONS, defaultFields } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { indexPriors, priorOptionsSchema, rank, rankRequestSchema } from '../src';
 import { type CataloguedRound } from '../src/internal';
@@ -7,7 +7,7 @@ import { betaCdf } from '../src/special';
 import { HOUR_MS, NOW_MS } from './simulated-fleet';
 
 const options = priorOptionsSchema.parse({});
-const fields = defaultFields(DEFAULT_ROUND_PLAN.fields);
+const fields = defaultFields(QUALITY_FIELD_OPTIONS);
 const [MODELS, TASKS] = [[...'abcdefgh'], [...'wxyz']];
 const layout = { keys: MODELS.flatMap((model) => TASKS.map((task) => `${model}:${task}`)), fields };
 /** About the noise of a default round, in units. */

@@ -19,7 +19,7 @@ export type BoundedField = (typeof BOUNDED_VALUES)[number]['field'];
 /** Values above these bounds are clipped to them. A bound is undefined if the layout does not collect its measure. */
 export type ValueBounds = Readonly<Record<BoundedField, number | undefined> & { latency_s: number }>;
 
-/** The bounds of `defaultFields`, which apply until the node has seen a round's layout. */
+/** The default bounds, which apply until the node has seen a round's layout. */
 export const DEFAULT_BOUNDS: ValueBounds = toRecord(BOUNDED_VALUES, ({ field, bound }) => [field, bound.default]);
 
 export function getBounds({ fields }: Pick<RoundLayout, 'fields'>): ValueBounds {

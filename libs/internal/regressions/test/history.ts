@@ -1,4 +1,4 @@
-import { type FieldOptions, splitSignalKey } from '@secagg/schema';
+import { splitSignalKey } from '@secagg/schema';
 import {
   buildWatchKeys,
   decodeSums,
@@ -7,6 +7,7 @@ import {
   type RegressionReport,
   regressionReportSchema,
   type SignedLayout,
+  type FieldOptions,
 } from '@secagg/schema/internal';
 import { gaussianFrom, hashSeed, uniform } from '@secagg/test-support/random';
 import { buildRegressionReport, RETAINED_ROUNDS, type RoundSummary, summariseRound, trackRegressions } from '../src';

@@ -1,14 +1,15 @@
 /** Produces the sums that a round of a new fleet would publish, with continuous Gaussian noise rounded to integers. */
-import { type FieldOptions, type RewardObservation, type RoundLayout } from '@secagg/schema';
+import { type RewardObservation, type RoundLayout } from '@secagg/schema';
 import {
   buildSignedFields,
-  DEFAULT_ROUND_PLAN,
+  QUALITY_FIELD_OPTIONS,
   defaultFields,
   encodeObservation,
   layoutDimension,
   requestNorm,
   type SignedLayout,
   unitsPerRequest,
+  type FieldOptions,
 } from '@secagg/schema/internal';
 
 /** The zCDP cost of a round at epsilon 0.5 and delta 10^-6. */
@@ -21,7 +22,7 @@ export type Rows = readonly (readonly [RewardObservation, number])[];
 export const createLayout = (keys: readonly string[], options: FieldOptions = {}): RoundLayout => ({
   keys: [...keys].sort(),
   fields: defaultFields({
-    ...DEFAULT_ROUND_PLAN.fields,
+    ...QUALITY_FIELD_OPTIONS,
     unitsPerRequest: unitsPerRequest(keys.length),
     latencySamples: true,
     ...options,

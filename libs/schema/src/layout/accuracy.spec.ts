@@ -3,7 +3,7 @@ import { type RewardObservation } from '../signal/observation';
 import { signalFromObservations } from '../signal/aggregate';
 import { accumulate, requestNorm } from './encode';
 import { decodeSums, type Measure } from './decode';
-import { defaultFields } from './default-fields';
+import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { type RoundLayout } from './layout';
 
 const random = uniform(20240101);

@@ -5,7 +5,7 @@ import { type RewardObservation } from '../signal/observation';
 import { checkEntries, checkPeriod } from '../signal/declarations';
 import { type RequestSignal } from '../signal/request-signal';
 import { addTotals, type SignalTotals, sumRequestSignal } from '../signal/totals';
-import { defaultFields, type FieldOptions, QUALITY_FIELD_OPTIONS } from './default-fields';
+import { defaultFields, type FieldOptions, QUALITY_FIELD_OPTIONS } from '../stored-rounds/unsigned-fields';
 import { accumulate, requestNorm } from './encode';
 import { findMaxRoundedEffect } from './encode-totals';
 import { type RoundLayout } from './layout';

@@ -4,7 +4,7 @@ import { type RewardObservation } from '../signal/observation';
 import { type FederatedRewardSignal } from '../signal/signal';
 import { accumulate, encodeObservation, encodeSignal, requestNorm } from './encode';
 import { decodeSums, type DecodedSums } from './decode';
-import { defaultFields, type FieldOptions } from './default-fields';
+import { defaultFields, type FieldOptions } from '../stored-rounds/unsigned-fields';
 import { layoutDimension, type RoundLayout } from './layout';
 
 const header = {

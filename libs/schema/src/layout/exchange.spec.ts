@@ -1,7 +1,7 @@
 /** `libs/schema/test/neighbours` searches for neighbours that these fields do not cover. */
 import { addTotals, sumRequestSignal } from '../signal/totals';
 import { decodeSums } from './decode';
-import { defaultFields } from './default-fields';
+import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { accumulate, requestNorm } from './encode';
 import { coversExchange } from './exchange';
 import { fieldMagnitude, type FieldSpec, fieldSpecSchema, listRowKinds } from './fields';

@@ -1,6 +1,6 @@
 export * from './encode';
 export * from './decode';
-export * from './default-fields';
+export * from './round-defaults';
 export * from './fields';
 export * from './layout';
 export * from './noisy-values';

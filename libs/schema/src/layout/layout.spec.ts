@@ -1,5 +1,5 @@
 import { parseOrRefuse } from '../signal/parse';
-import { defaultFields } from './default-fields';
+import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { type FieldSpec } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout, roundLayoutSchema } from './layout';
 

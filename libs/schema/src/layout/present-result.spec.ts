@@ -1,5 +1,5 @@
 import { decodeSums } from './decode';
-import { defaultFields } from './default-fields';
+import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { readDisplayedValue } from './displayed-values';
 import { accumulate } from './encode';
 import { type RoundLayout } from './layout';

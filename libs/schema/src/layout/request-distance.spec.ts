@@ -1,4 +1,4 @@
-import { DEFAULT_ROUND_PLAN, defaultFields, type FieldOptions } from './default-fields';
+import { QUALITY_FIELD_OPTIONS, defaultFields, type FieldOptions } from '../stored-rounds/unsigned-fields';
 import { accumulate, requestNorm } from './encode';
 import { getChangedRequestFactor } from './request-distance';
 
@@ -10,7 +10,7 @@ const extremes = ['a', 'b', 'unlisted']
 
 describe.each<FieldOptions>([
   {},
-  DEFAULT_ROUND_PLAN.fields,
+  QUALITY_FIELD_OPTIONS,
   { quality: true, cost: true },
   { weights: { samples: 8 } },
   { quality: true, weights: { quality_samples: 4 } },

@@ -1,6 +1,6 @@
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type RewardObservation } from '../signal/observation';
-import { defaultFields } from './default-fields';
+import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { accumulate } from './encode';
 import { type FieldSpec } from './fields';
 import { type RoundLayout } from './layout';

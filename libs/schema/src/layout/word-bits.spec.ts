@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { defaultFields } from './default-fields';
+import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { requiredWordBits } from './layout';
 
 const fields = (bound: number, centre: number) => [

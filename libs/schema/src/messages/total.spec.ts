@@ -1,5 +1,5 @@
 import { encodeCanonical } from '../codec/canonical-cbor';
-import { defaultFields } from '../layout';
+import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { createClusterHash } from '../signal/cluster-hash';
 import { totalMessage } from './total';
 

@@ -47,11 +47,11 @@ export interface Rounding {
 const weighRounded = (requests: number, { decimals, maxEffect }: Rounding): number =>
   requests * Math.min(1, maxEffect / (1 + requests * 10 ** -decimals));
 
-const getDeclaredCount = (entry: SignalEntry, { count }: ContinuousMeasure): number | undefined =>
+export const getDeclaredCount = (entry: SignalEntry, { count }: ContinuousMeasure): number | undefined =>
   entry[count === 'samples' ? 'total_samples' : count];
 
 /** @param getCount returns the number of requests behind a mean. Without that number, the mean is withheld. */
-function sumEntries(
+export function sumEntries(
   { reward_signals: entries }: Pick<RequestSignal, 'reward_signals'>,
   sumSuccesses: (entry: SignalEntry) => PairTotals,
   getCount?: typeof getDeclaredCount,
@@ -73,16 +73,6 @@ function sumEntries(
   };
   return Object.fromEntries(Object.entries(entries).map(([key, entry]) => [key, sumEntry(entry)]));
 }
-
-/** Sums a signal for the privacy unit `router`, which needs no declarations. */
-export const sumRouterSignal = (signal: Pick<RequestSignal, 'reward_signals'>): SignalTotals => ({
-  bounds: {},
-  pairs: sumEntries(
-    signal,
-    ({ total_samples: samples, success_rate }) => ({ samples, successes: samples * success_rate }),
-    (entry, measure) => getDeclaredCount(entry, measure) ?? entry.total_samples,
-  ),
-});
 
 /** Sums a signal that has passed `checkEntries`, and retains only the sums on which a request has a bounded effect. */
 export function sumRequestSignal(

@@ -3,8 +3,8 @@ import { type Condition } from '@secagg/conditions';
 import { type SignalStatus } from '@secagg/coordinator-api';
 import {
   addTotals,
-  defaultFields,
-  QUALITY_FIELD_OPTIONS,
+  buildSignedFields,
+  createSignedLayout,
   reportTotals,
   ROUTED_REQUESTS_NOTE,
   type SignalLayout,
@@ -41,7 +41,7 @@ const fromWarning = (entry: SignalWarning): Condition => toSignalCondition({ ...
 const fromNote = (entry: SignalWarning): Condition => toSignalCondition({ ...entry, isNote: true });
 
 /** Finds the missing declarations while the fleet's fields are unknown. */
-const ALL_FIELDS = defaultFields({ ...QUALITY_FIELD_OPTIONS, cost: true, latencySamples: true });
+const ALL_FIELDS = buildSignedFields(createSignedLayout({ input: 'signals' }));
 
 /**
  * @param layout the layout of the latest or the planned round, if the node knows one

@@ -7,8 +7,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
-import { type ClusterPolicy, type FieldOptions } from '@secagg/schema';
-import { DEFAULT_TASKS, listSignedKeys, type SignedPairs } from '@secagg/schema/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import { DEFAULT_TASKS, listSignedKeys, type SignedPairs, type FieldOptions } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
 import { clusterName } from '../../../fleet-directory/fleet-lookup';
 import { type LocalPlan, readLocalPlan } from '../../../fleet-directory/local-plan';

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
-import { defaultFields, type FieldOptions, unitsPerRequest } from './default-fields';
-import { FIELD_NAMES, fieldMagnitude, fieldSpecSchema } from './fields';
-import { requestNorm } from './encode';
-import { requiredWordBits } from './layout';
+import { defaultFields, type FieldOptions, unitsPerRequest } from './unsigned-fields';
+import { FIELD_NAMES, fieldMagnitude, fieldSpecSchema } from '../layout/fields';
+import { requestNorm } from '../layout/encode';
+import { requiredWordBits } from '../layout/layout';
 
 const magnitudes = (options: FieldOptions) =>
   Object.fromEntries(defaultFields(options).map((field) => [field.name, fieldMagnitude(field)]));

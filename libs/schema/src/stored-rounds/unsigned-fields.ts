@@ -1,7 +1,7 @@
-import { HOUR_MS } from '../time-units';
+/** The fields of rounds whose policy signed no layout. */
 import { SecaggError } from '../problems';
 import { BOUNDED_MEASURES, findMeasure, OPTIONAL_MEASURES } from '../signal/measures';
-import { LAYOUT_FIELD_NAMES, type FieldName, type FieldSpec, MAX_UNITS } from './fields';
+import { LAYOUT_FIELD_NAMES, type FieldName, type FieldSpec, MAX_UNITS } from '../layout/fields';
 
 export interface FieldOptions {
   /**
@@ -84,34 +84,10 @@ export function defaultFields(options: FieldOptions = {}): FieldSpec[] {
 }
 
 /**
- * The tasks for a cluster that lists none. They match the request types of LiteLLM's adaptive router, so priors need no
- * mapping there.
- */
-export const DEFAULT_TASKS = [
-  'code_generation',
-  'code_understanding',
-  'technical_design',
-  'analytical_reasoning',
-  'writing',
-  'factual_lookup',
-  'general',
-] as const;
-
-/**
- * The fields that `secagg fleet init` configures. Only a few requests are scored, so the two quality fields get 75% of
+ * The usual fields of such a round. Only a few requests are scored, so the two quality fields get 75% of
  * the privacy budget. A field's share is proportional to the square of its weight.
  */
 export const QUALITY_FIELD_OPTIONS = {
   quality: true,
   weights: { samples: 0.5, successes: 0.375, latency: 0.25, quality: 1, quality_samples: 0.75 },
 } as const satisfies FieldOptions;
-
-/** The round plan that `secagg fleet init` configures, unless the policy requires a smaller epsilon. */
-export const DEFAULT_ROUND_PLAN = { epsilon: 0.5, intervalMs: 6 * HOUR_MS, fields: QUALITY_FIELD_OPTIONS } as const;
-
-/**
- * Returns the minimum number of routers for a round, given the participants of the previous one. The minimum allows for
- * a tenth of them to be absent, and for at least two.
- */
-export const getAdaptiveMinimum = (participants: number): number =>
-  participants - Math.max(2, Math.floor(participants / 10));
