@@ -4,36 +4,57 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { hadSampledRounds } from '@secagg/host';
-import { ensure, type FleetView, type VerifiedRound } from '@secagg/protocol/internal';
+import { ensure, type FleetView, type RouterState, type VerifiedRound } from '@secagg/protocol/internal';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { consentNeeded, type EarlierMode } from '../conditions/policy-conditions';
 import { type Config } from '../config';
 import { type SampledClusterTable } from '../store/router/sampled-clusters';
 
 type Settings = Pick<Config, 'cluster' | 'privacyUnit' | 'chosenPrivacyUnit'>;
 
-/** Returns true if the cluster's latest policy without signed pairs allowed sampled rounds. */
-function wasLastSampled(latest: FleetView | undefined, hash: string): boolean {
-  for (let view = latest; view; view = view.previous) {
+/**
+ * Returns true if the cluster's latest policy without signed pairs allowed sampled rounds, and they needed converting.
+ *
+ * Earlier releases converted a cluster whose plan disabled sampling, and left that permission in the policy. Its
+ * members share no more than before, so a node that has already joined its rounds continues.
+ */
+function wasLastSampled(latest: FleetView | undefined, hash: string, hasJoined: boolean): boolean {
+  let converted: FleetView | undefined;
+  for (let view = latest; view; converted = view, view = view.previous) {
     const cluster = view.policy.clusters.find((entry) => entry.cluster === hash);
-    if (cluster && !cluster.layout?.pairs) return hadSampledRounds(view.policy, cluster);
+    if (!cluster || cluster.layout?.pairs) continue;
+    if (hasJoined && converted && hadSampledRounds(converted.policy, cluster)) return false;
+    return hadSampledRounds(view.policy, cluster);
   }
   return false;
 }
 
+const hasJoinedPairs = ({ participations }: RouterState, hash: string): boolean =>
+  [...participations.values()].some(
+    ({ cluster, announcement }) =>
+      cluster === hash && roundConfigMessage.decode(announcement.body).layout.max_requests_per_pair !== undefined,
+  );
+
 export class ConversionConsent {
   private wasSampled: boolean;
+  /** Whether the node had joined a round with signed pairs before it started. */
+  private readonly hasJoined: boolean;
 
+  /** @param stored the router's state at startup, if its journal has begun */
   constructor(
     private readonly settings: Settings,
     private readonly table: Pick<SampledClusterTable, 'has' | 'add'>,
+    stored: RouterState | undefined,
   ) {
     this.wasSampled = table.has(settings.cluster);
+    this.hasJoined = stored !== undefined && hasJoinedPairs(stored, settings.cluster);
+    this.observe(stored?.view);
   }
 
-  /** Call this with the stored documents, and with every later version. It writes only for a sampled cluster. */
+  /** Call this with every new version of the documents. It writes only for a sampled cluster. */
   observe(view: FleetView | undefined): void {
     const { cluster } = this.settings;
-    if (!this.wasSampled && !wasLastSampled(view, cluster)) return;
+    if (!this.wasSampled && !wasLastSampled(view, cluster, this.hasJoined)) return;
     this.wasSampled = true;
     if (!this.table.has(cluster)) this.table.add(cluster);
   }
@@ -55,6 +76,6 @@ export class ConversionConsent {
     const hasPairs = view.policy.clusters.some((entry) => entry.cluster === cluster && entry.layout?.pairs);
     if (!hasPairs || chosenPrivacyUnit === 'request') return undefined;
     if (privacyUnit === 'router') return 'router';
-    return this.wasSampled || wasLastSampled(view, cluster) ? 'sampled' : undefined;
+    return this.wasSampled || wasLastSampled(view, cluster, this.hasJoined) ? 'sampled' : undefined;
   }
 }

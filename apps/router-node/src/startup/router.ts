@@ -80,8 +80,8 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
 }
 
 function trackConsent({ config, fleet }: Node, { store }: Stores): ConversionConsent {
-  const consent = new ConversionConsent(config, store.sampledClusters);
-  consent.observe(store.journal.hasBegun ? store.journal.state.view : undefined);
+  const stored = store.journal.hasBegun ? store.journal.state : undefined;
+  const consent = new ConversionConsent(config, store.sampledClusters, stored);
   fleet.onAccepted.push((view) => consent.observe(view));
   return consent;
 }

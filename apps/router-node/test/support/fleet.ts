@@ -26,6 +26,8 @@ export interface NodeFleetOptions extends PresetOptions {
   readonly cluster?: Partial<PolicyTerms['clusters'][number]>;
   /** The default is one day with no grace period. Use null for a policy that requires no freshness statements. */
   readonly freshness?: PolicyTerms['freshness'] | null;
+  /** Replaces the round versions that the other options imply. */
+  readonly versions?: PolicyTerms['protocol_versions'];
   /** The default is the suite under test. */
   readonly suite?: PolicyTerms['suites'][number];
 }
@@ -60,7 +62,7 @@ export class NodeFleet extends FleetFiles {
 
   /** Signs new versions of the policy and roster. */
   sign(revokedSerials: number[] = []): FleetDocuments {
-    const { committee, minParticipants, cluster, suite } = this.options;
+    const { committee, minParticipants, cluster, suite, versions } = this.options;
     const { freshness = { max_age_ms: DAY_MS, grace_ms: 0 } } = this.options;
     const { terms } = this;
     const isBelowQuorum = terms.cluster.periods && 4 * (minParticipants ?? Infinity) < 3 * this.routers.length;
@@ -68,6 +70,7 @@ export class NodeFleet extends FleetFiles {
       {
         ...(cluster?.layout && { protocol_versions: cluster.layout.pairs ? [1, 3, 4] : [1, 3] }),
         ...terms.fleet,
+        ...(versions && { protocol_versions: versions }),
         clusters: (isBelowQuorum ? [this.cluster, OTHER_CLUSTER].sort() : [this.cluster]).map((hash) =>
           clusterTerms(hash, {
             min_participants_per_group: minParticipants ?? 2,
