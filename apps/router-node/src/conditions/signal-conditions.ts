@@ -141,11 +141,6 @@ export const REPORTED_CONDITIONS = [
     'In the last day, a signal lost [a quality or cost that was NaN, null or absent](connect-your-router.md#check-what-counts).',
   ),
   defineReported(
-    'signal_values_clamped',
-    'due',
-    "A signal's means exceed their bounds, and probably have the wrong unit.",
-  ),
-  defineReported(
     'signal_fields_withheld',
     'note',
     'A signal has [means that are not sent](connect-your-router.md#check-what-counts), as that of an unmodified ' +

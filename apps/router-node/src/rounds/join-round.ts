@@ -84,8 +84,8 @@ function verifyRound(router: RouterParts, open: OpenRound, nowMs: number): Verif
 }
 
 /**
- * Throws `policy` unless the round has a vector, or the policy signs pairs. `checkRound` cannot have this rule, because
- * the classes also run rounds without signed pairs.
+ * Throws `policy` unless the round has a vector, or the policy signs pairs. The rule is not part of `checkRound`,
+ * because its error names a command that only the services have.
  */
 function checkConverted({ policy }: FleetView, { cluster, round, layout }: RoundConfig): void {
   const terms = policy.clusters.find((entry) => entry.cluster === cluster);

@@ -1,9 +1,8 @@
 /** Encodes the totals of signals for a round (docs/design/privacy-analysis.md, "Precomputed signals"). */
 import { type RandomBytes } from '../ids';
 import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
-import { type RewardSignal } from '../signal/signal';
 import { COUNT_NAMES, type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
-import { encodeSignal, requestNorm } from './encode';
+import { requestNorm } from './encode';
 import { coversExchange } from './exchange';
 import { countsLatencies, fieldMagnitude, type FieldSpec, getDenominator } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
@@ -138,25 +137,6 @@ export function encodeRequestTotals(
   }
   limitPresence(layout, vector);
   return vector;
-}
-
-/** Encodes totals for the privacy unit `router`. The caller must clip the vector. */
-export function encodeRouterTotals(layout: RoundLayout, listed: SignalTotals): Float64Array {
-  const toEntry = (pair: PairTotals): RewardSignal => {
-    const { samples = 0, successes = 0 } = pair;
-    const entry: RewardSignal = {
-      total_samples: samples,
-      success_rate: samples && successes / samples,
-      avg_latency: 0,
-    };
-    for (const { name, mean } of CONTINUOUS_MEASURES) {
-      const count = pair[COUNT_NAMES[name].samples];
-      if (count) entry[mean] = (pair[name] ?? 0) / count;
-    }
-    return entry;
-  };
-  const entries = Object.entries(listed.pairs).map(([key, pair]) => [key, toEntry(pair)] as const);
-  return encodeSignal(layout, { reward_signals: Object.fromEntries(entries) }).vector;
 }
 
 /** Draws uniform numbers in [0, 1). */
