@@ -56,6 +56,14 @@ const countRequests = (i: number, period: number): Record<string, number[]> => (
   'gpt-3:chat': [7, 10],
 });
 
+/**
+ * The weight of the rounding router's 150 and 103 requests (docs/design/privacy-analysis.md, "Rounded rates"), which is
+ * about 99. Each entry first gets the weight that limits a request's effect to 1.7 successes. With quotas and only the
+ * measure `success`, the sensitivity is one success and a request's count weighs sqrt(3)/2, so the round scales further.
+ */
+const weighRounded = (requests: number): number => (requests * 1.7) / (1 + requests * 0.01);
+const ROUNDED_REQUESTS = Math.round((weighRounded(150) + weighRounded(103)) / Math.hypot(Math.sqrt(3) / 2, 1.7));
+
 async function sendSignal(i: number, period: number): Promise<string> {
   const args = [urls[i], String(period), JSON.stringify(countRequests(i, period)), ...(i === ROUNDING ? ['2'] : [])];
   const env = { ...process.env, NODE_TOKENS: fleet.readNodeToken(ids[i]) };
@@ -65,7 +73,7 @@ async function sendSignal(i: number, period: number): Promise<string> {
 }
 
 it.each([1, 2])('gives every node the true success rates of period %i', async (period) => {
-  for (const i of ids.keys()) expect(await sendSignal(i, period)).toMatch(/^204 signal_not_in_catalogue/);
+  for (const i of ids.keys()) expect(await sendSignal(i, period)).toBe('204 signal_not_in_catalogue');
   if (period === 1) {
     await fleet.stopNode(ids[KILLED]);
     await startNode(KILLED);
@@ -75,7 +83,7 @@ it.each([1, 2])('gives every node the true success rates of period %i', async (p
     const { signal, without_latency, details, privacy, local_signal } = await get<PublishedSignal>(url, '/v1/signal');
     expect(signal.participant_count).toBe(6);
     expect(privacy.epsilon).toBeLessThanOrEqual(0.5);
-    expect(local_signal?.counted).toBe(i === ROUNDING ? 99 : 5004);
+    expect(local_signal?.counted).toBe(i === ROUNDING ? ROUNDED_REQUESTS : 5004);
     for (const key of ['gpt-4:chat', 'gpt-4:code']) {
       const sum = (column: number) => ids.reduce((total, _, r) => total + countRequests(r, period)[key][column], 0);
       const error = details[key].standard_errors.success_rate;
@@ -90,7 +98,7 @@ it.each([1, 2])('gives every node the true success rates of period %i', async (p
 
 it('names the pair that the catalogue lacks', async () => {
   const { keys } = await fleet.operate('names', ...fleet.selectNode(ids[0]));
-  expect(keys).toContainEqual(expect.objectContaining({ key: 'gpt-3:chat' }));
+  expect(keys).toMatchObject([{ key: 'gpt-3:chat', waiting: 20 }]);
 });
 
 it('states in join and the status that routed requests are not covered', async () => {

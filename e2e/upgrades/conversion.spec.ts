@@ -39,7 +39,9 @@ describe.each([...REMOVED_MODES, '0.1.0'])('the stored fleet %s', (name) => {
     fleet.configure({ durationMs: HELD_ROUND_MS, trigger: { kind: 'manual' } });
     await fleet.startCoordinator();
     await fleet.startNodes();
-    upgrade = findCommand(await listDue(fleet), 'fleet upgrade')?.join(' ') ?? 'fleet upgrade';
+    const advised = findCommand(await listDue(fleet), 'fleet upgrade');
+    if (!advised) throw new Error('the coordinator does not advise secagg fleet upgrade');
+    upgrade = advised.join(' ');
   });
   afterAll(() => fleet?.close());
 

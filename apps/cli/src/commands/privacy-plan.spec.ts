@@ -72,28 +72,43 @@ describe('privacy plan', () => {
   const pairs = { models: ['m'], maxRequests: 1000 };
   const fields = buildSignedFields(createSignedLayout({ input: 'signals', pairs }));
 
-  it('bounds the exact epsilon of the worst change of a request', async () => {
-    const figures = await json('privacy', 'plan', '--epsilon', '0.5', ...SIGNALS);
-    const layout = {
-      keys: ['a:t'],
-      fields,
-      max_requests_per_router: 1,
-      max_participants: 1,
-      word_bits: 32,
-    };
-    const [bad, good] = [0, 1].map(
-      (x) => accumulate(layout, [{ model: 'a', task: 't', success: x > 0, latency_s: 60 * x, quality: x }]).vector,
-    );
-    const sigma = Number(figures.noise_per_router) * Math.sqrt(Number(figures.honest_quorum));
-    const shift = Math.hypot(...good.map((value, i) => value - bad[i])) / sigma;
-    const integrateDelta = (epsilon: number): number => {
+  describe('when a request changes', () => {
+    type Figures = Record<string, unknown>;
+
+    /** Integrates the exact delta of Gaussian noise for two vectors at this distance (Balle and Wang 2018, theorem 8). */
+    function integrateDelta(figures: Figures, distance: number, epsilon: number): number {
+      const shift = distance / (Number(figures.noise_per_router) * Math.sqrt(Number(figures.honest_quorum)));
       let sum = 0;
       for (let x = 0; x < 12; x += 1e-3)
         sum += Math.max(0, Math.exp(-((x - shift) ** 2) / 2) - Math.exp(epsilon - x ** 2 / 2));
       return (sum * 1e-3) / Math.sqrt(2 * Math.PI);
-    };
-    expect(integrateDelta(Number(figures.changed_request_epsilon))).toBeLessThan(1e-6);
-    expect(integrateDelta(Number(figures.epsilon) / 2)).toBeGreaterThan(1e-6);
+    }
+
+    /** The conversion from zCDP loses less than a tenth of epsilon. */
+    function expectTightBound(figures: Figures, distance: number): void {
+      const epsilon = Number(figures.changed_request_epsilon);
+      expect(integrateDelta(figures, distance, epsilon)).toBeLessThan(1e-6);
+      expect(integrateDelta(figures, distance, 0.9 * epsilon)).toBeGreaterThan(1e-6);
+    }
+
+    it('bounds the epsilon of a change to another pair tightly', async () => {
+      const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--owners', 'one');
+      const layout = {
+        keys: ['a:t', 'b:t'],
+        fields: buildSignedFields(createSignedLayout({ pairs: { ...pairs, quotas: true } })),
+        max_requests_per_router: 1,
+        max_participants: 1,
+        word_bits: 32,
+      };
+      const request = { task: 't', success: true, latency_s: 0, quality: 1, cost_usd: 0, tokens: 100 };
+      const [first, second] = ['a', 'b'].map((model) => accumulate(layout, [{ ...request, model }]).vector);
+      expectTightBound(figures, Math.hypot(...first.map((value, i) => value - second[i])));
+    });
+
+    // A rounded rate can use the whole sensitivity in either direction, so signals have no bound below the general one.
+    it('bounds signals without quotas by twice the sensitivity', async () => {
+      expectTightBound(await json('privacy', 'plan', '--epsilon', '0.5', ...SIGNALS), 2 * requestNorm({ fields }));
+    });
   });
 
   it('reports a lower cost with more participants than the minimum', async () => {
