@@ -31,7 +31,7 @@ interface KnownKey extends Key {
   readonly isSensitive: boolean;
 }
 
-/** At another level, a shorter name must match exactly, because `host` is not a misplaced and misspelt `fields.cost`. */
+/** At another level, a shorter name must match exactly, because `site` is not a misplaced and misspelt `committee.size`. */
 const MIN_DISTINCTIVE_LENGTH = 6;
 const MAX_WARNINGS = 1000;
 const warnings = new Set<string>();

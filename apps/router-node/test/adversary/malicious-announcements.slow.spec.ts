@@ -411,6 +411,6 @@ it('rejects words that wrap around, if the policy has no proofs', async () => {
   for (let i = 0; i < swapped; i++) harness.coordinator.startEpoch();
   await harness.switchToBasicPolicy({ unsafe_no_noise: false });
   planFairRound();
-  const run = lure(() => privacy({ noise_variance_numerator: 2 ** 48, noise_variance_denominator: 1 }));
+  const run = lure(() => ({ layout: { ...fair.config.layout, word_bits: fair.config.layout.word_bits - 1 } }));
   await expectLayers(harness, { layers: ['policy.word_width'], run });
 });

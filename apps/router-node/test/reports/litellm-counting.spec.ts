@@ -117,9 +117,9 @@ function readRouteTable(): Record<string, string[]> {
         expect(await describeCall(getCall(), describeCost)).toBe(costs);
       });
 
-      it('gives earlier nodes a mode only for a free model', async () => {
+      it('marks only a free model as free', async () => {
         await readRows('hook', getCall());
-        const entry = { mode: costs.startsWith('0') ? 'chat' : null };
+        const entry = { is_free: costs.startsWith('0') };
         expect(getCall().listReports('hook')).toMatchObject([{ model_map_information: { model_map_value: entry } }]);
       });
     });

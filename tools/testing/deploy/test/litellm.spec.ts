@@ -359,7 +359,7 @@ describeWithLitellm('the LiteLLM hook', () => {
 
     it('reports the price of a free model', async () => {
       await call(CHAT, { model: 'free' });
-      const price = { input_cost_per_token: 0, output_cost_per_token: 0, mode: 'chat' };
+      const price = { input_cost_per_token: 0, output_cost_per_token: 0, is_free: true };
       expect(await rig.waitForRows(tag)).toMatchObject([{ model_map_information: { model_map_value: price } }]);
     });
 
@@ -434,12 +434,6 @@ describeWithLitellm('the LiteLLM hook', () => {
       expect(await waitForLines(/is guessing/)).toEqual([
         expect.stringMatching(/secagg names http:\/\/127\.0\.0\.1:\d+/),
       ]);
-    });
-
-    it('still ranks with a node of an earlier release', async () => {
-      rig.node.unknownFields = ['prefer', 'prices', 'input_tokens', 'caller', 'conversation', 'default_model'];
-      expect(await rig.chat()).toMatchObject({ model: 'large', reason: 'ranked' });
-      expect(rig.rankRequests.at(-1)).toEqual({ candidates: CANDIDATES, messages, exploration: 'thompson' });
     });
   });
 

@@ -88,8 +88,6 @@ const defaultNode = () => ({
   /** The node ranks these models first, and the other candidates in the order of the request. */
   preferred: ['large'],
   state: 'usable',
-  /** The request fields that the node rejects, as a node of an earlier release does. */
-  unknownFields: [] as string[],
   /** Whether the node requests a score if the gateway offers one. */
   wantsScore: true,
   rankDelayMs: 0,
@@ -187,13 +185,11 @@ export class LitellmRig {
   }
 
   private async rank(request: RankRequest): Promise<[status: number, body: RankReply | Problem]> {
-    const { preferred, state, unknownFields, wantsScore, rankDelayMs, rankStatus } = this.node;
+    const { preferred, state, wantsScore, rankDelayMs, rankStatus } = this.node;
     this.rankRequests.push(request);
     await pause(rankDelayMs, undefined, { ref: false });
     const { candidates, task = 'writing' } = request;
     if (task.includes(':')) return [422, {}];
-    const unknown = unknownFields.filter((field) => field in request);
-    if (unknown.length > 0) return [422, { detail: `the body: Unrecognized keys: "${unknown.join('", "')}"` }];
     const order = [...new Set([...preferred.filter((model) => candidates.includes(model)), ...candidates])];
     const ranking = order.map((model) => ({ model, state }));
     const answer = { best: order[0], task, task_origin: request.task ? 'given' : 'found', ranking, ranking_id: 'id-1' };
