@@ -56,8 +56,7 @@ export class Gateway {
     for (let i = 0; i < count; i++) {
       this.nowMs += LATENCY_MS;
       const call = { model, task: 'code', failure, latencyMs: LATENCY_MS, endedAtMs: this.nowMs, isInPriors: true };
-      // On Node.js 20, a spread would give every call its own hidden class, which slows down all code that reads it.
-      this.pipeline.record([Object.assign(call, fields)], this.context);
+      this.pipeline.record([{ ...call, ...fields }], this.context);
     }
   }
 

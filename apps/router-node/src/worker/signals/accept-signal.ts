@@ -37,8 +37,8 @@ interface SignalRules extends SignalDeclarations, DeclaredMeasures {
 }
 
 /**
- * The effect that one request may have on the successes of a rounded signal. It fits the sensitivity of the fields
- * that `secagg fleet init` configures. A round with other fields scales the signal further if it has to.
+ * The effect that one request may have on the successes of a rounded signal. A round scales the signal further if its
+ * fields allow less.
  */
 const MAX_ROUNDED_EFFECT = 1.7;
 /** Ensures that every count in the status is an exact integer. */

@@ -143,7 +143,6 @@ export function decideRoundCharge(
     units: worstCaseUnits(round.config),
     carriedUnits,
     endMs: chargeEndMs(round.epoch.body),
-    // In Node.js 20, adding properties after a leading spread is many times slower.
     ...chargeKey(round),
   };
   const decision = decideCharge(state.ledger, effectiveBudget(context.limits, round.policy), request, nowMs);
