@@ -61,7 +61,7 @@ it.each([
 
 it.each([
   ['opentelemetry.instrumentation.genai.openai', /Set OTEL_\w+=SPAN_ONLY\.$/],
-  ['@opentelemetry/instrumentation-openai', /replace it with @arizeai\S+$/],
+  ['@opentelemetry/instrumentation-openai', /0\.25 or later, and set OTEL_\w+_CAPTURE_CONTENT=SPAN_ONLY\.$/],
   ['@mastra/otel-exporter', /enable that\.$/],
 ])('gives %s its own remedy for an empty answer', (tracer, remedy) => {
   const run = { ...RUN, calls: [{ ...failure, success: true }], tracers: [tracer] };

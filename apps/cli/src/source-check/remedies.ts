@@ -107,10 +107,7 @@ function adviseOnContent(tracers: readonly string[]): string {
   if (tracers.some((tracer) => PYTHON_TRACER.test(tracer)))
     return 'Set OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT=SPAN_ONLY.';
   if (tracers.includes(JAVASCRIPT_TRACER))
-    return (
-      `${JAVASCRIPT_TRACER} cannot record answers in spans, so replace it with ` +
-      '@arizeai/openinference-instrumentation-openai.'
-    );
+    return `Use ${JAVASCRIPT_TRACER} 0.25 or later, and set OTEL_INSTRUMENTATION_GENAI_CAPTURE_CONTENT=SPAN_ONLY.`;
   return "If your instrumentation can record the answer in the model call's span, enable that.";
 }
 

@@ -140,9 +140,16 @@ export const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     // It ends a stream's span only if the caller reads to the end. It adds `stop` to the answer, but not to this list.
     isBroken: (call, finishReasons) => isStream(call) && finishReasons.includes('') && !isLimitedResponse(call),
   },
-  'OpenTelemetry and OpenInference for OpenAI in JavaScript': {
+  "OpenTelemetry's instrumentation for OpenAI in JavaScript": {
     isTested: true,
-    scopes: ['@opentelemetry/instrumentation-openai', '@arizeai/openinference-instrumentation-openai'],
+    scopes: ['@opentelemetry/instrumentation-openai'],
+    // Version 0.25 records `error` for every unfinished stream, but sets the span's status only if the stream fails.
+    hasPlaceholderReasons: (call, finishReasons) =>
+      isStream(call) && finishReasons.includes('error') && lacksOutput(call),
+  },
+  'OpenInference for OpenAI in JavaScript': {
+    isTested: true,
+    scopes: ['@arizeai/openinference-instrumentation-openai'],
   },
   'OpenInference for OpenAI in Python': {
     isTested: true,

@@ -49,6 +49,23 @@ describe('a span with structured attributes', () => {
   ])('%s', (_, values, expected) => expect(outcome(values)).toEqual(expected));
 });
 
+describe("a span of OpenTelemetry's JavaScript instrumentation with the finish reason error", () => {
+  const stream = {
+    'otel.scope.name': '@opentelemetry/instrumentation-openai',
+    'gen_ai.request.stream': 'true',
+    'gen_ai.response.finish_reasons': ['error'],
+  };
+
+  it('is skipped if the stream has neither an error nor usage', () =>
+    expect(outcome(stream)).toEqual({ skip: 'client_gone' }));
+
+  it.each<[string, object, object]>([
+    ['has an error', { 'error.type': 'TypeError' }, { code: 2 }],
+    ['has usage', { 'gen_ai.usage.output_tokens': 20 }, {}],
+    ['is not a stream', { 'gen_ai.request.stream': 'false' }, {}],
+  ])('is a failure if it %s', (_, values, status) => expect(outcome({ ...stream, ...values }, status)).toBe(false));
+});
+
 describe('a span with only an error message', () => {
   it.each<[string, string | undefined]>([
     ['400 Bad temperature', 'caller_failure'],

@@ -71,6 +71,7 @@ function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettin
   const { span, attributes } = call;
   if (rules.isMarkedAsStopped?.(attributes)) return { skip: 'client_gone' };
   let reasons = readFinishReasons(attributes) ?? [];
+  if (rules.hasPlaceholderReasons?.(call, reasons)) return { skip: 'client_gone' };
   if (reasons.length === 0) {
     if (rules.isStopped(call)) return { skip: 'client_gone' };
     if (isQueued(call, rules)) return { skip: 'call_type' };

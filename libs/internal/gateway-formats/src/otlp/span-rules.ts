@@ -39,6 +39,8 @@ export interface Instrumentation {
   readonly isCancelled?: (span: JsonObject, attributes: Attributes) => boolean;
   /** Returns true if a span without an error states that the caller stopped the call. */
   readonly isMarkedAsStopped?: (attributes: Attributes) => boolean;
+  /** Returns true if the finish reasons of a span without an error are placeholders for a stopped call. */
+  readonly hasPlaceholderReasons?: (call: CallSpan, finishReasons: readonly unknown[]) => boolean;
   /** Returns true if the caller stopped a call that has neither an error nor a finish reason. */
   readonly isStopped?: (call: CallSpan) => boolean;
   /** Returns true if such a call was not stopped, but accepted for the background. */
