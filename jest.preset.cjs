@@ -1,4 +1,4 @@
-// How specs are loaded. jest.config.cjs and .ci/ai-7 share these settings.
+// How specs are loaded. jest.config.cjs and .ci/previous-sdks share these settings.
 const { join } = require('node:path');
 const { compilerOptions } = require('./tsconfig.base.json');
 
@@ -30,10 +30,12 @@ module.exports = {
   },
   // Transform these packages, because they ship only ES modules and Jest runs CommonJS.
   transformIgnorePatterns: [
-    '/node_modules/(?!(cborg|commander|fast-check|pure-rand|kysely|preact|@noble|kubernetes-models|@kubernetes-models)/)',
+    '/node_modules/(?!(cborg|commander|fast-check|pure-rand|kysely|preact|@noble|kubernetes-models|@kubernetes-models|ai|@ai-sdk|@workflow|eventsource-parser)/)',
   ],
   moduleNameMapper: {
     ...Object.fromEntries(aliases),
     '^cborg$': join(__dirname, 'node_modules/cborg/cborg.js'),
+    // The AI SDK imports the ES module of a locale by its file name.
+    '^zod/(v4/locales/.+)\\.js$': join(__dirname, 'node_modules/zod/$1.cjs'),
   },
 };

@@ -3,7 +3,7 @@ version: 2
 
 updates:
   - package-ecosystem: npm
-    directories: [/, /.ci/ai-7, /.ci/openai-7, /tools/build/site, /tools/testing/mutation]
+    directories: [/, /tools/build/site, /tools/testing/mutation]
     schedule:
       interval: weekly
     # Most compromised releases are withdrawn within days. Security updates are not delayed.
@@ -19,6 +19,27 @@ updates:
       security:
         applies-to: security-updates
         patterns: ['*']
+
+  - package-ecosystem: npm
+    directory: /.ci/previous-sdks
+    schedule:
+      interval: weekly
+    cooldown:
+      default-days: 7
+    groups:
+      previous-sdks:
+        patterns: ['*']
+    # This installation exists to test the previous major versions.
+    ignore:
+      - dependency-name: '*'
+        update-types: ['version-update:semver-major']
+      # Later minor versions of these packages belong to OpenTelemetry's SDK 3.
+      - dependency-name: '@opentelemetry/api'
+        update-types: ['version-update:semver-minor']
+      - dependency-name: '@opentelemetry/exporter-*'
+        update-types: ['version-update:semver-minor']
+      - dependency-name: '@opentelemetry/instrumentation-openai'
+        update-types: ['version-update:semver-minor']
 
   - package-ecosystem: github-actions
     directory: /

@@ -1,19 +1,22 @@
 /**
  * Makes one instrumented model call. Replace the client and the instrumentation with your own.
  *
- *     npm install openai@6 @arizeai/openinference-instrumentation-openai
- *     npm install @opentelemetry/api@1.9 @opentelemetry/sdk-trace-node@2 @opentelemetry/exporter-trace-otlp-proto@0.223
+ *     npm install openai@7 @arizeai/openinference-instrumentation-openai
+ *     npm install @opentelemetry/api@1 @opentelemetry/sdk-trace@3 @opentelemetry/exporter-trace-otlp-proto@0.303
  *     secagg check-source -- node ask.mjs
  */
 import { setImmediate } from 'node:timers/promises';
 import { OpenAIInstrumentation } from '@arizeai/openinference-instrumentation-openai';
+import { trace } from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import OpenAI from 'openai';
 
 // The exporter and the client read their URLs from the variables that the check sets.
-const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())] });
-provider.register();
+const provider = new TracerProvider({
+  spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })],
+});
+trace.setGlobalTracerProvider(provider);
 new OpenAIInstrumentation().manuallyInstrument(OpenAI);
 
 // The check shortens this timeout when its provider does not respond.

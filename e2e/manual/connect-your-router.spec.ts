@@ -3,8 +3,7 @@
  * tested in tools/testing/deploy/test/litellm.spec.ts.
  */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type IngestAnswer, type RankAnswer } from '@secagg/client';
@@ -115,8 +114,8 @@ it('receives OpenTelemetry spans sent with the documented variables', async () =
   writeFileSync(
     application,
     `import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
-const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())] });
+import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
+const provider = new TracerProvider({ spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })] });
 provider.getTracer('test').startSpan('chat', { attributes: {
   'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'gpt-4o', 'secagg.task': 'writing' } }).end();
 await provider.forceFlush();
@@ -128,22 +127,19 @@ await provider.shutdown();
   expect(await waiting('gpt-4o:writing')).toBe(before + 1);
 });
 
-const tools = join(homedir(), '.cache/secagg-tools');
-const hasAi7 = existsSync(join(tools, 'ai-7/node_modules/@ai-sdk/otel'));
-
-(hasAi7 ? it : it.skip)('receives the task and the ranking id from ai 7', async () => {
+it('receives the task and the ranking id from ai 7', async () => {
   const prices = { small: { input_usd_per_token: 1e-6, output_usd_per_token: 2e-6 } };
   const request = { task: 'writing', candidates: ['small'], default_model: 'small', prices };
   const ranking = await fleet.node('router-0').client.rank(request);
   writeFileSync(
     join(scratch, 'ai-7.mjs'),
-    `import { createRequire } from 'node:module';
+    `import { OpenTelemetry } from '@ai-sdk/otel';
+import { trace } from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
-const load = createRequire(${JSON.stringify(join(tools, 'ai-7/'))});
-const [{ generateText }, { OpenTelemetry }] = [load('ai'), load('@ai-sdk/otel')];
-const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())] });
-load('@opentelemetry/api').trace.setGlobalTracerProvider(provider);
+import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
+import { generateText } from 'ai';
+const provider = new TracerProvider({ spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })] });
+trace.setGlobalTracerProvider(provider);
 const model = { specificationVersion: 'v4', provider: 'mock', modelId: 'small', doGenerate: async () => ({
   content: [{ type: 'text', text: 'Hi' }], finishReason: { unified: 'stop' }, warnings: [],
   usage: { inputTokens: { total: 1000 }, outputTokens: { total: 100 } } }) };

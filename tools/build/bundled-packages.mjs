@@ -7,7 +7,7 @@ export const BUNDLED_PACKAGES = [
   '@opentelemetry/exporter-trace-otlp-http',
   '@opentelemetry/exporter-trace-otlp-proto',
   '@opentelemetry/resources',
-  '@opentelemetry/sdk-trace-node',
+  '@opentelemetry/sdk-trace',
   'csv-parse',
   'kysely',
   'preact',

@@ -66,7 +66,7 @@ const readStatus = async () => (await node.call('GET', '/v1/status')).json as Ro
 const request = { prompt: 'Hello', maxRetries: 0, providerOptions: { secagg: { task: 'chat' } } };
 
 it('runs with the intended version of the AI SDK', () => {
-  expect(createModel().specificationVersion).toBe(process.env.SECAGG_TEST_AI_SPECIFICATION ?? 'v3');
+  expect(createModel().specificationVersion).toBe(process.env.SECAGG_TEST_AI_SPECIFICATION ?? 'v4');
 });
 
 describe.each(['generateText', 'streamText'])('with %s', (method) => {

@@ -59,7 +59,8 @@ describe('with the AI SDK', () => {
       inputSchema: jsonSchema({ type: 'object' }),
       providerOptions: { openai: { namespace: { name: 'shop', description: 'Orders' } } },
     }),
-    patch: openai.tools.customTool({ name: 'patch' }) as ToolSet[string],
+    // Only the provider for `ai` 6 requires the name.
+    patch: openai.tools.customTool({ name: 'patch' } as object) as ToolSet[string],
   };
   // The text stays unparsed, so that the caller receives it even if it is not JSON.
   const output = { ...Output.text(), responseFormat: Promise.resolve({ type: 'json' as const }) };

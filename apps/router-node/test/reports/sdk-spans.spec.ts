@@ -1,26 +1,17 @@
 /** Tests real SDKs and instrumentations, which call a mock provider and export their spans to a real node. */
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ScriptedResponse, startProvider } from '@secagg/mock-services/provider';
+import { describeWithPreviousSdks, PREVIOUS_SDKS } from '@secagg/testbed/sources/previous-sdks';
 import { ownSums } from '../support/own-sums';
 import { useTestNode } from '../support/use-test-node';
 
 const node = useTestNode();
 const application = join(__dirname, '../support/sdk-application.mjs');
 
-interface Installation {
-  readonly program: string;
-  /** The directory of the libraries, unless they are the workspace's. */
-  readonly directory?: string;
-}
-
-const tools = join(homedir(), '.cache/secagg-tools');
-const OPENAI_7 = { program: process.execPath, directory: join(tools, 'openai-7') };
-const hasOpenAi7 = Object.values(OPENAI_7).every((path) => existsSync(path));
-if (!hasOpenAi7) process.stderr.write('SKIPPED: openai 7 is not installed (.ci/install-programs)\n');
+/** The application's variables. By default, it loads the workspace's libraries. */
+type Variables = Readonly<Record<string, string>>;
 
 const tokens = { input: 100, output: 20 };
 const TEXT = { text: 'Hello there', tokens };
@@ -34,6 +25,7 @@ const RESPONSES: Readonly<Record<string, ScriptedResponse>> = {
   'stream-error': { ...TEXT, fault: 'error_event' },
   'stream-abort': { ...TEXT, fault: 'stall' },
   empty: { text: '', tokens: { ...tokens, output: 0 } },
+  'empty-with-tokens': { text: '', tokens: { ...tokens, output: 2 } },
   tool: { text: '', tokens, toolCall: TOOL_CALL },
   responses: { text: '', tokens, toolCall: TOOL_CALL },
   'unknown-tool': { text: '', tokens, toolCall: { ...TOOL_CALL, name: 'other' } },
@@ -61,15 +53,15 @@ const COMMON: Outcomes = {
 /** These SDKs name the task of the model `tagged` in their metadata. */
 const SDKS_WITH_METADATA = ['vercel', 'langfuse'];
 
-async function run({ program, directory }: Installation, sdk: string, encoding: string, models: readonly string[]) {
+async function run(variables: Variables, sdk: string, encoding: string, models: readonly string[]) {
   await node.start();
   const provider = await startProvider(({ model }) => {
     if (model === 'abort') running.child.stdin?.write('abort\n');
     return RESPONSES[model];
   });
   const urls = [`${provider.url}/v1`, `${node.url}/v1/traces`];
-  const running = promisify(execFile)(program, [application, ...urls, encoding, sdk, ...models], {
-    env: { ...process.env, SDK_DIRECTORY: directory },
+  const running = promisify(execFile)(process.execPath, [application, ...urls, encoding, sdk, ...models], {
+    env: { ...process.env, ...variables },
   });
   await running.finally(() => provider.close());
   const status = (await node.call('GET', '/v1/status')).json as { reports: { skipped: object; rejected: object } };
@@ -79,17 +71,10 @@ async function run({ program, directory }: Installation, sdk: string, encoding: 
 
 type Case = [sdk: string, encoding: string, outcomes: Outcomes, aborts: number];
 
-const CASES: Case[] = [
-  ['vercel', 'protobuf', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
-  ['opentelemetry', 'protobuf', { 'stream-abort': 'ignored' }, 2],
-  ['openinference', 'json', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
-  ['langfuse', 'json', { 'unknown-tool': 'failure' }, 1],
-];
-
-async function checkCalls(installation: Installation, [sdk, encoding, outcomes, aborts]: Case): Promise<void> {
+async function checkCalls(variables: Variables, [sdk, encoding, outcomes, aborts]: Case): Promise<void> {
   const expected = { ...COMMON, ...outcomes };
   const tagged = SDKS_WITH_METADATA.includes(sdk) ? ['tagged'] : [];
-  const { reports, sums } = await run(installation, sdk, encoding, [...Object.keys(expected), ...tagged]);
+  const { reports, sums } = await run(variables, sdk, encoding, [...Object.keys(expected), ...tagged]);
   const outcomeOf = (model: string): unknown => {
     const sum = Object.entries(sums).find(([key]) => key === `${model}:general`)?.[1];
     if (sum?.requests !== 1) return sum ?? 'ignored';
@@ -102,18 +87,34 @@ async function checkCalls(installation: Installation, [sdk, encoding, outcomes, 
   expect(reports.rejected).toEqual({});
 }
 
-it.each(CASES)('judges the calls of %s, exported as %s', (...values) =>
-  checkCalls({ program: process.execPath }, values),
-);
-
-(hasOpenAi7 ? describe : describe.skip)('with openai 7 and the exporter 0.303', () => {
+describe("with openai 7 and OpenTelemetry's SDK 3", () => {
   it.each<Case>([
     ['openinference', 'protobuf', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
     ['langfuse', 'json', { 'unknown-tool': 'failure' }, 1],
-  ])('judges the calls of %s, exported as %s', (...values) => checkCalls(OPENAI_7, values));
+  ])('judges the calls of %s, exported as %s', (...values) => checkCalls({}, values));
 
   it("receives no span from OpenTelemetry's own instrumentation", async () => {
-    const { reports, sums } = await run(OPENAI_7, 'opentelemetry', 'protobuf', ['text']);
+    const { reports, sums } = await run({}, 'opentelemetry', 'protobuf', ['text']);
     expect([sums, reports.skipped, reports.rejected]).toEqual([{}, {}, {}]);
+  });
+});
+
+describeWithPreviousSdks()('with ai 6 and openai 6', () => {
+  it.each<Case>([
+    ['vercel', 'protobuf', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
+    ['opentelemetry', 'protobuf', { 'stream-abort': 'ignored' }, 2],
+    ['openinference', 'json', { 'stream-error': 'failure', 'unknown-tool': 'failure' }, 1],
+    ['langfuse', 'json', { 'unknown-tool': 'failure' }, 1],
+  ])('judges the calls of %s, exported as %s by SDK 2', (...values) =>
+    checkCalls({ SDK_DIRECTORY: PREVIOUS_SDKS }, values),
+  );
+
+  it.each<[string, Outcomes]>([
+    ['NO_CONTENT', { 'empty-with-tokens': 'success' }],
+    ['SPAN_ONLY', { 'empty-with-tokens': 'failure' }],
+  ])("judges the calls of OpenTelemetry's latest instrumentation with %s", (capture, outcomes) => {
+    const variables = { OPENAI_DIRECTORY: PREVIOUS_SDKS, OTEL_INSTRUMENTATION_GENAI_CAPTURE_CONTENT: capture };
+    const expected: Outcomes = { 'stream-abort': 'ignored', 'stream-error': 'failure', ...outcomes };
+    return checkCalls(variables, ['opentelemetry', 'protobuf', expected, 2]);
   });
 });

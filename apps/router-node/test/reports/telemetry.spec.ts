@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
 import { freePort } from '@secagg/test-support/ports';
+import { describeWithPreviousSdks, PREVIOUS_SDKS } from '@secagg/testbed/sources/previous-sdks';
 import { NodeFleet } from '../support/fleet';
 import { answerType } from '../support/otlp-responses';
 import { ownSums } from '../support/own-sums';
@@ -37,28 +38,36 @@ const waiting = async () =>
 
 const application = join(__dirname, '../support/instrumented-application.mjs');
 
-it.each([
-  ['protobuf', ['protobuf']],
-  ['JSON', ['json']],
-  ['gzipped protobuf', ['protobuf', 'gzip']],
-  ['gzipped JSON', ['json', 'gzip']],
-])('counts the spans that an exporter sends as %s', async (_, options) => {
-  const { stderr } = await promisify(execFile)(process.execPath, [application, url('/v1/traces'), ...options]);
-  expect(stderr).toBe('');
-  expect(await waiting()).toEqual({ 'gpt-4o:writing': 30, 'claude:v1:0:code': 30 });
-  const metrics = await (await request(url('/metrics'))).body.text();
-  expect(metrics).toContain('router_ingest_rows_total{source="traces",outcome="accepted",reason=""} 60');
-  expect(metrics).toContain('router_ingest_rows_total{source="traces",outcome="skipped",reason="no_model_call"} 180');
-  expect(metrics).toContain('router_observations_waiting{catalogue="unknown"} 60');
-  expect(JSON.stringify(node.log)).not.toContain('correct horse');
-  // One fifth of the calls failed, and one tenth have a score in their span.
-  await node.stop();
-  const sums = await ownSums(fleet.environment('router-0', await freePort()));
-  expect(sums).toMatchObject({
-    'gpt-4o:writing': { requests: 30, successes: 24, scored: 0 },
-    'claude:v1:0:code': { requests: 30, successes: 24, scored: 6 },
+/** @param directory the installation of the SDK, unless it is the workspace's */
+function testExporters(directory?: string): void {
+  it.each([
+    ['protobuf', ['protobuf']],
+    ['JSON', ['json']],
+    ['gzipped protobuf', ['protobuf', 'gzip']],
+    ['gzipped JSON', ['json', 'gzip']],
+  ])('counts the spans that an exporter sends as %s', async (_, options) => {
+    const { stderr } = await promisify(execFile)(process.execPath, [application, url('/v1/traces'), ...options], {
+      env: { ...process.env, SDK_DIRECTORY: directory },
+    });
+    expect(stderr).toBe('');
+    expect(await waiting()).toEqual({ 'gpt-4o:writing': 30, 'claude:v1:0:code': 30 });
+    const metrics = await (await request(url('/metrics'))).body.text();
+    expect(metrics).toContain('router_ingest_rows_total{source="traces",outcome="accepted",reason=""} 60');
+    expect(metrics).toContain('router_ingest_rows_total{source="traces",outcome="skipped",reason="no_model_call"} 180');
+    expect(metrics).toContain('router_observations_waiting{catalogue="unknown"} 60');
+    expect(JSON.stringify(node.log)).not.toContain('correct horse');
+    // One fifth of the calls failed, and one tenth have a score in their span.
+    await node.stop();
+    const sums = await ownSums(fleet.environment('router-0', await freePort()));
+    expect(sums).toMatchObject({
+      'gpt-4o:writing': { requests: 30, successes: 24, scored: 0 },
+      'claude:v1:0:code': { requests: 30, successes: 24, scored: 6 },
+    });
   });
-});
+}
+
+describe("with OpenTelemetry's SDK 3", () => testExporters());
+describeWithPreviousSdks()("with OpenTelemetry's SDK 2", () => testExporters(PREVIOUS_SDKS));
 
 const attribute = (key: string, value: string | number) => ({
   key,

@@ -4,13 +4,10 @@
  *
  *     node instrumented-application.mjs <url of /v1/traces> <protobuf or json> [gzip]
  */
-import { context, SpanStatusCode, trace } from '@opentelemetry/api';
-import { OTLPTraceExporter as JsonExporter } from '@opentelemetry/exporter-trace-otlp-http';
-import { OTLPTraceExporter as ProtobufExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { load, startTracing } from './tracing.mjs';
 
+const { context, SpanStatusCode, trace } = load('@opentelemetry/api');
 const [url, encoding, compression = 'none'] = process.argv.slice(2);
-const Exporter = encoding === 'protobuf' ? ProtobufExporter : JsonExporter;
 
 const chat = {
   'gen_ai.operation.name': 'chat',
@@ -31,8 +28,7 @@ const older = {
   'gen_ai.prompt.name': 'code',
 };
 
-const processor = new BatchSpanProcessor(new Exporter({ url, compression }), { maxExportBatchSize: 64 });
-const provider = new NodeTracerProvider({ spanProcessors: [processor] });
+const provider = startTracing(encoding, { url, compression }, { maxExportBatchSize: 64 });
 const tracer = provider.getTracer('test');
 for (let i = 0; i < 60; i++) {
   const agent = tracer.startSpan('invoke_agent', { attributes: { 'gen_ai.operation.name': 'invoke_agent' } });

@@ -4,34 +4,15 @@
  *
  *     node sdk-application.mjs <provider's url> <url of /v1/traces> <protobuf or json> <sdk> <model>...
  *
- * If `SDK_DIRECTORY` is set, the libraries come from that installation of .ci/openai-7 instead of the workspace.
+ * tracing.mjs selects the libraries' versions. If `OPENAI_DIRECTORY` is set, `openai` comes from that installation.
  */
 import { createRequire } from 'node:module';
+import { load, startTracing } from './tracing.mjs';
 
-// The instrumentations patch `openai` when it is loaded with `require`.
-const directory = process.env.SDK_DIRECTORY;
-const require = createRequire(directory ? `${directory}/package.json` : import.meta.url);
-const { metrics, trace } = require('@opentelemetry/api');
-const { OTLPTraceExporter: JsonExporter } = require('@opentelemetry/exporter-trace-otlp-http');
-const { OTLPTraceExporter: ProtobufExporter } = require('@opentelemetry/exporter-trace-otlp-proto');
-
-function startVersion2(exporter) {
-  const { BatchSpanProcessor, NodeTracerProvider } = require('@opentelemetry/sdk-trace-node');
-  const tracing = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
-  tracing.register();
-  return tracing;
-}
-
-function startVersion3(exporter) {
-  const { BatchSpanProcessor, TracerProvider } = createRequire(`${directory}/package.json`)('@opentelemetry/sdk-trace');
-  const tracing = new TracerProvider({ spanProcessors: [new BatchSpanProcessor({ exporter })] });
-  trace.setGlobalTracerProvider(tracing);
-  return tracing;
-}
-
+const { metrics } = load('@opentelemetry/api');
+const { OPENAI_DIRECTORY } = process.env;
 const [baseURL, url, encoding, sdk, ...models] = process.argv.slice(2);
-const exporter = new (encoding === 'protobuf' ? ProtobufExporter : JsonExporter)({ url, timeoutMillis: 60_000 });
-const provider = (directory ? startVersion3 : startVersion2)(exporter);
+const provider = startTracing(encoding, { url, timeoutMillis: 60_000 });
 
 let controller;
 process.stdin.on('data', () => controller.abort());
@@ -42,9 +23,9 @@ async function consume(stream, model) {
   for await (const chunk of stream) if (chunk && model === 'stream-abort') controller.abort();
 }
 
-async function useVercel() {
-  const { generateText, jsonSchema, streamText } = await import('ai');
-  const openai = (await import('@ai-sdk/openai')).createOpenAI({ baseURL, apiKey: 'unused' });
+function useVercel() {
+  const { generateText, jsonSchema, streamText } = load('ai');
+  const openai = load('@ai-sdk/openai').createOpenAI({ baseURL, apiKey: 'unused' });
   return (model) => {
     const options = {
       model: model === 'responses' ? openai.responses(model) : openai.chat(model),
@@ -60,7 +41,8 @@ async function useVercel() {
 }
 
 function useOpenAi(wrap = (client) => client) {
-  const { OpenAI } = require('openai');
+  // The instrumentations patch `openai` when it is loaded with `require`.
+  const { OpenAI } = (OPENAI_DIRECTORY ? createRequire(`${OPENAI_DIRECTORY}/package.json`) : load)('openai');
   return async (model) => {
     const client = wrap(new OpenAI({ baseURL, apiKey: 'unused', maxRetries: 0 }), model);
     const options = { signal: controller.signal };
@@ -80,13 +62,13 @@ function useInstrumentation({ OpenAIInstrumentation }) {
   return useOpenAi();
 }
 
-const call = await {
+const call = {
   vercel: useVercel,
-  opentelemetry: () => useInstrumentation(require('@opentelemetry/instrumentation-openai')),
-  openinference: () => useInstrumentation(require('@arizeai/openinference-instrumentation-openai')),
+  opentelemetry: () => useInstrumentation(load('@opentelemetry/instrumentation-openai')),
+  openinference: () => useInstrumentation(load('@arizeai/openinference-instrumentation-openai')),
   langfuse: () =>
     useOpenAi((client, model) =>
-      require('@langfuse/openai').observeOpenAI(client, { generationMetadata: metadataOf(model) }),
+      load('@langfuse/openai').observeOpenAI(client, { generationMetadata: metadataOf(model) }),
     ),
 }[sdk]();
 

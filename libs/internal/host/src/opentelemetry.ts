@@ -6,4 +6,4 @@ export { ROOT_CONTEXT, trace, TraceFlags } from '@opentelemetry/api';
 export { OTLPTraceExporter as JsonExporter } from '@opentelemetry/exporter-trace-otlp-http';
 export { OTLPTraceExporter as ProtobufExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 export * as resources from '@opentelemetry/resources';
-export * as sdk from '@opentelemetry/sdk-trace-node';
+export * as sdk from '@opentelemetry/sdk-trace';

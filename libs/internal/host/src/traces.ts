@@ -9,6 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Logger } from 'pino';
 import { getErrorMessage } from './faults';
 import { type Environment } from './settings/read-settings';
+import { readAgentOptions, readBatchOptions, readSpanLimits } from './trace-options';
 
 export interface Traces {
   /** Records a step that this party has completed. `key` identifies the round. */
@@ -54,7 +55,10 @@ export async function startTraces(
   const protocol = environment.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL || environment.OTEL_EXPORTER_OTLP_PROTOCOL;
   const { ROOT_CONTEXT, trace, TraceFlags, sdk, resources, JsonExporter, ProtobufExporter } =
     await import('./opentelemetry');
-  const exporter = new (protocol === 'http/json' ? JsonExporter : ProtobufExporter)({ url: getTracesUrl(environment) });
+  const exporter = new (protocol === 'http/json' ? JsonExporter : ProtobufExporter)({
+    url: getTracesUrl(environment),
+    httpAgentOptions: readAgentOptions(log),
+  });
   const send = exporter.export.bind(exporter);
   let isFailing = false;
   exporter.export = (spans, done) =>
@@ -73,18 +77,20 @@ export async function startTraces(
   const random = new sdk.RandomIdGenerator();
   /** The ids for the next span, if it is the root span of a round. */
   let next: ReturnType<typeof deriveTraceIds> | undefined;
-  const provider = new sdk.BasicTracerProvider({
+  const detectors = [resources.resourceAttributesEnvDetector, resources.serviceNameEnvDetector];
+  const provider = new sdk.TracerProvider({
     resource: resources
       .defaultResource()
       .merge(resources.resourceFromAttributes({ 'service.name': `secagg-${service}`, 'service.instance.id': id }))
-      .merge(resources.detectResources({ detectors: [resources.envDetector] })),
+      .merge(resources.detectResources({ detectors })),
     // Sample everything, because rounds are infrequent and partial traces are useless.
     sampler: new sdk.AlwaysOnSampler(),
     idGenerator: {
       generateTraceId: () => next?.traceId ?? random.generateTraceId(),
       generateSpanId: () => next?.spanId ?? random.generateSpanId(),
     },
-    spanProcessors: [new sdk.BatchSpanProcessor(exporter)],
+    spanLimits: readSpanLimits(),
+    spanProcessors: [new sdk.BatchSpanProcessor({ exporter, ...readBatchOptions() })],
   });
   const tracer = provider.getTracer('secagg');
   const getAttributes = (key: string) => {

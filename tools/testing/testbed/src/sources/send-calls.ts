@@ -8,6 +8,7 @@ import { NO_CLOUD_DISCOVERY } from '@secagg/mock-services/cloud-discovery';
 import { litellmProgram } from '@secagg/sandbox/litellm';
 import { type Connection, formatPrompt, type Script, type ScriptedCall, startScriptedProviders } from './calls';
 import { type Reporter, runLitellm } from './litellm-driver';
+import { hasPreviousSdks, PREVIOUS_SDKS } from './previous-sdks';
 
 interface Driver {
   readonly isInstalled: boolean;
@@ -15,8 +16,7 @@ interface Driver {
 }
 
 const CONCURRENT_CALLS = 8;
-const TOOLS = join(homedir(), '.cache/secagg-tools');
-const PYTHON = join(TOOLS, 'instrumentations/bin/python');
+const PYTHON = join(homedir(), '.cache/secagg-tools/instrumentations/bin/python');
 
 const createApplicationDriver = (program: string, file: string, ...args: string[]): Driver => ({
   isInstalled: existsSync(program),
@@ -50,8 +50,11 @@ const DRIVERS = {
   'anthropic-sdk': pythonDriver,
   'python-gemini': pythonDriver,
   'python-bedrock': pythonDriver,
-  'ai-6': createApplicationDriver(process.execPath, 'ai-application.mjs'),
-  'ai-7': createApplicationDriver(process.execPath, 'ai-application.mjs', join(TOOLS, 'ai-7')),
+  'ai-6': {
+    ...createApplicationDriver(process.execPath, 'ai-application.mjs', PREVIOUS_SDKS),
+    isInstalled: hasPreviousSdks,
+  },
+  'ai-7': createApplicationDriver(process.execPath, 'ai-application.mjs'),
 };
 
 export type Source = keyof typeof DRIVERS;
