@@ -30,7 +30,7 @@ module.exports = {
   },
   // Transform these packages, because they ship only ES modules and Jest runs CommonJS.
   transformIgnorePatterns: [
-    '/node_modules/(?!(cborg|commander|fast-check|pure-rand|kysely|preact|@noble|kubernetes-models|@kubernetes-models|ai|@ai-sdk|@workflow|eventsource-parser)/)',
+    '/node_modules/(?!(cborg|commander|fast-check|pure-rand|kysely|preact|@noble|ai|@ai-sdk|@workflow|eventsource-parser)/)',
   ],
   moduleNameMapper: {
     ...Object.fromEntries(aliases),

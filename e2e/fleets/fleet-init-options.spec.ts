@@ -7,11 +7,11 @@ const COMMON = '--cluster eu --models m --candidates a,b,c --committee 3 --thres
 const FLEETS = {
   lattice:
     '--owners one --dev --verified-inputs off --assumed-colluders 0 --epsilon 0.5 --delta 1e-9 --require-noise --budget-days 0 --members a,b,c ' +
-    '--sealing xwing --freshness-hours 0 --salt pepper-and-salt-and-more --valid-days 2 --max-epoch-hours 1 ' +
+    '--freshness-hours 0 --salt pepper-and-salt-and-more --valid-days 2 --max-epoch-hours 1 ' +
     '--suites rlwe-4096',
   event:
     '--dev --unit request --assumed-colluders 1 --budget-epsilon 0.3 --budget-protects event --verified-inputs on ' +
-    '--max-per-organisation 1 --freshness-hours 12 --freshness-grace-hours 1 --misbehaviour exclude',
+    '--max-per-organisation 1 --freshness-hours 12 --freshness-grace-hours 1 --misbehaviour exclude --sealing xwing',
   exact:
     '--owners one --dev --verified-inputs off --assumed-colluders 0 --unsafe-no-noise --quarantine-rounds 5 --suites rlwe-2048 ' +
     '--clock-tolerance-s 120 --tasks chat,search',

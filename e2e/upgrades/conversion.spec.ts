@@ -1,6 +1,7 @@
 /** Converts each stored fleet that can no longer run rounds, with the commands that its services advise. */
 import { readFileSync } from 'node:fs';
 import { type Due } from '@secagg/coordinator-api';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { extractRelease } from '@secagg/testbed/last-release';
@@ -111,6 +112,8 @@ describe.each([...REMOVED_MODES, '0.1.0'])('the stored fleet %s', (name) => {
     const createRow = (i: number) => ({ model, task, success: i < SUCCESS_RATE * REQUESTS_PER_NODE, latency_s: 2 });
     const rows = Array.from({ length: REQUESTS_PER_NODE }, (_, i) => createRow(i));
     for (const id of fleet.ids) await fleet.node(id).client.postObservations(rows);
+    // Polls from before the conversion are still pending, and their marks would start the period too early.
+    await fleet.skipTo(fleet.clock.nowMs + HOUR_MS);
     const round = await fleet.runRound();
 
     const { signal, details } = await fleet.readResult(round);

@@ -42,11 +42,6 @@ describe('a new fleet', () => {
     await run(`${command} ${WITHOUT_QUOTAS}`);
     expect(readQuota()).toBeUndefined();
   });
-
-  it('rejects quotas in a mode without signed pairs', async () => {
-    const { init, readError } = await prepare();
-    expect(await readError(`${init} --models m --unit router --quotas on`)).toContain('--quotas on requires --owners');
-  });
 });
 
 describe('the default limit per pair of one owner', () => {

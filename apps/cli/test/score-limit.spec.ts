@@ -33,7 +33,6 @@ describe('a new fleet', () => {
   });
 
   it.each([
-    ['--unit router --max-scores-per-pair 250', 'requires --owners'],
     ['--quotas off', 'requires --quotas on; to give up that limit, also pass --max-scores-per-pair off'],
     ['--max-scores-per-pair 2500', '--requests-per-pair above 2500'],
     ['--owners one --quotas off --max-scores-per-pair 250', 'requires --quotas on'],

@@ -355,6 +355,7 @@ export { planInputs } from './core/verified-inputs/terms';
 export { hex, type Identity, isSignedBy, openDocument, sameBytes, signDocument } from './core/wire/documents';
 
 export { LocalCoordinator } from './local/local-coordinator';
+export { toEncryptedContribution } from './local/contribution-json';
 export { LocalFleet, type LocalFleetOptions } from './local/local-fleet';
 export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-member';
 export { LocalRouter } from './local/local-router';

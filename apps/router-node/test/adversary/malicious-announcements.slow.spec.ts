@@ -409,8 +409,9 @@ it.each(Object.entries(epochs))('rejects %s', async (_name, attack) => {
 it('rejects words that wrap around, if the policy has no proofs', async () => {
   // The members have taken seats in epochs that the coordinator's state does not have.
   for (let i = 0; i < swapped; i++) harness.coordinator.startEpoch();
-  await harness.switchToBasicPolicy({ unsafe_no_noise: false });
+  // A low limit per pair makes the words too narrow for the largest noise.
+  await harness.switchToBasicPolicy({ cluster: { unsafe_no_noise: false }, pairs: { maxRequests: 10 } });
   planFairRound();
-  const run = lure(() => ({ layout: { ...fair.config.layout, word_bits: fair.config.layout.word_bits - 1 } }));
+  const run = lure(() => privacy({ noise_variance_numerator: 2 ** 48, noise_variance_denominator: 1 }));
   await expectLayers(harness, { layers: ['policy.word_width'], run });
 });

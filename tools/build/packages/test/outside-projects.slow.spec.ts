@@ -79,8 +79,21 @@ it('installs the secagg command', () => {
   expect(run(directory, 'npx', '--no', '--', 'secagg', '--help')).toContain('Usage: secagg');
 });
 
+/** These types occur only inside other signatures. An application names their fields by index, as in `AuditedRound['round']`. */
+const SUPPORTING_TYPES = [
+  'AuditedRound',
+  'Catalogue',
+  'GroupScore',
+  'KemRecipient',
+  'OpenedResult',
+  'PairEstimates',
+  'RobustReport',
+];
 /** `Brand` only makes the identifier types distinct, and an application can name `ScreenedResult['bounds']`. */
-const isExempt = (entry: string): boolean => entry.endsWith(': Brand') || entry === 'ScreenedResult: ResultBounds';
+const isExempt = (entry: string): boolean =>
+  entry.endsWith(': Brand') ||
+  entry === 'ScreenedResult: ResultBounds' ||
+  SUPPORTING_TYPES.includes(entry.split(':')[0]);
 
 const locateDeclarations = (library: string): string => join(directory, 'node_modules/@secagg', library, 'index.d.ts');
 

@@ -4,21 +4,18 @@
  *   node owners-fleet.mjs direct|messages ROUNDS
  *
  * A round starts every six simulated hours. One router sends an invalid vector in round 2, and is absent in rounds 3, 13
- * and so on. Only the first router uses the model `private`. Only the malicious router uses exports that the READMEs do
- * not describe.
+ * and so on. Only the first router uses the model `private`.
  */
-import { randomBytes } from 'node:crypto';
 import { createMetrics } from '@secagg/metrics';
 import {
-  buildContribution,
   createSecureAggregationKeys,
   parseCoordinatorKeys,
   parseRouterKeys,
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
-  toEncryptedContribution,
 } from '@secagg/protocol';
 import { SignalAccumulator } from '@secagg/schema';
+import { forgeContribution } from './forge-contribution';
 
 const [transport, rounds] = [process.argv[2], Number(process.argv[3])];
 const PERIOD_MS = 6 * 3_600_000;
@@ -50,18 +47,11 @@ function takeSignal(accumulator, router) {
   return accumulator.take();
 }
 
-function forgeContribution(open) {
-  const { party } = keys.routers[LAST];
-  const round = party.check(open, clock());
-  const vector = new Float64Array(round.dimension).fill(2 ** 35);
-  return toEncryptedContribution(
-    buildContribution(round, party.identity, vector, randomBytes, clock(), 'invalid-proof').bytes,
-  );
-}
+const forge = (open) => forgeContribution(JSON.stringify(keys.routers[LAST]), open, clock());
 
 function runDirectRound(signals, isForged) {
   for (const [i, signal] of signals.entries()) coordinator.collectContribution(nodes[i].encryptRewardSignal(signal));
-  if (isForged) coordinator.collectContribution(forgeContribution(coordinator.openRound()));
+  if (isForged) coordinator.collectContribution(forge(coordinator.openRound()));
   const outcome = coordinator.performSecureAggregation({ minParticipants: 5 });
   for (const i of signals.keys()) nodes[i].receiveResult(outcome.published);
   return outcome;
@@ -72,7 +62,7 @@ async function sendForgery() {
   let response = {};
   while (!response.open)
     response = await exchange({ type: 'poll', party: nodes[LAST].routerId, after: response.revision });
-  const { encrypted_signal: body, aggregation_round: round } = forgeContribution(Buffer.from(response.open, 'base64'));
+  const { encrypted_signal: body, aggregation_round: round } = forge(Buffer.from(response.open, 'base64'));
   await exchange({ type: 'contribution', round: `${keys.clusterHash}/${round}`, body });
 }
 

@@ -1,7 +1,19 @@
 /** Runs `owners-fleet.mjs` in a project with the packed packages, and describes its expected output. */
 import { join } from 'node:path';
-import { build } from 'esbuild';
+import { build, type Plugin } from 'esbuild';
+import { workspace } from './examples';
 import { runScript } from './packed-project';
+
+const FORGER = 'forge-contribution.cjs';
+
+/** Leaves every import to the project, which has the packed packages and the bundled forger. */
+const keepImports: Plugin = {
+  name: 'keep-imports',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /./ }, ({ kind, path }) =>
+      kind === 'entry-point' ? undefined : { path: path.startsWith('.') ? `./${FORGER}` : path, external: true },
+    ),
+};
 
 export async function runOwnersFleet(
   directory: string,
@@ -10,7 +22,20 @@ export async function runOwnersFleet(
   rounds: number,
 ): Promise<unknown> {
   const outfile = join(directory, `owners-fleet.${format === 'esm' ? 'mjs' : 'cjs'}`);
-  await build({ entryPoints: [join(__dirname, 'owners-fleet.mjs')], format, platform: 'node', outfile });
+  const options = { bundle: true, platform: 'node', tsconfig: join(workspace, 'tsconfig.base.json') } as const;
+  await build({
+    ...options,
+    entryPoints: [join(__dirname, 'forge-contribution.ts')],
+    outfile: join(directory, FORGER),
+    define: { 'import.meta.url': '__filename' },
+  });
+  await build({
+    ...options,
+    entryPoints: [join(__dirname, 'owners-fleet.mjs')],
+    format,
+    outfile,
+    plugins: [keepImports],
+  });
   return JSON.parse(await runScript(directory, outfile, transport, String(rounds)));
 }
 

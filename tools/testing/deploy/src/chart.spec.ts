@@ -1,4 +1,5 @@
 /** Renders the Helm chart and checks that every object matches the Kubernetes API, without unknown fields. */
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -17,6 +18,17 @@ import { run, workspace, readDeployYaml } from './files';
 
 const getModelModule = ({ apiVersion }: Resource): string =>
   `${apiVersion.startsWith('monitoring.') ? '@kubernetes-models/prometheus-operator' : 'kubernetes-models'}/${apiVersion}`;
+
+/** The models are ES modules, which Jest cannot load. */
+const VALIDATE = `
+  import { json } from 'node:stream/consumers';
+  for (const [path, resource] of await json(process.stdin)) new (await import(path))[resource.kind](resource).validate();
+`;
+
+function validate(resources: readonly Resource[]): void {
+  const input = JSON.stringify(resources.map((resource) => [getModelModule(resource), resource]));
+  execFileSync(process.execPath, ['--input-type=module', '--eval', VALIDATE], { cwd: workspace, input, stdio: 'pipe' });
+}
 
 /** Type-checks the objects as TypeScript literals, which also detects unknown fields. Returns the compiler's output. */
 function typeCheck(resources: readonly Resource[]): string {
@@ -43,7 +55,7 @@ function typeCheck(resources: readonly Resource[]): string {
     expect(run(helm as string, ['lint', '--strict', chart])).toMatchObject({ status: 0 });
   });
 
-  it('renders valid Kubernetes and Prometheus Operator objects', async () => {
+  it('renders valid Kubernetes and Prometheus Operator objects', () => {
     const resources = [values, sharedValues, maintainerValues, operatorValues, memberValues].flatMap((args) =>
       renderChart(...args),
     );
@@ -58,13 +70,8 @@ function typeCheck(resources: readonly Resource[]): string {
       'PrometheusRule',
     ])
       expect(kinds).toContain(kind);
-    for (const resource of resources) {
-      const models = (await import(getModelModule(resource))) as Record<
-        string,
-        new (data: object) => { validate(): void }
-      >;
-      expect(() => new models[resource.kind](resource).validate()).not.toThrow();
-    }
+    expect(() => validate(resources)).not.toThrow();
+    expect(() => validate([{ apiVersion: 'v1', kind: 'Service', spec: 1 } as never])).toThrow('must be object');
     expect(typeCheck(resources)).toBe('');
     const [first, ...others] = resources;
     expect(typeCheck([{ ...first, specs: {} } as Resource, ...others])).toContain('specs');

@@ -69,15 +69,18 @@ const findState = (status: NodeStatus, round: number): string | undefined =>
 
 async function waitForNodes(nodes: readonly RoundNode[], round: number, step: 'prepared' | 'sent'): Promise<void> {
   for (const [index, node] of nodes.entries()) {
-    let status: NodeStatus | undefined;
+    // A node considers an open round repeatedly, and finally rejects it as too old, which would hide the cause.
+    let rejection: NodeStatus['last_refusal'];
     const isDone = async (): Promise<boolean> => {
-      status = await readStatus(node);
+      const status = await readStatus(node);
+      if (rejection?.round !== round) rejection = status.last_refusal;
       const state = findState(status, round);
       return state !== undefined && (step === 'prepared' || state !== 'prepared');
     };
     if (await pollUntil(isDone, WAIT_LIMIT_MS)) continue;
-    const rejection = JSON.stringify(status?.last_refusal);
-    throw new Error(`node ${index} has not ${step} its contribution to round ${round}; last rejection: ${rejection}`);
+    throw new Error(
+      `node ${index} has not ${step} its contribution to round ${round}; rejection: ${JSON.stringify(rejection)}`,
+    );
   }
 }
 

@@ -217,9 +217,9 @@ export class AttackHarness {
   }
 
   /** Removes the proofs, quotas and periods from the policy, for attacks that one of them would mask. */
-  async switchToBasicPolicy(cluster: NodeFleetOptions['cluster']): Promise<void> {
+  async switchToBasicPolicy(options: Pick<NodeFleetOptions, 'cluster' | 'pairs'>): Promise<void> {
     this.switchOff([]);
-    this.fleet.switchPolicy({ preset: 'basic', cluster });
+    this.fleet.switchPolicy({ preset: 'basic', ...options });
     await this.adoptDocuments();
   }
 

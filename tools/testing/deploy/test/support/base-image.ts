@@ -7,7 +7,7 @@ import { type Buildah, exec } from './buildah';
 
 const RELEASE = 'bookworm';
 /** The cache is outside `secagg-tools`, because micromamba cannot create an environment in an existing directory. */
-const CACHED_ROOT = join(homedir(), `.cache/secagg-debian-${RELEASE}`);
+const CACHED_ROOT = join(homedir(), `.cache/secagg-base-${RELEASE}`);
 /** The vfs storage driver copies the whole image for every stage and container, so omit what no step uses. */
 const UNUSED = ['dev', 'usr/share/doc', 'usr/share/locale', 'usr/share/man', 'var/cache/apt', 'var/lib/apt/lists'];
 
@@ -20,7 +20,9 @@ async function installDebian(): Promise<void> {
   const mirrors = await exec('apt-get', ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian']);
   // If apt has no Debian mirror, debootstrap uses its default.
   const mirror = mirrors.split('\n').filter(Boolean).slice(0, 1);
-  await exec(findExecutable('debootstrap') as string, ['--variant=minbase', RELEASE, root, ...mirror]);
+  // Node.js needs libatomic, which its official images also install.
+  const options = ['--variant=minbase', '--include=libatomic1'];
+  await exec(findExecutable('debootstrap') as string, [...options, RELEASE, root, ...mirror]);
   for (const path of UNUSED) rmSync(join(root, path), { recursive: true, force: true });
   // A concurrent test run may have finished first.
   if (existsSync(CACHED_ROOT)) rmSync(root, { recursive: true });

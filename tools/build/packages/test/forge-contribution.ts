@@ -1,0 +1,12 @@
+/** A malicious router for `owners-fleet.mjs`. It needs internal code, so it is bundled from the workspace's sources. */
+import { randomBytes } from 'node:crypto';
+import { parseRouterKeys } from '@secagg/protocol';
+import { buildContribution, toEncryptedContribution } from '@secagg/protocol/internal';
+
+export function forgeContribution(savedKeys: string, open: Uint8Array, nowMs: number) {
+  const { party } = parseRouterKeys(savedKeys);
+  const round = party.check(open, nowMs);
+  const vector = new Float64Array(round.dimension).fill(2 ** 35);
+  const { bytes } = buildContribution(round, party.identity, vector, randomBytes, nowMs, 'invalid-proof');
+  return toEncryptedContribution(bytes);
+}
