@@ -43,7 +43,7 @@ let prometheus: Prometheus;
 /** Runs the demo, which leaves a fleet running after its first round. */
 async function startFleet(): Promise<Service[]> {
   const input = join(directory, 'rows.csv');
-  const rows = 'large-model,general,1,1.5,0.004,1000\nb,general,1,0.5,0.001,1000\n'.repeat(2000);
+  const rows = 'large-4.5,general,1,1.5,0.004,1000\nb,general,1,0.5,0.001,1000\n'.repeat(2000);
   writeFileSync(input, `model,task,success,latency_s,cost_usd,tokens\n${rows}`);
   const args = ['--keep', '--routers', '5', '--min-participants', '3', '--input', input];
   const { stdout } = await promisify(execFile)(process.execPath, [findShippedProgram('demo'), ...args]);
@@ -114,7 +114,7 @@ const killService = ({ pid }: Service): void => {
 
   it('fires SecaggObservationsLost when a name nearly matches', async () => {
     const [{ url }] = findServices('router-node');
-    const row = { model: 'ollama/large-model', task: 'general', success: true, latency_s: 1 };
+    const row = { model: 'large-45', task: 'general', success: true, latency_s: 1 };
     const batch = JSON.stringify(Array.from({ length: 10_000 }, () => row));
     for (let i = 0; i < 2; i++)
       await fetch(`${url}/v1/observations`, {
