@@ -156,6 +156,8 @@ export async function checkEvidence(
 ): Promise<Verdict<ProvedEvidence>> {
   const key = target.readTrustedKey(authority);
   const isServed = where !== undefined && isUrl(where);
-  const bytes = isServed ? await fetchEvidence(serviceUrl(where), target.getProofCredentials(token)) : readProof(where);
+  const bytes = isServed
+    ? await fetchEvidence(serviceUrl(where), target.getProofCredentials(token))
+    : await readProof(where);
   return selectVerifier(bytes)(target, key, bytes);
 }

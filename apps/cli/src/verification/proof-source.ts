@@ -1,5 +1,5 @@
 /** Loads proofs from a file, standard input or a service. */
-import { readFileSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { parseServiceUrl } from '@secagg/coordinator-api';
 import { type ClusterHash } from '@secagg/schema';
@@ -46,8 +46,9 @@ export const proofSource = withRole(
 );
 
 /** Reads a file, or standard input if the path is `-` or absent. */
-export function readProof(where = '-'): Uint8Array {
+export async function readProof(where = '-'): Promise<Uint8Array> {
   if (where !== '-') return readBytes(where);
   if (isatty(0)) throw new UsageError('no proof was given; pass its file or URL, or pipe it to standard input');
-  return new Uint8Array(readFileSync(0));
+  // A synchronous read would fail with EAGAIN if the sender is slow, because Node.js makes the pipe non-blocking.
+  return new Uint8Array(await buffer(process.stdin));
 }
