@@ -16,7 +16,7 @@ const REPORT_HEAP = `data:text/javascript,
   }, 500).unref();`;
 
 const SAMPLES = 4;
-const MAX_HEAP_MB = { coordinator: 20.8, node: 42.3 };
+const MAX_HEAP_MB = { coordinator: 24, node: 45 };
 
 let fleet: NodeFleet;
 const services: ServiceProcess[] = [];

@@ -65,5 +65,5 @@ it.each([' --owners one --input signals'])('rejects speed with the options "%s"'
   const { status, err } = await secagg(
     ...toArguments('rejected', `${INIT} --measures success,speed --dry-run${options}`),
   );
-  expect([status, err]).toEqual([2, expect.stringContaining('speed requires --owners and --input requests')]);
+  expect([status, err]).toEqual([2, expect.stringContaining('speed requires --input requests')]);
 });

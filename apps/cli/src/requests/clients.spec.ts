@@ -16,7 +16,9 @@ needsPosix(describe, 'Unix sockets')('with a node on a Unix socket', () => {
     seen.length = 0;
     server = createServer((request, response) => {
       seen.push(`${request.url} ${request.headers.authorization}`);
-      response.setHeader('content-type', 'application/json').end('{"entries":[],"next_before":null}');
+      response
+        .setHeader('content-type', 'application/json')
+        .end('{"entries":[],"next_before":null,"protects":null,"protected":null}');
     });
     await new Promise<void>((resolve) => server.listen(join(folder, 'node.sock'), resolve));
   });

@@ -70,7 +70,7 @@ const findState = (status: NodeStatus, round: number): string | undefined =>
 async function waitForNodes(nodes: readonly RoundNode[], round: number, step: 'prepared' | 'sent'): Promise<void> {
   for (const [index, node] of nodes.entries()) {
     // A node considers an open round repeatedly, and finally rejects it as too old, which would hide the cause.
-    let rejection: NodeStatus['last_refusal'];
+    let rejection = null as NodeStatus['last_refusal'];
     const isDone = async (): Promise<boolean> => {
       const status = await readStatus(node);
       if (rejection?.round !== round) rejection = status.last_refusal;
