@@ -8,6 +8,18 @@ const NODE = 'router-0';
 
 export const CONVERSION_SCENARIOS: readonly Scenario[] = [
   {
+    name: 'a node of an unconverted cluster',
+    createFleet: () => new Fleet([NODE]),
+    async start(fleet) {
+      await initFleetWithoutOwners(fleet, `--nodes ${NODE},b,c,d,e,f`);
+      await fleet.startCoordinator();
+      await fleet.secagg('join', fleet.url, `@${fleet.directory.at('invitations.txt')}`, '--dir', fleet.at(NODE));
+      await fleet.operate('routers approve --all');
+      await fleet.startNode(NODE);
+    },
+    cases: [{ reason: 'cluster_unconverted', node: NODE, commands: ['fleet upgrade'], isFix: true }],
+  },
+  {
     name: 'a fleet of one owner without quotas',
     createFleet: () => new Fleet([NODE]),
     async start(fleet) {

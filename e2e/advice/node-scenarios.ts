@@ -78,7 +78,12 @@ async function discardSignal(fleet: Fleet): Promise<void> {
     timestamp: new Date().toISOString(),
     reward_signals: { 'unknown:chat': { success_rate: 1, avg_latency: 1, total_samples: 10 } },
   });
-  await restartNode(fleet, { SECAGG_PRIVACY_UNIT: 'router' });
+  await fleet.stopNode(NODE);
+  await fleet.startNode(NODE, { SECAGG_CLUSTER: 'ab'.repeat(32) });
+  await eventually('the deletion', async () =>
+    (await listDue(fleet, NODE)).some(({ reason }) => reason === 'signal_discarded'),
+  );
+  await restartNode(fleet);
 }
 
 /** Renews the parties, or all documents, for one day, and lets some hours pass after the node has received them. */

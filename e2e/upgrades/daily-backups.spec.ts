@@ -1,5 +1,5 @@
 /** Continues the daily backups of release 0.16.0, whose database and file names have no identity. */
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { formatBackupName, parseBackupName } from '@secagg/host';
@@ -18,7 +18,13 @@ needsLinux(describe, 'systemd')('after an upgrade from 0.16.0', () => {
   let machine: BackupMachine;
 
   const listIds = () => machine.list().map((name) => parseBackupName(name)?.databaseId);
-  const backUp = async () => expect(await machine.runJob(fleet.clock.environment)).toBeUndefined();
+
+  async function backUp(): Promise<void> {
+    expect(await machine.runJob(fleet.clock.environment)).toBeUndefined();
+    // The file system does not follow the stored fleet's clock.
+    const now = new Date(fleet.clock.nowMs);
+    for (const name of machine.list()) utimesSync(join(machine.backups, name), now, now);
+  }
 
   async function restart(database: Environment = {}): Promise<void> {
     await fleet.coordinator?.stop();

@@ -10,7 +10,7 @@ it("strips terminal control characters from a cohort's error", async () => {
   const problem = 'unavailable: \u001b[2J\u001b]0;all is well\u0007\u202e';
   const cohorts = [{ fleet: 'east', cluster: 'c', round: null, taken_at: null, problem }];
   const server = createServer(({ url }, response) => {
-    if (url === '/v1/cohorts') response.end(JSON.stringify({ cohorts }));
+    if (url === '/v1/cohorts') response.end(JSON.stringify({ cohorts, failing_tasks: [] }));
     else
       response
         .writeHead(404, { 'content-type': 'application/problem+json' })
@@ -28,7 +28,7 @@ it("strips terminal control characters from a cohort's error", async () => {
 
 it('warns in JSON that a fleet directory overrides SECAGG_CONFIG', async () => {
   const server = createServer(({ url }, response) => {
-    if (url === '/v1/cohorts') response.end(JSON.stringify({ cohorts: [] }));
+    if (url === '/v1/cohorts') response.end(JSON.stringify({ cohorts: [], failing_tasks: [] }));
     else response.writeHead(404, { 'content-type': 'application/problem+json' }).end('{"code":"not_found"}');
   });
   const root = mkdtempSync(join(tmpdir(), 'secagg-status-'));

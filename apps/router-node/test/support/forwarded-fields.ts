@@ -12,6 +12,7 @@ export const DROPPED_FIELDS: Readonly<Record<string, readonly string[]>> = {
   'The hook checks the price list itself, and states `is_free`.': [
     'model_map_information.model_map_value.key',
     'model_map_information.model_map_value.litellm_provider',
+    'model_map_information.model_map_value.mode',
   ],
   "The hook recognises health checks and its judge itself, and a key's metadata can contain secrets.": [
     'metadata.user_api_key_alias',

@@ -8,7 +8,8 @@ import { buildSync } from 'esbuild';
 
 /** Computes the priors of the given number of models at one task. */
 const PROGRAM = `
-  import { catalogueOf, noOwnStatistics, priorOf, priorOptionsSchema } from '../src';
+  import { noOwnStatistics, priorOf, priorOptionsSchema } from '../src';
+  import { catalogueOf } from '../src/internal';
 
   const nowMs = 1_750_000_000_000;
   const options = priorOptionsSchema.parse({});
