@@ -105,7 +105,7 @@ export const SERIES = {
           'fleet policy --cluster other --new --salt 0123456789abcdef --models m --readers anyone --members router-0,router-1,router-2,router-3,router-4',
         warns: /no plan for; add the cluster/,
       },
-      { command: `${POLICY} --periods --every-s 60`, rejects: /must list its routers; run secagg fleet policy/ },
+      { command: `${POLICY} --periods --every-s 60`, rejects: /must list its routers; pass --members/ },
     ],
   },
 

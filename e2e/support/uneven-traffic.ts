@@ -9,7 +9,7 @@ export interface Request {
 
 /** The first router exceeds a limit of 2,500 on `busy`, only four routers use `rare`, and only one uses `lone`. */
 const MODELS = {
-  busy: { counts: [5000, 2000, 900, 400, 100, 50], latencyS: 1 },
+  busy: { counts: [5000, 2000, 900, 400, 100, 50], latencyS: 3 },
   slow: { counts: [300, 200, 1500, 600, 2200, 100], latencyS: 12 },
   rare: { counts: [1400, 200, 0, 1200, 0, 1600], latencyS: 4 },
   lone: { counts: [0, 0, 2000, 0, 0, 0], latencyS: 7 },
