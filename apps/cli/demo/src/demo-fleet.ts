@@ -91,18 +91,21 @@ export class DemoFleet extends ProcessFleet {
   }
 
   /** @param crashing see {@link startRouters} */
-  async start(crashing: readonly string[]): Promise<void> {
+  async start(crashing: readonly string[], settings: object = {}): Promise<void> {
     const began = Date.now();
     await this.startCoordinator(this.coordinatorSettings());
-    await this.startRouters(this.routers, crashing);
+    await this.startRouters(this.routers, crashing, settings);
     this.startedInMs = Date.now() - began;
   }
 
-  /** @param crashing routers that should crash between their vote and their answer */
-  async startRouters(ids: readonly string[], crashing: readonly string[] = []): Promise<void> {
+  /**
+   * @param crashing routers that should crash between their vote and their answer
+   * @param settings further settings of each node
+   */
+  async startRouters(ids: readonly string[], crashing: readonly string[] = [], settings: object = {}): Promise<void> {
     await forEachConcurrently(ids, MAX_CONCURRENT_STARTS, async (id) => {
       const crash = crashing.includes(id) ? { SECAGG_UNSAFE_CRASH_AT: 'after-send:vote' } : undefined;
-      await this.startNode(id, this.routerSettings(), crash);
+      await this.startNode(id, { ...this.routerSettings(), ...settings }, crash);
     });
   }
 

@@ -86,8 +86,9 @@ export async function runGateways(
   };
   const gateways: Litellm[] = [];
   try {
-    await fleet.start([]);
-    print('started a coordinator and three router-nodes');
+    // By default, a node without data of its own stays on its default model.
+    await fleet.start([], { fleetAdvice: 'follow' });
+    print('started a coordinator, and three router-nodes with the setting fleetAdvice: follow');
     for (const id of fleet.routers) {
       await eventually('a catalogue', async () => (await fleet.router(id).status()).names?.catalogue === 'planned');
       gateways.push(await fleet.startProxy(id, { config, modules: [callback] }));
