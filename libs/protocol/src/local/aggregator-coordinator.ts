@@ -1,4 +1,8 @@
-/** The coordinator's side of the high-level API. */
+/**
+ * The coordinator's side of the high-level API.
+ *
+ * The methods stay in one file because they form one public class of the design.
+ */
 import {
   type AbortReason,
   type Bytes,
