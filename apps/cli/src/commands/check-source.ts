@@ -95,13 +95,13 @@ export function checkSourceCommand(): Commander {
     .option('--every-s <n>', 'with --signals, seconds between rounds (default: 6 hours)', positiveCount)
     .addOption(fleetDir('with --signals, the fleet directory that the proposed commands must not overwrite'))
     .addHelpText('after', DETAILS)
-    .action((words = [], { signals, record, timeoutS, json, dir, ...choices }, output) => {
+    .action((words = [], { signals, record, timeoutS, json, ...choices }, output, { fleet }) => {
       if ((signals === undefined) === (words.length === 0))
         throw new UsageError('pass either a command after --, to check its spans, or --signals FILE');
       if (signals !== undefined) {
         // With --json, standard error contains only JSON.
         const showProgress = (text: string): void => (json ? undefined : output.err(text));
-        return checkSignals(signals, { owners: 'several', routers: DEFAULT_ROUTERS, ...choices }, dir, showProgress);
+        return checkSignals(signals, { owners: 'several', routers: DEFAULT_ROUTERS, ...choices }, fleet, showProgress);
       }
       if (Object.keys(choices).length > 0)
         throw new UsageError('--routers, --owners, --every-s and the bounds require --signals');

@@ -26,15 +26,15 @@ const createNameCommands = (kind: NameKind) => [
   createChangeCommand(`add-${kind}`, `add ${kind}s to future rounds`, FLEET_FORMS[`cluster add-${kind}`])
     .argument(`<${kind}s...>`)
     .option('--new', `add the ${kind} even if its name differs from an existing one only in case or spacing`)
-    .action((args, options, output) => {
+    .action((args, options, output, { fleet }) => {
       const names = parseNameArguments(args);
       for (const warning of warnAboutNames(kind, names)) output.err(`warning: ${warning}`);
-      return changeNames(kind, options, (before) => addNames(kind, before, names, options.new));
+      return changeNames(fleet, kind, options, (before) => addNames(kind, before, names, options.new));
     }),
   createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`, FLEET_FORMS[`cluster remove-${kind}`])
     .argument(`<${kind}s...>`)
-    .action((names, options) =>
-      changeNames(kind, options, (before) => {
+    .action((names, options, _output, { fleet }) =>
+      changeNames(fleet, kind, options, (before) => {
         // Earlier releases stored names such as `a;b` and `["a"]`, which are not valid in a list.
         const stored = names.filter((name) => before.includes(name));
         const others = parseNameArguments(names.filter((name) => !before.includes(name)));
@@ -56,18 +56,18 @@ export const clusterCommand = () =>
     )
       .argument('<models...>')
       .option(...fleetJudgeOption)
-      .action((args, options, output) => {
+      .action((args, options, output, { fleet }) => {
         const models = parseNameArguments(args);
         for (const warning of warnAboutNames('model', models)) output.err(`warning: ${warning}`);
-        return watchModels(models, options, output);
+        return watchModels(fleet, models, options, output);
       }),
     createChangeCommand(
       'unwatch',
       'stop the shared comparisons; the schedule stays',
       FLEET_FORMS['cluster unwatch'],
-    ).action(async (options, output) => {
-      const { cluster } = await changeCluster(options, output, ({ watch: _watch, ...entry }) => entry);
-      return { cluster: clusterName(cluster, options.dir), watch: 'off' };
+    ).action(async (options, output, { fleet }) => {
+      const { cluster } = await changeCluster(fleet, options, output, ({ watch: _watch, ...entry }) => entry);
+      return { cluster: clusterName(cluster, fleet), watch: 'off' };
     }),
     addVectorOptions(
       createChangeCommand(
@@ -81,12 +81,12 @@ export const clusterCommand = () =>
         'stop the schedule once this many rounds in total are published, or 0 for no limit; the cost per round stays',
         count,
       )
-      .action(setVector),
+      .action((options, output, { fleet }) => setVector(fleet, options, output)),
     createChangeCommand(
       'stop-schedule',
       'stop starting the rounds of a vector cluster; a round in progress finishes',
       FLEET_FORMS['cluster stop-schedule'],
-    ).action(stopSchedule),
+    ).action((options, output, { fleet }) => stopSchedule(fleet, options, output)),
     addConfigOptions(
       command(
         'apply',
@@ -94,12 +94,12 @@ export const clusterCommand = () =>
           'hashes',
         FLEET_FORMS['cluster apply'],
       ).argument('<file>', '{ "clusters": [ .. ] }', inputFile),
-    ).action(async (file, options, output) => {
+    ).action(async (file, options, output, { fleet }) => {
       const named = readClusters(file).clusters.map((entry) => ({
         ...entry,
-        cluster: parseCluster(entry.cluster, options.dir),
+        cluster: parseCluster(entry.cluster, fleet),
       }));
-      const applied = await apply(options, output, () => named);
-      return { clusters: applied.map((entry) => clusterName(entry.cluster, options.dir)) };
+      const applied = await apply(fleet, options, output, () => named);
+      return { clusters: applied.map((entry) => clusterName(entry.cluster, fleet)) };
     }),
   );

@@ -1,6 +1,7 @@
 /** Builds commands whose actions return the output to print. */
-import { Command as Commander } from 'commander';
+import { Command as Commander, type OptionValues } from 'commander';
 import { type Command, CommandResult, ErrorReport, type Output } from '../base/output';
+import { parsePath } from '../base/parse';
 import { type CommandLine } from '../target/command-line';
 import { confirmCoordinator } from '../target/installed-fleet';
 import { type ScopeDeclaration } from '../target/scope';
@@ -23,7 +24,7 @@ export class PrintingCommand<Result extends object> extends Commander {
   }
 
   override action(run: (...given: unknown[]) => unknown): this {
-    return super.action(async (...given: unknown[]) => {
+    return super.action(async () => {
       const { line, target, output } = this.context;
       const { writeOut: out, writeErr: err } = this.configureOutput();
       const print = (value: unknown): void => {
@@ -34,11 +35,14 @@ export class PrintingCommand<Result extends object> extends Commander {
         if (printed !== '') out?.(printed);
         if (result.failure) throw result.failure;
       };
-      if (line.findOption('fleet')) this.setOptionValue('dir', target.fleet);
+      // Reject an invalid SECAGG_FLEET_DIR even if the action does not read the fleet.
+      if (line.findOption('fleet')) parsePath(target.selection.fleet);
       await confirmCoordinator(target, line.get('coordinator'));
-      const isReadable = output.columns !== undefined && !this.opts().json;
+      const options = this.getActionOptions();
+      const isReadable = output.columns !== undefined && !options.json;
       const result = await run(
-        ...given.slice(0, -1),
+        ...this.processedArgs,
+        options,
         { out, err, isReadable, print, flushFiles: output.flushFiles },
         target,
       );
@@ -46,8 +50,14 @@ export class PrintingCommand<Result extends object> extends Commander {
     });
   }
 
+  /** Omits the option that selects the fleet, because some actions record or count all of their options. */
+  private getActionOptions(): OptionValues {
+    const omitted = this.context.line.findOption('fleet')?.attributeName();
+    return Object.fromEntries(Object.entries(this.opts()).filter(([name]) => name !== omitted));
+  }
+
   private formatResult(result: Report<Result>): string {
-    const options = this.opts();
+    const options = this.getActionOptions();
     const { target, output } = this.context;
     if (output.columns !== undefined && !options.json && !(result instanceof ErrorReport))
       return formatSummary(this.form, result, { args: this.processedArgs, options, target }, output.columns);

@@ -27,11 +27,11 @@ export const epochCommand = () =>
       .option(...operatorOption)
       .option('--wait-s <n>', 'seconds to wait', positiveCount, 60)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-      .action((url, { operator, waitS, dir }, output, target) =>
+      .action((url, { operator, waitS }, output, target) =>
         target.withCoordinator(url, { operator }, (client) =>
           startEpoch(
             client,
-            () => findOperatorDirectory(operator, dir),
+            () => findOperatorDirectory(operator, target.fleet),
             waitS,
             (text) => output.err(text),
           ),

@@ -21,4 +21,4 @@ export const fleetHandOverCommand = () =>
       outputFile,
     )
     .addOption(fleetDir())
-    .action(({ dir: directory, coordinator, out }) => directory.withLock(() => handOver(directory, coordinator, out)));
+    .action(({ coordinator, out }, _output, { fleet }) => fleet.withLock(() => handOver(fleet, coordinator, out)));

@@ -24,15 +24,15 @@ export const fleetMaintainCommand = () =>
     .option('--once', 'make one pass and exit, with status 1 if the coordinator is unreachable')
     .option(...createCoordinatorOption((_, words) => ({ kind: words.has('once') ? 'coordinator' : 'destination' })))
     .addOption(fleetDir())
-    .action(({ dir: directory, coordinator, once, json }, output) => {
-      checkAuthority(directory);
-      const url = coordinatorUrl(coordinator, directory);
-      if (once) return maintainOnce(directory, url, output, json);
+    .action(({ coordinator, once, json }, output, { fleet }) => {
+      checkAuthority(fleet);
+      const url = coordinatorUrl(coordinator, fleet);
+      if (once) return maintainOnce(fleet, url, output, json);
       // The directory is changed synchronously, so a handler never interrupts a change.
       for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => process.exit(0));
       const events = createEventOutput(output, json);
       ignoreHangup(events.err);
-      return withPresence(directory, events, () => maintainForever(directory, coordinator, events));
+      return withPresence(fleet, events, () => maintainForever(fleet, coordinator, events));
     });
 
 async function maintainOnce(

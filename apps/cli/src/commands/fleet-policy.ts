@@ -34,13 +34,13 @@ export const fleetPolicyCommand = () =>
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
     'next',
-  ).action(async (given) => {
+  ).action(async (given, _output, { fleet }) => {
     // The coordinator's advice identifies a cluster by its hash.
-    const options = { ...given, cluster: given.cluster && clusterName(given.cluster, given.dir) };
-    const addsCluster = options.cluster !== undefined && !Object.hasOwn(given.dir.record().clusters, options.cluster);
+    const options = { ...given, cluster: given.cluster && clusterName(given.cluster, fleet) };
+    const addsCluster = options.cluster !== undefined && !Object.hasOwn(fleet.record().clusters, options.cluster);
     if (options.models && !addsCluster)
       throw new UsageError('--models requires a new --cluster; use secagg cluster add-model for an existing one');
-    const warnings = await checkReleaseReadiness(options);
-    const sign = () => addWarnings(applyPolicyOptions(options), warnings);
-    return options.dryRun ? sign() : options.dir.withLock(sign);
+    const warnings = await checkReleaseReadiness(fleet, options);
+    const sign = () => addWarnings(applyPolicyOptions(fleet, options), warnings);
+    return options.dryRun ? sign() : fleet.withLock(sign);
   });

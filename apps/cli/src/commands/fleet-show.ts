@@ -13,8 +13,8 @@ export const fleetShowCommand = () =>
     FLEET_FORMS['fleet show'],
   )
     .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-    .action(({ dir: directory }) => {
-      const shown = fleetOverview(directory, Date.now());
+    .action((_options, _output, { fleet }) => {
+      const shown = fleetOverview(fleet, Date.now());
       return new CommandResult(shown, formatOverview(shown).join('\n'));
     });
 

@@ -40,4 +40,4 @@ export const fleetUpgradeCommand = () =>
     .option('--force', 'upgrade although some nodes may be too old; they then miss every round')
     .option(...coordinatorOption)
     .addOption(fleetDir())
-    .action(upgradeFleet);
+    .action((options, output, { fleet }) => upgradeFleet(fleet, options, output));

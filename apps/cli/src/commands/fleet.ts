@@ -51,7 +51,7 @@ export const fleetCommand = () =>
       .option('--organisation <name>', 'organisation that runs the party (default: the fleet name)')
       .option('--days <n>', 'days until the certificate expires', positiveCount, 365)
       .addOption(fleetDir())
-      .action(certifyParty),
+      .action((id, options, _output, { fleet }) => certifyParty(fleet, id, options)),
     command(
       'roster',
       'sign the next version of the roster, with all certificates issued so far',
@@ -60,9 +60,9 @@ export const fleetCommand = () =>
       .option('--revoke <ids>', 'parties whose certificates to revoke', collect(wordList))
       .option('--days <n>', 'days until the roster expires', positiveCount, 365)
       .addOption(fleetDir())
-      .action(({ dir: directory, days, revoke }) =>
-        directory.withLock(() =>
-          addWarnings(signNextRoster(directory, revoke, days), revoke ? warnAboutMembership(directory) : []),
+      .action(({ days, revoke }, _output, { fleet }) =>
+        fleet.withLock(() =>
+          addWarnings(signNextRoster(fleet, revoke, days), revoke ? warnAboutMembership(fleet) : []),
         ),
       ),
     command(
@@ -78,9 +78,9 @@ export const fleetCommand = () =>
       .option('--signed <file>', 'first import the documents in this file, written by `secagg fleet sign`', inputFile)
       .addOption(fleetDir())
       .addOption(tokenFile())
-      .action((urls, { dir: directory, signed, tokenFile: token }) => {
-        const wanted = urls.length > 0 ? urls.map(serviceUrl) : [coordinatorUrl(undefined, directory)];
-        return directory.withLock(() => checkAndPublish(directory, wanted, signed, token));
+      .action((urls, { signed, tokenFile: token }, _output, { fleet }) => {
+        const wanted = urls.length > 0 ? urls.map(serviceUrl) : [coordinatorUrl(undefined, fleet)];
+        return fleet.withLock(() => checkAndPublish(fleet, wanted, signed, token));
       }),
     command(
       'sign',
@@ -97,7 +97,7 @@ export const fleetCommand = () =>
       .option('--days <n>', 'days until the certificates expire', positiveCount, 365)
       .option('--out <file>', 'file to write the signed documents to', outputFile, 'signed.json')
       .addOption(fleetDir())
-      .action((file, names, options) => signRequests(file, { ...options, names })),
+      .action((file, names, options, _output, { fleet }) => signRequests(fleet, file, { ...options, names })),
     command(
       'coordinator',
       'set the coordinator URL that invitations and other commands use by default',
@@ -106,9 +106,9 @@ export const fleetCommand = () =>
       .argument('<url>', 'URL of the coordinator', withRole('value', serviceUrl))
       .option(...allowHttpOption)
       .addOption(fleetDir())
-      .action(async (url, { dir: directory, allowHttp }) => {
+      .action(async (url, { allowHttp }, _output, { fleet }) => {
         checkEncrypted(url, { allowHttp });
-        await directory.withLock(() => directory.writeRecord({ ...directory.record(), coordinator: url }));
+        await fleet.withLock(() => fleet.writeRecord({ ...fleet.record(), coordinator: url }));
         return { coordinator: parseServiceUrl(url).shown };
       }),
     command(
@@ -122,10 +122,10 @@ export const fleetCommand = () =>
       .option(...coordinatorOption)
       .option('--no-publish', 'sign without publishing')
       .addOption(fleetDir())
-      .action((names, { dir: directory, days, coordinator, publish, publicKey: next }) => {
+      .action((names, { days, coordinator, publish, publicKey: next }, _output, { fleet }) => {
         if (next && names.length !== 1) throw new UsageError('--public-key requires exactly one party name');
-        const sign = () => signRenewals(directory, names, days, next);
-        return publish ? signAndPublish(directory, coordinator, sign) : directory.withLock(sign);
+        const sign = () => signRenewals(fleet, names, days, next);
+        return publish ? signAndPublish(fleet, coordinator, sign) : fleet.withLock(sign);
       }),
     fleetUpgradeCommand(),
     fleetHandOverCommand(),

@@ -24,8 +24,8 @@ export const freshnessCommand = () =>
     )
       .option('--hours <n>', "hours until the statement expires (default: the policy's maximum age)", positive)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-      .action(({ dir: directory, hours }) =>
-        directory.withLock(() => signStatement(directory, getStatementLifetime(directory, hours))),
+      .action(({ hours }, _output, { fleet }) =>
+        fleet.withLock(() => signStatement(fleet, getStatementLifetime(fleet, hours))),
       ),
     command(
       'lend',
@@ -40,7 +40,7 @@ export const freshnessCommand = () =>
         positive,
       )
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-      .action(({ dir: directory, ...terms }) => directory.withLock(() => lend(directory, terms))),
+      .action((terms, _output, { fleet }) => fleet.withLock(() => lend(fleet, terms))),
     command(
       'renew',
       'sign a statement with the online key and send it to coordinators and router-nodes; repeats with --every',
@@ -61,7 +61,7 @@ export const freshnessCommand = () =>
       )
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .addOption(tokenFile())
-      .action((urls, options, output) => renewAndPublish(urls.map(serviceUrl), options, output)),
+      .action((urls, options, output, { fleet }) => renewAndPublish(fleet, urls.map(serviceUrl), options, output)),
     command(
       'revoke',
       'revoke the online key and publish a roster that invalidates its statements',
@@ -69,12 +69,12 @@ export const freshnessCommand = () =>
     )
       .option(...coordinatorOption)
       .addOption(fleetDir())
-      .action(({ dir: directory, coordinator }) => revokeOnlineKey(directory, coordinator)),
+      .action(({ coordinator }, _output, { fleet }) => revokeOnlineKey(fleet, coordinator)),
     command('show', 'show the latest statement and the online key', FLEET_FORMS['fleet freshness show'])
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-      .action(({ dir: directory }) => {
-        const proof = directory.freshness();
-        const key = directory.document('freshness-key');
+      .action((_options, _output, { fleet }) => {
+        const proof = fleet.freshness();
+        const key = fleet.document('freshness-key');
         return { statement: proof ? describeStatement(proof) : null, key: key ? describeKey(key) : null };
       }),
   );

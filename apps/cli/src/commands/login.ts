@@ -49,10 +49,10 @@ export const loginCommand = () =>
       .argument(...urlArgument)
       .option(...operatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-      .action(async (url, { operator, dir }, _output, target) => {
+      .action(async (url, { operator }, _output, target) => {
         const { shown, socketPath } = parseServiceUrl(target.coordinatorUrl(url));
         if (socketPath !== undefined)
           throw new CommandError('a browser cannot connect to a Unix socket; pass the http or https URL');
-        return { link: await createLoginLink(shown, findOperatorDirectory(operator, dir)) };
+        return { link: await createLoginLink(shown, findOperatorDirectory(operator, target.fleet)) };
       }),
   );

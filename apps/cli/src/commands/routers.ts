@@ -40,7 +40,7 @@ export const routersCommand = () =>
     )
       .option(...createCoordinatorOption('destination'))
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-      .action(({ dir: directory, coordinator }) => listRouters(directory, coordinator)),
+      .action(({ coordinator }, _output, { fleet }) => listRouters(fleet, coordinator)),
     command(
       'approve',
       'issue the requested certificates, then sign and publish the roster; without authority.key, write ' +
@@ -53,7 +53,9 @@ export const routersCommand = () =>
       .option('--out <file>', 'file to write the requests to if there is no authority.key', outputFile, 'requests.json')
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
-      .action((names, { coordinator, ...options }) => approve({ ...options, names }, coordinator)),
+      .action((names, { coordinator, ...options }, _output, { fleet }) =>
+        approve(fleet, { ...options, names }, coordinator),
+      ),
     command(
       'revoke',
       'revoke certificates and unused invitations, then sign and publish the roster',
@@ -62,10 +64,10 @@ export const routersCommand = () =>
       .argument('<names...>')
       .option(...coordinatorOption)
       .addOption(fleetDir())
-      .action((names, { dir: directory, coordinator }) => {
-        return signAndPublish(directory, coordinator, () => {
-          signNextRoster(directory, names);
-          return addWarnings({ revoked: names }, warnAboutMembership(directory));
+      .action((names, { coordinator }, _output, { fleet }) => {
+        return signAndPublish(fleet, coordinator, () => {
+          signNextRoster(fleet, names);
+          return addWarnings({ revoked: names }, warnAboutMembership(fleet));
         });
       }),
   );
@@ -98,14 +100,13 @@ const inviteCommand = () =>
     .option(...coordinatorOption)
     .addOption(fleetDir())
     .action(async (names, options, output, target) => {
+      const { fleet } = target;
       const { unit } = target.selection;
-      const { result, invited, expires, url, warnings } = await inviteRouters(names, options);
+      const { result, invited, expires, url, warnings } = await inviteRouters(fleet, names, options);
       const coordinator = repeatLocation(options.coordinator).flatMap((shown) => ['--coordinator', shown]);
       const paragraphs = [
         `Send each node's owner the invitation file, as you would send a password. It expires at ${expires}.`,
-        ...invited.map(({ token }) =>
-          describeInvitation(token, url, options.preapprove && options.dir, unit !== undefined),
-        ),
+        ...invited.map(({ token }) => describeInvitation(token, url, options.preapprove && fleet, unit !== undefined)),
         unit
           ? 'docs/guide/join-a-fleet.md describes that command, the option --ca, and other ways to run a node.'
           : 'That command runs the node in a terminal. For a service, the owner follows docs/guide/join-a-fleet.md instead.',

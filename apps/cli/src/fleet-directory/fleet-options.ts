@@ -5,14 +5,13 @@ import { type TypedOption } from '@secagg/host';
 import { Option } from 'commander';
 import { type Declaration, type Role, selectingFile, targetUrl, withRole } from '../base/parameter-roles';
 import { parseText, serviceUrl } from '../base/parse';
-import { type FleetDirectory } from './fleet-directory';
 import { parseCluster } from './fleet-lookup';
 
 export const WITH_OR_WITHOUT_KEY = 'fleet directory, or a copy of it without authority.key';
 export const FLEET_OR_NODE = "fleet directory, a copy of it, or a member's node directory";
 
-/** The command's action receives the target's fleet directory as this option, whether or not the user has passed it. */
-export const fleetDir = (description = 'fleet directory'): TypedOption<{ readonly dir: FleetDirectory }> =>
+/** Only the resolver reads this option. It is absent from an action's options, so the action uses `target.fleet`. */
+export const fleetDir = (description = 'fleet directory'): TypedOption<unknown> =>
   new Option('--dir <directory>', `${description} (default: "fleet", env: SECAGG_FLEET_DIR)`).argParser(
     withRole('fleet', parseText, () => 'fleet'),
   );

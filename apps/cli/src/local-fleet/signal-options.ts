@@ -28,10 +28,14 @@ export function splitSignalOptions({
 }
 
 /** Runs before a new fleet is written, so that the user can correct the command and repeat it. */
-export function checkSignalOptions(options: InitOptions, declarations: NodeDeclarations): void {
-  const exists = options.dir.isInitialised();
+export function checkSignalOptions(
+  directory: FleetDirectory,
+  options: InitOptions,
+  declarations: NodeDeclarations,
+): void {
+  const exists = directory.isInitialised();
   const layout = exists
-    ? options.dir.policy().clusters[0].layout
+    ? directory.policy().clusters[0].layout
     : { input: options.input ?? 'requests', measures: options.measures ?? DEFAULT_MEASURES };
   if (layout?.input !== 'signals')
     throw new UsageError(

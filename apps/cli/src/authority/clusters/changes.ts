@@ -30,12 +30,13 @@ interface ChangedVector extends ChangedSchedule, Pick<ConfiguredCluster, 'vector
 
 /** A cluster that already watches models retains its schedule, and its judge unless another one is given. */
 export async function watchModels(
+  directory: FleetDirectory,
   models: string[],
   options: ChangeOptions & { readonly judge?: string },
   output: Output,
 ): Promise<ChangedWatch> {
-  const { dir: directory, judge } = options;
-  const changed = await changeCluster(options, output, (entry) => ({
+  const { judge } = options;
+  const changed = await changeCluster(directory, options, output, (entry) => ({
     ...entry,
     ...(!entry.watch && ({ trigger: DAILY_TRIGGER } satisfies ClusterChanges)),
     watch: createWatchSettings(models, judge ?? entry.watch?.judge),
@@ -50,6 +51,7 @@ export async function watchModels(
 
 /** @throws CommandError if the cluster signs no pairs */
 export function changeNames(
+  directory: FleetDirectory,
   kind: NameKind,
   options: ChangeOptions,
   change: (before: readonly string[]) => string[],
@@ -61,7 +63,7 @@ export function changeNames(
     checkCatalogue(models, tasks);
     return names;
   };
-  const { dir: directory, cluster: hash = onlyCluster(directory) } = options;
+  const { cluster: hash = onlyCluster(directory) } = options;
   const signed = findSignedCluster(directory, hash);
   const name = clusterName(hash, directory);
   if (!signed) throw new CommandError(`the policy in this directory has no cluster ${name}; see secagg fleet show`);
@@ -71,7 +73,7 @@ export function changeNames(
         'signals needs secagg fleet upgrade first',
     );
   checkAuthority(directory);
-  return publishNames(options, hash, field, edit);
+  return publishNames(directory, options, hash, field, edit);
 }
 
 /** The fields that only a cluster with a catalogue has, including the retired ones. */
@@ -84,14 +86,18 @@ const omitCatalogue = (entry: ConfiguredCluster): ConfiguredCluster => ({
   privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
 });
 
-export async function setVector(options: ChangeOptions & VectorOptions, output: Output): Promise<ChangedVector> {
-  const changed = await changeCluster(options, output, (entry) => ({
+export async function setVector(
+  directory: FleetDirectory,
+  options: ChangeOptions & VectorOptions,
+  output: Output,
+): Promise<ChangedVector> {
+  const changed = await changeCluster(directory, options, output, (entry) => ({
     ...(entry.vector ? entry : omitCatalogue(entry)),
     ...createVectorSettings(options, entry.vector),
   }));
-  const warnings = warnAboutVector(options.dir, changed);
+  const warnings = warnAboutVector(directory, changed);
   return {
-    cluster: clusterName(changed.cluster, options.dir),
+    cluster: clusterName(changed.cluster, directory),
     vector: changed.vector,
     schedule: describeSchedule(changed),
     ...(warnings.length > 0 && { warnings }),
@@ -115,13 +121,17 @@ function warnAboutVector(directory: FleetDirectory, entry: ConfiguredCluster): s
   ];
 }
 
-export async function stopSchedule(options: ChangeOptions, output: Output): Promise<ChangedSchedule> {
-  const changed = await changeCluster(options, output, (entry) => {
+export async function stopSchedule(
+  directory: FleetDirectory,
+  options: ChangeOptions,
+  output: Output,
+): Promise<ChangedSchedule> {
+  const changed = await changeCluster(directory, options, output, (entry) => {
     if (!entry.vector)
       throw new UsageError('the cluster does not sum vectors; change its trigger with secagg cluster apply <file>');
     return { ...entry, trigger: { kind: 'manual' } };
   });
-  return { cluster: clusterName(changed.cluster, options.dir), schedule: describeSchedule(changed) };
+  return { cluster: clusterName(changed.cluster, directory), schedule: describeSchedule(changed) };
 }
 
 function omit<Value extends object, Name extends keyof Value & string>(
@@ -134,13 +144,14 @@ function omit<Value extends object, Name extends keyof Value & string>(
 
 /** Changes the selected cluster, and returns its new configuration. */
 export async function changeCluster(
+  directory: FleetDirectory,
   options: ChangeOptions,
   output: Output,
   change: (entry: ConfiguredCluster) => ConfiguredCluster,
 ): Promise<ConfiguredCluster> {
-  const { dir: directory, cluster: wanted = onlyCluster(directory) } = options;
+  const { cluster: wanted = onlyCluster(directory) } = options;
   const isSelected = (entry: ConfiguredCluster): boolean => entry.cluster === wanted;
-  const after = await apply(options, output, (before) => {
+  const after = await apply(directory, options, output, (before) => {
     if (before.some(isSelected)) return before.map((entry) => (isSelected(entry) ? change(entry) : entry));
     const name = clusterName(wanted, directory);
     throw new CommandError(

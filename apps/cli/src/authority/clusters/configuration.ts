@@ -34,8 +34,8 @@ type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredClust
 /** The suffix of the file that retains the configuration until the coordinator has confirmed a change. */
 const BEFORE = '.before';
 
-export const addConfigOptions = <Result, Arguments extends unknown[], Options>(
-  command: Command<Result, Arguments, Options>,
+export const addConfigOptions = <Result, Arguments extends unknown[], Options, Target>(
+  command: Command<Result, Arguments, Options, Target>,
 ) =>
   command
     .option(
@@ -56,7 +56,8 @@ export function readClusters(path: string): { clusters: ConfiguredCluster[] } {
 
 /** Changes the configuration under a lock, so that concurrent commands cannot overwrite each other. */
 export async function apply(
-  { dir: directory, config, coordinator, operator }: ClusterOptions,
+  directory: FleetDirectory,
+  { config, coordinator, operator }: ClusterOptions,
   output: Output,
   change: Change,
 ): Promise<readonly ConfiguredCluster[]> {

@@ -48,7 +48,8 @@ type Edit = (before: CatalogueNames) => readonly string[];
  * @param edit returns the new names of `field`
  */
 export async function publishNames(
-  { dir: directory, coordinator }: { readonly dir: FleetDirectory; readonly coordinator?: string },
+  directory: FleetDirectory,
+  { coordinator }: { readonly coordinator?: string },
   hash: string,
   field: keyof CatalogueNames,
   edit: Edit,

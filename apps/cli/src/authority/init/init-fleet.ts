@@ -38,8 +38,13 @@ export interface InitialisedFleet
  * preapproved invitations, so that the maintainer can admit its nodes without the operator.
  * @throws UsageError if the options are incomplete, or contradict each other
  */
-export async function initFleet(name: string, given: InitOptions, isMaintained: boolean): Promise<InitialisedFleet> {
-  const { dir: directory, dryRun, json: _json, allowHttp, ...definition } = given;
+export async function initFleet(
+  directory: FleetDirectory,
+  name: string,
+  given: InitOptions,
+  isMaintained: boolean,
+): Promise<InitialisedFleet> {
+  const { dryRun, json: _json, allowHttp, ...definition } = given;
   if (definition.coordinator !== undefined) checkEncrypted(definition.coordinator, { allowHttp });
   const draft = draftFleet(name, definition, isMaintained);
   const summary = summariseFleet(draft);

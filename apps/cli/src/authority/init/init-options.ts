@@ -14,7 +14,7 @@ import { fleetDir } from '../../fleet-directory/fleet-options';
 import { allowHttpOption } from '../../fleet-directory/coordinator-url';
 import { withRole } from '../../base/parameter-roles';
 
-export const addInitOptions = <Result>(base: Command<Result>) =>
+export const addInitOptions = <Result, Target>(base: Command<Result, [], { readonly json?: true }, Target>) =>
   addPolicyOptions(
     addVectorOptions(
       addSignedTermOptions(base)
@@ -60,7 +60,6 @@ export type InitOptions = OptionsOf<typeof addInitOptions> & { readonly local?: 
 
 /** Returns the options that define the fleet, by flag. */
 export function listGivenOptions({
-  dir: _dir,
   json: _json,
   allowHttp: _allowHttp,
   ...options

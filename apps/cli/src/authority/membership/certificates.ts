@@ -7,7 +7,6 @@ import { CommandError } from '../../base/output';
 import { completeRevocations } from '../../fleet-directory/revocations';
 
 interface IssueOptions {
-  readonly dir: FleetDirectory;
   readonly roles: Role[];
   readonly days: number;
   readonly publicKey?: Uint8Array;
@@ -35,7 +34,7 @@ export function signRenewals(directory: FleetDirectory, names: readonly string[]
   return { renewed: chosen.map(({ id }) => id), until: new Date(untilMs).toISOString() };
 }
 
-export function certifyParty(id: string, { dir: directory, roles, days, ...given }: IssueOptions) {
+export function certifyParty(directory: FleetDirectory, id: string, { roles, days, ...given }: IssueOptions) {
   return directory.withLock(() => {
     if (listUnrevoked(directory).some((certificate) => certificate.id === id))
       throw new CommandError(`${id} already has a certificate; revoke it first: secagg fleet roster --revoke ${id}`);

@@ -14,7 +14,6 @@ import { type ClusterHash } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 
 interface InviteOptions {
-  readonly dir: FleetDirectory;
   readonly cluster?: ClusterHash;
   readonly roles?: ('router' | 'committee')[];
   readonly organisation?: string;
@@ -34,8 +33,7 @@ function isWritable(path: string): boolean {
 }
 
 /** Returns the JSON result, and the parts from which the command writes its text. */
-export async function inviteRouters(names: readonly string[], options: InviteOptions) {
-  const { dir: directory } = options;
+export async function inviteRouters(directory: FleetDirectory, names: readonly string[], options: InviteOptions) {
   const url = coordinatorUrl(options.coordinator, directory);
   const { cluster = onlyCluster(directory) } = options;
   if (Math.round(options.hours * HOUR_MS) > LONGEST_INVITATION_MS)

@@ -11,6 +11,7 @@ import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
 import { DEFAULT_ROUND_PLAN, GENERAL_TASK, isWatchKey } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../../base/output';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';
 import { type CatalogueNames, fetchCatalogue } from '../clusters/signed-names';
 import { checkCatalogue } from '../policy/catalogue-names';
@@ -61,11 +62,12 @@ export async function fetchRunningPlan(client: CoordinatorClient, hash: string):
  * @throws CommandError if the plan's tasks would change those that nodes detect
  */
 export function adoptPlan(
+  directory: FleetDirectory,
   options: PolicyChangeOptions,
   cluster: ClusterPolicy,
   running: RunningPlan | undefined,
 ): AdoptedPlan {
-  const local = findLocalPlan(options.dir, cluster.cluster);
+  const local = findLocalPlan(directory, cluster.cluster);
   if (cluster.privacy_units.includes('example') || (!running && local?.vector)) throw new UsageError(NOT_SIGNALS);
   const planned = running ?? (local && listPlannedNames(local));
   const models = [...new Set(options.models ?? planned?.models)];

@@ -43,7 +43,6 @@ import { addClusterDefaults } from './new-cluster';
 import { dropRemovedModes } from './removed-modes';
 
 export type PolicyChangeOptions = NextPolicyOptions & {
-  readonly dir: FleetDirectory;
   /** The keys of the running coordinator's plan, if the command has requested them. */
   readonly plannedKeys?: readonly string[];
 };
@@ -67,8 +66,8 @@ interface CurrentFleet {
 }
 
 /** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
-export function applyPolicyOptions(given: PolicyChangeOptions): PolicyChange {
-  const { dir: directory, candidates, plannedKeys } = given;
+export function applyPolicyOptions(directory: FleetDirectory, given: PolicyChangeOptions): PolicyChange {
+  const { candidates, plannedKeys } = given;
   const current = readCurrentFleet(directory, given);
   const options = addOwnerDefaults(given, current);
   checkPeriodOptions(options, current.cluster);

@@ -41,25 +41,25 @@ interface Upgrade {
 }
 
 export async function upgradeFleet(
+  directory: FleetDirectory,
   given: UpgradeOptions,
   output: CommandOutput,
 ): Promise<PolicyChange | CommandResult<PolicyChange>> {
   const { coordinator, force: _force, ...options } = given;
-  const { dir: directory } = options;
   // A coordinator's advice names the cluster by its hash.
   const clusterId = clusterName(options.cluster ?? onlyCluster(directory), directory);
   if (!Object.hasOwn(directory.record().clusters, clusterId))
     throw new UsageError(`${directory.path} has no cluster named ${clusterId}; see secagg fleet show`);
-  const upgrade = await consultCoordinator(given, clusterId);
-  if (!existsSync(directory.at('authority.key'))) throw explainOnlineCopy(options, upgrade);
-  if (options.dryRun) return signUpgrade(options, upgrade);
+  const upgrade = await consultCoordinator(directory, given, clusterId);
+  if (!existsSync(directory.at('authority.key'))) throw explainOnlineCopy(directory, options, upgrade);
+  if (options.dryRun) return signUpgrade(directory, options, upgrade);
 
   // `signAndPublish` calls this again if another operator has published a policy in the meantime.
   const sign = (): PolicyChange => {
-    const { changes = [], warnings = [] } = signUpgrade({ ...options, dryRun: true }, upgrade);
+    const { changes = [], warnings = [] } = signUpgrade(directory, { ...options, dryRun: true }, upgrade);
     for (const change of changes) output.err(`Change: ${change}`);
     for (const warning of warnings) output.err(`Warning: ${warning}`);
-    const result = signUpgrade(options, upgrade);
+    const result = signUpgrade(directory, options, upgrade);
     // A reader has already seen the effects, but a program that parses the result has not.
     return output.isReadable ? { ...result, changes: undefined, warnings: undefined } : result;
   };
@@ -73,8 +73,12 @@ function requireCluster(directory: FleetDirectory, clusterId: string): ClusterPo
 }
 
 /** @throws CommandError if a party may be too old, unless the options contain `--force` or `--dry-run` */
-async function consultCoordinator(options: UpgradeOptions, clusterId: string): Promise<Upgrade> {
-  const { dir: directory, coordinator, force, dryRun } = options;
+async function consultCoordinator(
+  directory: FleetDirectory,
+  options: UpgradeOptions,
+  clusterId: string,
+): Promise<Upgrade> {
+  const { coordinator, force, dryRun } = options;
   const record = directory.record();
   const signOffline = (cause: string): Upgrade => ({ clusterId, plan: undefined, warnings: [describeOffline(cause)] });
   if ((coordinator ?? record.coordinator) === undefined) return signOffline('this directory does not record its URL');
@@ -103,9 +107,13 @@ const describeOffline = (cause: string): string =>
   `and ${CHOICES_FILE} to the online copy of this directory, as far as they exist`;
 
 /** Returns an error that states the command for the authority's machine, with the values of the coordinator's plan. */
-function explainOnlineCopy(options: PolicyChangeOptions, { clusterId, plan }: Upgrade): CommandError {
-  const cluster = requireCluster(options.dir, clusterId);
-  const terms = plan && !hasPairs(cluster) ? adoptPlan(options, cluster, plan).terms : undefined;
+function explainOnlineCopy(
+  directory: FleetDirectory,
+  options: PolicyChangeOptions,
+  { clusterId, plan }: Upgrade,
+): CommandError {
+  const cluster = requireCluster(directory, clusterId);
+  const terms = plan && !hasPairs(cluster) ? adoptPlan(directory, options, cluster, plan).terms : undefined;
   const planned = terms
     ? [
         '--models',
@@ -118,13 +126,16 @@ function explainOnlineCopy(options: PolicyChangeOptions, { clusterId, plan }: Up
     : [];
   const words = ['--cluster', clusterId, ...planned].map((word) => shellQuote(word)).join(' ');
   return new CommandError(
-    `${options.dir.path} has no authority.key; on the authority's machine, add any options of your own to this ` +
+    `${directory.path} has no authority.key; on the authority's machine, add any options of your own to this ` +
       `command: secagg fleet upgrade ${words}`,
   );
 }
 
-function signUpgrade(options: PolicyChangeOptions, { clusterId, plan, warnings }: Upgrade): PolicyChange {
-  const { dir: directory } = options;
+function signUpgrade(
+  directory: FleetDirectory,
+  options: PolicyChangeOptions,
+  { clusterId, plan, warnings }: Upgrade,
+): PolicyChange {
   const policy = directory.policy();
   const cluster = requireCluster(directory, clusterId);
   const signedModels = cluster.layout?.pairs?.models;
@@ -132,7 +143,7 @@ function signUpgrade(options: PolicyChangeOptions, { clusterId, plan, warnings }
     throw new UsageError(
       'the policy already signs the models; change them with secagg cluster add-model or remove-model',
     );
-  const adopted = signedModels ? undefined : adoptPlan(options, cluster, plan);
+  const adopted = signedModels ? undefined : adoptPlan(directory, options, cluster, plan);
 
   const furtherSharing = describeFurtherSharing(policy, cluster);
   if (furtherSharing && options.unit !== 'request')
@@ -141,9 +152,9 @@ function signUpgrade(options: PolicyChangeOptions, { clusterId, plan, warnings }
         'declines rounds until its owner consents. To convert the cluster, repeat the command with --unit request',
     );
 
-  const terms = { ...recommendUpgrade(options, cluster), ...options, ...adopted?.terms };
+  const terms = { ...recommendUpgrade(directory, options, cluster), ...options, ...adopted?.terms };
   const sharedInvitations = terms.owners ? warnAboutSharedInvitations(directory, terms.owners) : [];
-  const result = applyPolicyOptions({ ...terms, cluster: clusterId, plannedKeys: plan?.plannedKeys });
+  const result = applyPolicyOptions(directory, { ...terms, cluster: clusterId, plannedKeys: plan?.plannedKeys });
   const changes = [...listRemovedModes(policy, cluster), ...(result.changes ?? [])];
   return addWarnings({ ...result, changes }, [
     ...listUpgradeEffects(policy, cluster, terms),

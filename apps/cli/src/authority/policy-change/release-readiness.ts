@@ -19,9 +19,12 @@ import { findSignedCluster } from '../policy/signed-terms/configured-terms';
  * Returns warnings about the parties that it could not check. A dry run also reports old nodes as a warning.
  * @throws CommandError if the options add a term and a node is known to be too old for it
  */
-export async function checkReleaseReadiness(options: PolicyChangeOptions): Promise<string[]> {
-  if (!addsTerm(options)) return [];
-  const overview = await fetchOverview(options.dir);
+export async function checkReleaseReadiness(
+  directory: FleetDirectory,
+  options: PolicyChangeOptions,
+): Promise<string[]> {
+  if (!addsTerm(directory, options)) return [];
+  const overview = await fetchOverview(directory);
   const nodes = typeof overview === 'string' ? undefined : findOldNodes(overview);
   if (!nodes) {
     const cause = typeof overview === 'string' ? overview : 'the coordinator does not report them';
@@ -47,8 +50,8 @@ export async function checkReleaseReadiness(options: PolicyChangeOptions): Promi
 }
 
 /** Returns false if the options add no such term, or if the cluster has no signed pairs and so rejects them. */
-function addsTerm(options: PolicyChangeOptions): boolean {
-  const { dir: directory, cluster: id, quotas, maxScoresPerPair: scores } = options;
+function addsTerm(directory: FleetDirectory, options: PolicyChangeOptions): boolean {
+  const { cluster: id, quotas, maxScoresPerPair: scores } = options;
   if (id === undefined || (quotas !== 'on' && typeof scores !== 'number')) return false;
   const pairs = findSignedCluster(directory, directory.record().clusters[id]?.hash)?.layout?.pairs;
   if (!pairs) return false;

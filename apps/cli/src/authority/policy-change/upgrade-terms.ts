@@ -4,6 +4,7 @@ import { type Owners, recommendTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DEFAULT_MEASURES, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type NextPolicyOptions } from '../policy/next-policy';
 import { findOwners, listMissingProtections } from '../policy/owners/protections';
 import { hasOneOwnerLimit } from '../policy/owners/quotas';
@@ -15,8 +16,12 @@ import { type PolicyChangeOptions } from './change-policy';
  * The operator's own options override them. If a term cannot apply, signing fails and names the option that declines it.
  * @throws UsageError if `--dev` contradicts the cluster's periods
  */
-export function recommendUpgrade(options: PolicyChangeOptions, cluster: ClusterPolicy): NextPolicyOptions {
-  const { dir: directory, dev } = options;
+export function recommendUpgrade(
+  directory: FleetDirectory,
+  options: PolicyChangeOptions,
+  cluster: ClusterPolicy,
+): NextPolicyOptions {
+  const { dev } = options;
   if (dev && options.periods) throw new UsageError('--dev and --periods are mutually exclusive');
   if (dev && cluster.periods) throw new UsageError('the cluster has periods, which cannot be removed; omit --dev');
 

@@ -20,8 +20,8 @@ const parseMinParticipants = (text: string): number | 'all' =>
  * @param signs whether the command signs the first policy or the next version, in which omitted options keep their
  * values
  */
-export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
-  command: Command<Result, Arguments, Options>,
+export function addPolicyOptions<Result, Arguments extends unknown[], Options, Target>(
+  command: Command<Result, Arguments, Options, Target>,
   signs: 'first' | 'next',
 ) {
   /** Formats the default of a fleet-wide option, which applies only to the first policy. */

@@ -22,8 +22,8 @@ const MAX_PARTICIPANTS = 1_000_000;
 const MAX_ROUND_SECONDS = 7 * 86_400;
 const MAX_INTERVAL_SECONDS = 30 * 86_400;
 
-export const addVectorOptions = <Result, Arguments extends unknown[], Options>(
-  command: Command<Result, Arguments, Options>,
+export const addVectorOptions = <Result, Arguments extends unknown[], Options, Target>(
+  command: Command<Result, Arguments, Options, Target>,
 ) =>
   command
     .option(
