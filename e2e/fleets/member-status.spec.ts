@@ -218,7 +218,7 @@ it('reports an overdue result after two nodes have stopped', async () => {
   clock.advance(53 * HOUR_MS);
   await maintain(fleet);
   await expectStopped(true);
-  expect((await runAsMember('berlin', 'status')).out).toMatch(/53 hours ago[^]*New regressions are unknown/);
+  expect((await runAsMember('berlin', 'status')).out).toMatch(/2\.2 days ago[^]*New regressions are unknown/);
   await expectPage(createLink(), "The fleet's result is overdue", 'member-stopped');
   expect((await fetch(`${urls.berlin}/readyz`)).status).toBe(200);
   const { link } = JSON.parse((await runAsOperator('login link --json')).out) as { link: string };

@@ -59,7 +59,12 @@ describe('six routers with 14 requests an hour for each of three models', () => 
 
   it('get only a note about the longer period', () => {
     expect(schedule.listProblems()).toMatchObject([
-      { reason: 'low_traffic', severity: 'note', detail: expect.stringContaining('shorter than 24 h'), command: null },
+      {
+        reason: 'low_traffic',
+        severity: 'note',
+        detail: expect.stringContaining('shorter than 24 hours'),
+        command: null,
+      },
     ]);
   });
 

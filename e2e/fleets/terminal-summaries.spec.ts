@@ -67,7 +67,7 @@ it.each([
   ['routers revoke d e f', /^Warning: /m],
   ['cluster add-model x', /^models +m, x$/m],
   ['fleet policy --cluster default --every-s 86400', /^cluster +default$/m],
-  [`cluster watch m,x --config ${fleet.at('server/coordinator.json')}`, /^schedule +a round every 24 h$/m],
+  [`cluster watch m,x --config ${fleet.at('server/coordinator.json')}`, /^schedule +a round every 24 hours$/m],
   [`cluster unwatch --config ${fleet.at('server/coordinator.json')}`, /schedule is unchanged/],
   ['fleet issue alice --roles operator', /secagg fleet roster$/],
   ['fleet roster', /secagg fleet publish$/],

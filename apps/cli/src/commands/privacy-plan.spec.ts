@@ -224,7 +224,7 @@ describe('privacy plan', () => {
   it('warns if the schedule exceeds the budget and suggests an alternative', async () => {
     const { warnings, budget, protects, protected: what } = await plan(...hourly);
     expect(warnings).toEqual([expect.stringContaining('the budget covers 158 of 744 rounds')]);
-    expect(warnings[0]).toContain('a round every 4.8 h');
+    expect(warnings[0]).toContain('a round every 4.8 hours');
     expect(warnings[0]).toContain('`event`');
     expect(budget?.epsilon_after_all_rounds).toBeGreaterThan(20);
     expect(protects).toBe('window');

@@ -1,8 +1,8 @@
 /** Shows the steps of the latest round: which are complete, which parties are pending, and what failed. */
 import { type ListedRound, type Overview, type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
-import { formatTime, formatCountdown, formatDuration } from '@secagg/dashboard/parts/format';
-import { formatOmitted, isFinalPhase } from '@secagg/schema/internal';
+import { formatTime, formatCountdown } from '@secagg/dashboard/parts/format';
+import { formatDuration, formatOmitted, isFinalPhase } from '@secagg/schema/internal';
 import { type VNode } from 'preact';
 import { Command, Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
 
@@ -91,7 +91,7 @@ const Timeline = ({ round, now }: { round: RoundProgress; now: number }) => (
 
 function Step({ step, state, count, needed, started_at, ended_at, parties, more }: RoundStep) {
   const notDone = parties.filter((party) => party.state !== 'done');
-  const took = started_at && ended_at ? formatDuration(Date.parse(ended_at) - Date.parse(started_at)) : '';
+  const took = started_at && ended_at ? formatDuration(Date.parse(ended_at) - Date.parse(started_at), 'elapsed') : '';
   const isShown = state !== 'pending' && state !== 'skipped';
   return (
     <li class={state}>

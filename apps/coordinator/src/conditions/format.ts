@@ -1,4 +1,4 @@
-import { formatShortList, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { formatShortList } from '@secagg/schema/internal';
 
 export const formatTime = (ms: number | undefined): string | null =>
   ms === undefined ? null : new Date(ms).toISOString();
@@ -15,11 +15,3 @@ export const formatMissing = (names: readonly string[]): string =>
 /** Returns a suffix that names the parties, unless the list is empty. */
 export const formatList = (names: readonly string[], limit?: number): string =>
   names.length > 0 ? `: ${formatNames(names, limit)}` : '';
-
-/** Formats a duration in the largest of hours, minutes and seconds that fits, with at most one decimal. */
-export function formatLength(ms: number): string {
-  const formatIn = (unit: string, unitMs: number): string => `${Number((ms / unitMs).toFixed(1))} ${unit}`;
-  if (ms >= HOUR_MS) return formatIn('h', HOUR_MS);
-  if (ms >= MINUTE_MS) return formatIn('min', MINUTE_MS);
-  return formatIn('s', 1000);
-}

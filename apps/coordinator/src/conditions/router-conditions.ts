@@ -1,7 +1,7 @@
 /** The conditions of a cluster's routers. A list of names is empty if the caller may not see the names. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { HOUR_MS } from '@secagg/schema/internal';
-import { formatLength, formatList, formatMissing, formatNames } from './format';
+import { formatDuration, HOUR_MS } from '@secagg/schema/internal';
+import { formatList, formatMissing, formatNames } from './format';
 
 export const CHECK_NODE_STATUS: Remedy = {
   actor: 'node_owner',
@@ -112,7 +112,7 @@ export const nodesRetainTooLittle = defineCondition({
   summary: 'No round becomes due, because some nodes retain their data for less than [a period](rounds.md#periods).',
   severity: 'due',
   detail: ({ count, names, periodMs }: { count: number; names: readonly string[]; periodMs: number }) =>
-    `no round has become due for over a period of ${formatLength(periodMs)}, because ` +
+    `no round has become due for over a period of ${formatDuration(periodMs)}, because ` +
     `${count === 1 ? '1 node retains its' : `${count} nodes retain their`} data for less than that${formatList(names)}`,
   remedies: ({ periodMs }) => [
     {

@@ -1,6 +1,6 @@
 /** The conditions of a cluster's schedule and budget. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { formatLength } from './format';
+import { formatDuration } from '@secagg/schema/internal';
 import { getRetentionHours } from './router-conditions';
 
 interface NextStart {
@@ -206,7 +206,7 @@ export const pairsClosed = defineCondition({
   summary: 'Even [the longest period](rounds.md#quiet-fleets) leaves most requests encrypted.',
   severity: ({ isUseless }: ClosedPairs) => (isUseless ? 'due' : 'note'),
   detail: ({ longestMs, threshold }) =>
-    `most requests stay encrypted and are missing from the results, even with a period of ${formatLength(longestMs)}; ` +
+    `most requests stay encrypted and are missing from the results, even with a period of ${formatDuration(longestMs)}; ` +
     `a model–task pair needs about ${threshold} requests from several routers to be decrypted`,
   remedies: ({ cluster, neededMs, hasPeriods }) => {
     if (neededMs === undefined)
@@ -220,7 +220,7 @@ export const pairsClosed = defineCondition({
     return [
       {
         actor: 'authority',
-        text: `sign a period of ${formatLength(neededMs)}, and publish the policy`,
+        text: `sign a period of ${formatDuration(neededMs)}, and publish the policy`,
         command: ['fleet', 'policy', '--cluster', cluster, '--every-s', String(Math.ceil(neededMs / 1000))],
       },
     ];

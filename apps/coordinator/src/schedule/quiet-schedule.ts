@@ -14,8 +14,8 @@ import {
   wouldOpen,
 } from '@secagg/protocol/internal';
 import { type PutOffReason } from '@secagg/schema';
+import { formatDuration } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
-import { formatLength } from '../conditions/format';
 import { pairsClosed, periodCutShort } from '../conditions/schedule-conditions';
 import { findCluster } from '../fleet/routers';
 
@@ -94,7 +94,7 @@ export function findQuietPeriod(
   if (isCutShort) return { lengthMs, reason: 'all_withheld', detail: describeGap(traffic) };
   if (isAllClosed && isAsLong(traffic.lengthMs, longestMs))
     return { lengthMs, reason: 'all_withheld', detail: 'even the longest period left every model–task pair encrypted' };
-  const detail = `a period shorter than ${formatLength(lengthMs)} would collect too few requests to decrypt most of them`;
+  const detail = `a period shorter than ${formatDuration(lengthMs, 'nearest')} would collect too few requests to decrypt most of them`;
   return { lengthMs, reason: 'low_traffic', detail };
 }
 
@@ -114,7 +114,7 @@ export function findPeriodAfterSilence(
 }
 
 const describeGap = ({ lengthMs, gapMs }: Traffic): string =>
-  `the nodes supplied only the last ${formatLength(lengthMs)} of ${formatLength(gapMs + lengthMs)}, ` +
+  `the nodes supplied only the last ${formatDuration(lengthMs, 'nearest')} of ${formatDuration(gapMs + lengthMs, 'nearest')}, ` +
   'which left every model–task pair encrypted';
 
 /** Reports that most requests are in pairs that even the schedule's longest period leaves closed. */

@@ -1,7 +1,7 @@
 /** The sentences that describe a node's state and its part in recent rounds. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { getVerdict } from '@secagg/conditions';
-import { formatDuration } from '@secagg/dashboard/parts/format';
+import { formatDuration } from '@secagg/schema/internal';
 
 type Participations = readonly Pick<RouterNodeStatus['participations'][number], 'round' | 'state'>[];
 
@@ -59,5 +59,5 @@ export function describeMembership(status: RouterNodeStatus, now: number): strin
   if (standalone) return 'It learns from your own traffic, and belongs to no fleet.';
   const inclusion = describeInclusion(participations, results?.last?.round);
   if (!coordinator.last_contact || coordinator.reachable) return inclusion;
-  return `${inclusion} The coordinator last responded ${formatDuration(now - Date.parse(coordinator.last_contact))} ago.`;
+  return `${inclusion} The coordinator last responded ${formatDuration(now - Date.parse(coordinator.last_contact), 'elapsed')} ago.`;
 }

@@ -10,10 +10,10 @@ import {
   type TaskRow,
 } from '@secagg/dashboard/models/task-groups';
 import { buildValueColumns } from '@secagg/dashboard/models/value-column';
-import { formatCount, formatDuration } from '@secagg/dashboard/parts/format';
+import { formatCount } from '@secagg/dashboard/parts/format';
 import { Empty, Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
-import { COST_NOTE, HOUR_MS, type OwnValues } from '@secagg/schema/internal';
+import { COST_NOTE, formatDuration, HOUR_MS, type OwnValues } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 
 const POLL_MS = 5000;

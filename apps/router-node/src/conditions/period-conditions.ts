@@ -1,6 +1,6 @@
 /** The conditions of a node that loses requests because of periods. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { formatDuration, HOUR_MS } from '@secagg/schema/internal';
 
 interface ShortRetention {
   readonly periodMs: number;
@@ -15,7 +15,7 @@ export const retentionBelowPeriod = defineCondition<ShortRetention>({
   detail: ({ lengthened }) =>
     lengthened
       ? 'the fleet has lengthened its period to collect more requests, but this node deletes them after ' +
-        `${lengthened.retentionHours} h`
+        formatDuration(lengthened.retentionHours * HOUR_MS)
       : 'this node deletes its data before a period ends, so it cannot take part in rounds',
   remedies: ({ periodMs }) => [
     { actor: 'node_owner', text: `set observationRetentionHours to at least ${Math.ceil((2 * periodMs) / HOUR_MS)}` },

@@ -8,7 +8,7 @@
  */
 import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { clamp, MINUTE_MS } from '@secagg/schema/internal';
+import { clamp, formatDuration, MINUTE_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type PeriodService } from './period-service';
 import { type RouterStore } from '../store/router/router-store';
@@ -277,7 +277,7 @@ function describeManualFleet(isPastDeadline: boolean): string {
 
 function describeLastResult({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts): string {
   if (!served) return `This node has no result yet; ${NO_RESULT_ADVICE}.`;
-  const age = formatAge(nowMs - served.timeMs);
+  const age = formatDuration(nowMs - served.timeMs, 'elapsed');
   const sentence = `The last result is from round ${served.round}, at ${formatMinute(served.timeMs)} (${age} ago).`;
   // A round that withholds every pair does not replace the served result.
   const hasLaterRounds = verifiedAtMs > served.timeMs;
@@ -286,12 +286,6 @@ function describeLastResult({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts):
 
 /** Formats a time as in `2026-01-01 06:00 UTC`. */
 export const formatMinute = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
-
-function formatAge(ms: number): string {
-  if (ms < 2 * HOUR_MS) return `${Math.max(0, Math.floor(ms / MINUTE_MS))} min`;
-  if (ms < 3 * DAY_MS) return `${Math.floor(ms / HOUR_MS)} hours`;
-  return `${Math.floor(ms / DAY_MS)} days`;
-}
 
 interface Sources extends Pick<Node, 'config' | 'now'> {
   readonly store: RouterStore;

@@ -1,7 +1,8 @@
 /** States what following a recommendation would change, apart from the quality of the answers. */
+import { formatDuration } from '@secagg/schema/internal';
 import { type Evaluation } from './evaluation';
 import { sumBy } from './counts';
-import { formatCauses, formatCost, formatDollars, formatDuration, formatShare } from './format';
+import { formatCauses, formatCost, formatDollars, formatShare } from './format';
 import { type Recommendation, type TestedModel } from './report-schema';
 
 const DAYS_PER_MONTH = 30;
@@ -74,7 +75,9 @@ export function listDrawbacks(tested: TestedModel): string[] {
     baselineMs !== null &&
     ms >= Math.max(MUCH_SLOWER.factor * baselineMs, baselineMs + MUCH_SLOWER.ms)
   )
-    sentences.push(`It is slower: an answer takes ${formatDuration(ms)} instead of ${formatDuration(baselineMs)}.`);
+    sentences.push(
+      `It is slower: an answer takes ${formatDuration(ms, 'nearest')} instead of ${formatDuration(baselineMs, 'nearest')}.`,
+    );
   if (unfinished.length > 0) {
     const total = sumBy(unfinished, ({ count }) => count);
     const reason = `${unfinished.length > 1 ? 'most often ' : ''}because ${unfinished[0].cause}`;

@@ -1,5 +1,6 @@
 /** The rows and notes that the node's page, `secagg status` and `secagg compare` show below a recommendation. */
-import { describeJudge, formatCauses, formatCost, formatDuration, formatLead } from './format';
+import { formatDuration } from '@secagg/schema/internal';
+import { describeJudge, formatCauses, formatCost, formatLead } from './format';
 import { type Recommendation, type Recommendations, type TestedModel } from './report-schema';
 import { describeSkips } from './skip-reasons';
 
@@ -39,7 +40,10 @@ function formatTested(tested: TestedModel): CandidateRow {
     Lost: tested.losses,
     Tied: tested.ties,
     Errors: tested.failures,
-    Latency: ms === null || baselineMs === null ? 'unknown' : `${formatDuration(ms)} vs ${formatDuration(baselineMs)}`,
+    Latency:
+      ms === null || baselineMs === null
+        ? 'unknown'
+        : `${formatDuration(ms, 'nearest')} vs ${formatDuration(baselineMs, 'nearest')}`,
   };
   return { model, cells, note: notes.filter(Boolean).join(' ') || undefined };
 }

@@ -25,8 +25,6 @@ export function formatCost({ cost_ratio: ratio }: TestedModel): string {
   return ratio <= 1 ? `${formatShare(1 - ratio)} less` : `${formatShare(ratio - 1)} more`;
 }
 
-export const formatDuration = (ms: number): string => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`);
-
 const MAX_SHOWN_CAUSES = 3;
 
 export function formatCauses(causes: TestedModel['errors']): string {

@@ -201,7 +201,7 @@ it('tests every command of the rehearsal', () => expect(UNTESTED).toEqual([]));
     await changeDirectories(ENTER);
     // Use the printed period here, because it determines the cost.
     const plan = await run('operator', `${INIT.replace('--every-s ', '--every-s=')} --dry-run`);
-    expect(plan).toContain('120 s');
+    expect(plan).toContain('2 minutes');
     expect(plan).not.toMatch(/budget\s+pays\s+for\s+only/);
     expect((await run('operator', INIT)).replace(/\s+/g, ' ')).toContain(SERVE);
   });

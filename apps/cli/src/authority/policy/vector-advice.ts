@@ -1,7 +1,7 @@
 /** Describes the schedule of a vector cluster, and warns about settings that cannot work. */
 import { isCheaperThanPad, type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, formatDuration } from '@secagg/schema/internal';
 import { type VectorSettings } from './vector-options';
 import { pluralise } from '../../base/output';
 
@@ -10,11 +10,6 @@ const NODE_PREPARE_MS = 2000;
 const NODE_MS_PER_ELEMENT = 0.03;
 
 const formatNumber = (value: number): string => String(Number(value.toPrecision(3)));
-
-function formatDuration(seconds: number): string {
-  if (seconds >= 2 * 86_400) return `${formatNumber(seconds / 86_400)} days`;
-  return seconds >= 7200 ? `${formatNumber(seconds / 3600)} hours` : `${formatNumber(seconds / 60)} minutes`;
-}
 
 /** Warns if nodes with default settings would decline every round because it is too short. */
 export function warnAboutDuration({ vector, durationMs }: Pick<VectorSettings, 'vector' | 'durationMs'>): string[] {
@@ -50,7 +45,7 @@ export function warnAboutSchedule(
   if (everySeconds === undefined || policy.unsafe_no_noise || maxRounds <= rounds) return [];
   if (days > 0 && rounds * everySeconds * 1000 >= days * DAY_MS) return [];
   return [
-    `at this interval, the budget can run out after ${pluralise(rounds, 'round')} (${formatDuration(rounds * everySeconds)}), ` +
+    `at this interval, the budget can run out after ${pluralise(rounds, 'round')} (${formatDuration(rounds * everySeconds * 1000, 'nearest')}), ` +
       `whether or not nodes have vectors, and it ${days > 0 ? `refills after ${pluralise(days, 'day')}` : 'never refills'}`,
   ];
 }
@@ -67,6 +62,6 @@ export function describeSchedule({ trigger, maxRounds }: Pick<VectorSettings, 't
   if (trigger === undefined || trigger.kind === 'manual')
     return `none; secagg cluster set-vector --every-s <n> starts rounds until ${limit}`;
   const start =
-    trigger.everyMs === undefined ? 'when enough nodes wait' : `${trigger.everyMs / 1000} s after each result`;
+    trigger.everyMs === undefined ? 'when enough nodes wait' : `${formatDuration(trigger.everyMs)} after each result`;
   return `a round starts ${start}, until ${limit} or you run secagg cluster stop-schedule`;
 }

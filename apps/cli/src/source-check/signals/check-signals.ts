@@ -1,7 +1,6 @@
 /** Proposes a fleet for a sample of one router's signals, and reports what its node would count. */
 import { type SignalOutcome, type SignalReplay } from '@secagg/gateway-formats/signal-replay';
-import { addTotals, ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
-import { formatPeriod } from '../../authority/policy/signed-terms/describe';
+import { addTotals, formatDuration, ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
 import { CommandError, CommandResult, ExitWithStatus } from '../../base/output';
 import { getExecutable } from '../../base/own-command';
 import { replaySignals } from '../node-thread';
@@ -19,7 +18,7 @@ import {
   STANDARD_INPUT,
   type ValidSignal,
 } from './read-sample';
-import { formatHours, formatReport, type Rejection, type SignalCheck } from './report';
+import { formatReport, type Rejection, type SignalCheck } from './report';
 import { summariseTraffic } from './round-traffic';
 import { findTypicalPeriod, measureSpan } from './sample-periods';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
@@ -116,8 +115,8 @@ const selectFindings = (findings: readonly Finding[], wanted: boolean): SignalCh
 function checkBudget({ periodMs, intervalMs }: PlannedRounds): Finding[] {
   if (intervalMs === periodMs) return [];
   const detail =
-    `The privacy budget cannot pay for a round every ${formatPeriod(periodMs)}. The coordinator would space the rounds ` +
-    `about ${formatHours(intervalMs)} apart, or further if routers are absent, so the prediction is for that interval. ` +
+    `The privacy budget cannot pay for a round every ${formatDuration(periodMs)}. The coordinator would space the rounds ` +
+    `about ${formatDuration(intervalMs, 'nearest')} apart, or further if routers are absent, so the prediction is for that interval. ` +
     'The status of the fleet would report this as a problem, so omit --every-s or choose a longer one.';
   return [note('budget_limits_rounds', detail)];
 }
@@ -133,7 +132,7 @@ function checkOpenPairs({ pairs }: Prediction): Finding[] {
 
 function checkLength(spanMs: number, periodMs: number, signals: number): Finding[] {
   if (spanMs >= periodMs && signals > 1) return [];
-  const detail = `The sample has only one signal or covers less than a round's ${formatHours(periodMs)}, so the prediction is rough. Check a longer sample.`;
+  const detail = `The sample has only one signal or covers less than a round's ${formatDuration(periodMs, 'nearest')}, so the prediction is rough. Check a longer sample.`;
   return [note('short_sample', detail)];
 }
 

@@ -1,6 +1,6 @@
 /** The result of `check-source --signals`, and its text form. */
 import { type DecodedSums } from '@secagg/schema';
-import { HOUR_MS, type SignalWarning } from '@secagg/schema/internal';
+import { formatDuration, type SignalWarning } from '@secagg/schema/internal';
 import { alignColumns, pluralise } from '../../base/output';
 import { readCell, RESULT_COLUMNS, type ResultColumn } from '../../rounds/result-columns';
 import { formatCell } from '../../rounds/result-output';
@@ -63,7 +63,6 @@ const WIDTH = 80;
 const MAX_TRIAL_DIFFERENCE = 0.1;
 const MAX_SHOWN_PAIRS = 40;
 
-export const formatHours = (ms: number): string => `${Number((ms / HOUR_MS).toFixed(1))} h`;
 const formatCount = (count: number): string => count.toLocaleString('en-US');
 const formatParagraph = (text: string): string => wrap(text, WIDTH).join('\n');
 const formatList = (items: readonly string[]): string =>
@@ -219,7 +218,7 @@ function formatPrediction({ prediction: { routers, epsilon, period_s: periodS, p
   return [
     title,
     formatParagraph(
-      `This is an average round, with one round every ${formatHours(periodS * 1000)} at epsilon ${epsilon}. Margins are 95% intervals.`,
+      `This is an average round, with one round every ${formatDuration(periodS * 1000, 'nearest')} at epsilon ${epsilon}. Margins are 95% intervals.`,
     ),
     alignColumns(formatPairs(pairs.slice(0, MAX_SHOWN_PAIRS), result)).join('\n'),
     ...remarks.map(formatParagraph),

@@ -1,6 +1,7 @@
 /** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
 import { dirname, resolve } from 'node:path';
 import { formatWithVariable, shellQuote } from '@secagg/host';
+import { formatDuration } from '@secagg/schema/internal';
 import { type ChangedWatch } from '../../authority/clusters/changes';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
@@ -10,7 +11,6 @@ import { type OfflineApproval, type PublishedApproval } from '../../authority/me
 import { describeContact } from '../../authority/membership/contacts';
 import { STATE_LABELS } from '../../authority/membership/overview';
 import { type RouterList } from '../../authority/membership/router-list';
-import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { type Publication } from '../../authority/publishing/publish';
 import { hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { canInstallServices } from '../../installer/requirements';
@@ -134,7 +134,7 @@ const watched: TerminalForm<ChangedWatch> = ({ trigger }, invocation) => {
     title: 'Set the watched models. Each member opts in with `secagg watch`.',
     fields:
       kind === 'interval' && everyMs
-        ? { ...hide<ChangedWatch>('trigger'), schedule: `a round every ${formatPeriod(everyMs)}` }
+        ? { ...hide<ChangedWatch>('trigger'), schedule: `a round every ${formatDuration(everyMs)}` }
         : {},
     next: checkFleet(invocation),
   };

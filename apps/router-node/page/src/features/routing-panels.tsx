@@ -1,9 +1,10 @@
 /** Shows which models the node is avoiding, and why the latest requests got their models. */
 import { type RouterNodeStatus, type RoutingDecisions } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
-import { formatTime, formatCount, formatDuration, formatUsd } from '@secagg/dashboard/parts/format';
+import { formatTime, formatCount, formatUsd } from '@secagg/dashboard/parts/format';
 import { Empty, Loaded, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
+import { formatDuration } from '@secagg/schema/internal';
 import { explainDecision } from './explain-decision';
 
 type ModelHealth = NonNullable<RouterNodeStatus['routing']>['models'][number];
@@ -61,7 +62,7 @@ function HealthState({ model, now }: { model: ModelHealth; now: number }) {
       <Status tone={STATES[health].tone}>{STATES[health].label}</Status>
       {cause !== null && since !== null ? (
         <small>
-          {CAUSES[cause]} for {formatDuration(now - Date.parse(since))}
+          {CAUSES[cause]} for {formatDuration(now - Date.parse(since), 'elapsed')}
         </small>
       ) : null}
       {cause === null && callers > 0 ? (

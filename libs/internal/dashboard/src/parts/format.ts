@@ -1,5 +1,5 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
-import { DAY_MS, formatPlainMean, formatRange, HOUR_MS, LIMITED_SUFFIX, MINUTE_MS } from '@secagg/schema/internal';
+import { formatDuration, formatPlainMean, formatRange, LIMITED_SUFFIX } from '@secagg/schema/internal';
 
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');
 
@@ -72,15 +72,6 @@ function formatMargin({ value, error }: Estimate, max: number): string {
   return `${text(shown)} (${text(Math.max(0, shown - spread))}–${text(Math.min(max, shown + spread))})`;
 }
 
-/** Formats a duration, such as `4 s`, `12 min`, `3 h` or `5 days`. */
-export function formatDuration(ms: number): string {
-  const length = Math.max(0, ms);
-  if (length < MINUTE_MS) return `${Math.round(length / 1000)} s`;
-  if (length < HOUR_MS) return `${Math.round(length / MINUTE_MS)} min`;
-  if (length < 2 * DAY_MS) return `${Math.round(length / HOUR_MS)} h`;
-  return `${Math.round(length / DAY_MS)} days`;
-}
-
 /** Formats a countdown, such as `0:07`, `12:30` or `1:02:03`. */
 export function formatCountdown(ms: number): string {
   const seconds = Math.max(0, Math.ceil(ms / 1000));
@@ -89,11 +80,12 @@ export function formatCountdown(ms: number): string {
   return shown.map((part, i) => (i === 0 ? String(part) : String(part).padStart(2, '0'))).join(':');
 }
 
-/** Formats a time relative to now, such as `3 min ago` or `in 5 days`. */
+/** Formats a time relative to now, such as `3 minutes ago` or `in 5 days`. */
 export function formatRelativeTime(at: string, nowMs: number): string {
   const ms = Date.parse(at) - nowMs;
   if (Math.abs(ms) < 2000) return 'now';
-  return ms < 0 ? `${formatDuration(-ms)} ago` : `in ${formatDuration(ms)}`;
+  const distance = formatDuration(Math.abs(ms), 'elapsed');
+  return ms < 0 ? `${distance} ago` : `in ${distance}`;
 }
 
 const dateFormat = { day: 'numeric', month: 'short', year: 'numeric' } as const;

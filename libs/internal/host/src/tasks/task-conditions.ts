@@ -1,5 +1,6 @@
 /** Declares the condition of a background task that keeps failing. */
 import { type Actor, defineCondition } from '@secagg/conditions';
+import { formatDuration } from '@secagg/schema/internal';
 
 /** Describes a periodic or retried task to the owner of its service. */
 export interface Task {
@@ -31,7 +32,7 @@ export const taskFailing = defineCondition<Facts>({
   summary: 'A [background task](#background-tasks) has been failing for at least a minute.',
   severity: 'due',
   detail: ({ task, failingMs, cause }) =>
-    `the background task ${task.name} has been failing for ${Math.floor(failingMs / 60_000)} min, so ${task.impact}; ` +
+    `the background task ${task.name} has been failing for ${formatDuration(failingMs, 'elapsed')}, so ${task.impact}; ` +
     (cause === undefined ? "the service's log has the cause" : `the cause is: ${cause}`),
   remedies: ({ task, owner }) => [
     { actor: owner, text: `${task.remedy ?? CHECK_DATABASE}; the task then resumes without a restart` },

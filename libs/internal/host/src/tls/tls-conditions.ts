@@ -1,8 +1,7 @@
 /** Declares the conditions of the coordinator's TLS certificate, which the services and the commands all report. */
 import { defineCondition } from '@secagg/conditions';
+import { formatDuration } from '@secagg/schema/internal';
 import { settingName } from '../settings/setting';
-
-const HOUR_MS = 3_600_000;
 
 interface Ending {
   readonly expiresMs: number;
@@ -13,9 +12,7 @@ interface Ending {
 export function describeExpiry({ expiresMs, nowMs }: Ending): string {
   const time = new Date(expiresMs).toISOString();
   if (nowMs > expiresMs) return `expired at ${time}`;
-  const hours = Math.floor((expiresMs - nowMs) / HOUR_MS);
-  if (hours < 2) return `expires at ${time}, within two hours`;
-  return `expires at ${time}, in ${hours < 48 ? `${hours} hours` : `${Math.floor(hours / 24)} days`}`;
+  return `expires at ${time}, in ${formatDuration(expiresMs - nowMs, 'elapsed')}`;
 }
 
 export const tlsCertificateEnds = defineCondition<Ending & { readonly isIntermediate: boolean }>({

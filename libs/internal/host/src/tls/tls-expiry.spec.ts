@@ -47,7 +47,7 @@ describe('when an issuer expires before the certificate', () => {
   });
 
   it("reports the client's old root, although the server sends the renewed one", () => {
-    expect(check([server, issuer, root], [oldRoot])).toEqual([expect.stringMatching(/^tls_ca_ends: .* in 9 days/)]);
+    expect(check([server, issuer, root], [oldRoot])).toEqual([expect.stringMatching(/^tls_ca_ends: .* in 9\.9 days/)]);
   });
 
   it('ignores a root whose renewal the client also trusts', () => {

@@ -28,8 +28,8 @@ it('reports when the budget runs out and suggests alternatives', () => {
     scheduleAdvice({ ...hourly, budget: { ...hourly.budget, units: units(0.5), protects: 'event' } }),
   ).toBeUndefined();
   expect(advice?.text).toBe(
-    'a round every 1 h at epsilon 0.5 does not fit the budget of epsilon 8 per 30 days: the budget covers 158 of ' +
-      '744 rounds, and at that rate the next round is rejected 6.6 days after the first. Options that fit: a round every 4.8 h; ' +
+    'a round every 1 hour at epsilon 0.5 does not fit the budget of epsilon 8 per 30 days: the budget covers 158 of ' +
+      '744 rounds, and at that rate the next round is rejected 6.6 days after the first. Options that fit: a round every 4.8 hours; ' +
       'or the same number of rounds at epsilon 0.21 each, using a `horizon` allocation over 744 rounds; ' +
       'or per-request protection (`event`) at epsilon 0.5, which allows unlimited rounds',
   );

@@ -1,7 +1,7 @@
 /** Checks a schedule of rounds against the privacy budget, and suggests alternatives (docs/reference/privacy.md). */
 import { type Budget, rhoToEpsilon } from '@secagg/dp-noise';
 import { DAY_MS, evenUnits, fitSchedule, type PlannedRounds, unitsToRho, windowMs } from '@secagg/dp-noise/internal';
-import { HOUR_MS, type PrivacyUnit } from '@secagg/schema/internal';
+import { formatDuration, HOUR_MS, type PrivacyUnit } from '@secagg/schema/internal';
 
 export interface Schedule extends PlannedRounds {
   readonly budget: Budget;
@@ -72,7 +72,7 @@ export function findScheduleProblem({
         : `a round every ${formatDuration(everyMs)} at epsilon ${price} does not fit the ` +
           (days === null ? `lifetime budget of epsilon ${limit}` : `budget of epsilon ${limit} per ${days} days`) +
           `: the budget covers ${possible}${isFinite ? ` of ${wanted}` : ''} rounds, and at that rate the next round is ` +
-          `rejected ${formatDuration(refusedAfterMs)} after the first`,
+          `rejected ${formatDuration(refusedAfterMs, 'nearest')} after the first`,
     action: possible === 0 ? undefined : describeAlternatives(alternatives, wanted),
   };
 }
@@ -82,7 +82,7 @@ function describeAlternatives(
   wanted: number,
 ): string {
   const ways = [
-    ...(every_hours === null ? [] : [`a round every ${formatDuration(every_hours * HOUR_MS, 'ceil')}`]),
+    ...(every_hours === null ? [] : [`a round every ${formatDuration(every_hours * HOUR_MS, 'up')}`]),
     ...(even_epsilon === null
       ? []
       : [
@@ -102,13 +102,7 @@ function describeAlternatives(
  * Formats a number to two significant digits, or as a whole number if it is larger. For suggested values, callers round
  * in the direction that fits the budget.
  */
-function formatNumber(value: number, round: 'round' | 'floor' | 'ceil' = 'round'): string {
+function formatNumber(value: number, round: 'round' | 'floor' = 'round'): string {
   const scale = 10 ** Math.max(0, 1 - Math.floor(Math.log10(value)));
   return String(Number((Math[round](value * scale) / scale).toPrecision(6)));
-}
-
-function formatDuration(ms: number, round: 'round' | 'ceil' = 'round'): string {
-  if (ms >= 2 * DAY_MS) return `${formatNumber(ms / DAY_MS, round)} days`;
-  if (ms >= HOUR_MS) return `${formatNumber(ms / HOUR_MS, round)} h`;
-  return ms >= 60_000 ? `${formatNumber(ms / 60_000, round)} min` : `${formatNumber(ms / 1000, round)} s`;
 }

@@ -2,8 +2,8 @@
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { DEFAULT_DELTA, unitsToRho } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { describePairMinimum, type SignedPairs } from '@secagg/schema/internal';
-import { describeLayout, formatPeriod } from '../signed-terms/describe';
+import { describePairMinimum, formatDuration, type SignedPairs } from '@secagg/schema/internal';
+import { describeLayout } from '../signed-terms/describe';
 
 export const describePairs = ({
   models,
@@ -40,7 +40,7 @@ function listTerms(cluster: ClusterPolicy): Record<string, string> {
     proofs: pairs?.proofs ? 'on' : otherProofs,
     latency: pairs && layout.input === 'requests' ? 'successful requests' : 'all requests',
     'maximum epsilon': formatRoundEpsilon(units),
-    periods: periods ? formatPeriod(periods.min_ms) : 'none',
+    periods: periods ? formatDuration(periods.min_ms) : 'none',
   };
 }
 

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { unitsToRho } from '@secagg/dp-noise/internal';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { getSignedBounds, HOUR_MS, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { formatDuration, getSignedBounds, ROWS_PER_NODE } from '@secagg/schema/internal';
 import { warnAboutQuotaSwitch } from '../owners/quotas';
 import { warnAboutScoreLimitSwitch } from '../owners/score-limit';
 
@@ -36,8 +36,6 @@ export const describeExposure = ({ layout }: ClusterPolicy): string =>
 
 export const hasSpeed = ({ layout }: ClusterPolicy): boolean => layout?.measures.includes('speed') === true;
 
-export const formatPeriod = (ms: number): string => (ms % HOUR_MS === 0 ? `${ms / HOUR_MS} h` : `${ms / 1000} s`);
-
 export function describeLayout({ layout }: ClusterPolicy): string | undefined {
   if (!layout) return undefined;
   const { latency, cost } = getSignedBounds(layout);
@@ -47,7 +45,7 @@ export function describeLayout({ layout }: ClusterPolicy): string | undefined {
 
 export function describePeriods(policy: ClusterPolicy): string | undefined {
   if (policy.periods)
-    return `every sum covers the same period of ${formatPeriod(policy.periods.min_ms)} or more, at three quarters or more of the routers`;
+    return `every sum covers the same period of ${formatDuration(policy.periods.min_ms)} or more, at three quarters or more of the routers`;
   const note = describeMissingPeriods(policy);
   return note && `${note.detail}; ${note.action}`;
 }
