@@ -3,6 +3,7 @@ import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import { compositionRoots } from './tools/build/composition-roots.mjs';
 import { featureBoundary } from './tools/build/feature-boundary.mjs';
 import { storedRoundsBoundary } from './tools/build/stored-rounds-boundary.mjs';
 import { layers } from './tools/build/layers.mjs';
@@ -396,4 +397,5 @@ export default tseslint.config(
   storedRoundsBoundary,
   ...protocolZones,
   ...layers,
+  ...compositionRoots,
 );

@@ -33,7 +33,6 @@ export const LAYERS = {
     'schedule',
     'access',
     'monitoring',
-    'route-parts',
     'overview',
     'routes',
     'storage-backend',

@@ -19,17 +19,21 @@ import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type TriggeredCluster } from './cluster-config';
 import { type Config, formatSetting } from './config';
+import { type MemberLiveness } from './fleet/member-liveness';
+import { type RouterActivity } from './fleet/router-activity';
+import { type WaitingRouters } from './fleet/waiting-routers';
+import { type RoundFinisher } from './rounds/round-finisher';
+import { type UnstoredRounds } from './rounds/unstored-rounds';
 import { type RuntimeState } from './state/runtime-state';
 import { encodeEntry } from './store/journal-entries';
 import { CoordinatorJournal } from './journal/journal';
 import { type JournalOptions } from './journal/journal-follower';
 import { recoverFromBackup, repairJournal } from './journal/journal-recovery';
 import { BrokenHistory, type ReplayedJournal, replayJournal } from './journal/journal-replay';
-import { type OtherReplicas } from './planning/clusters';
+import { type LiveClusters, type OtherReplicas } from './planning/clusters';
 import { type ContributionStore } from './state/contributions';
 import { type RoundStore } from './store/round-store';
 import { type StoreFailures } from './store/store-failures';
-import { type RouteParts } from './route-parts';
 
 export interface StorageBackend {
   readonly journal: CoordinatorJournal;
@@ -63,10 +67,13 @@ export interface StorageOptions {
   readonly now: () => number;
 }
 
-interface ReplicaOptions extends Pick<
-  RouteParts,
-  'clusters' | 'finisher' | 'memberLiveness' | 'routerActivity' | 'unstored' | 'waiting'
-> {
+interface ReplicaOptions {
+  readonly clusters: LiveClusters;
+  readonly finisher: RoundFinisher;
+  readonly memberLiveness: MemberLiveness;
+  readonly routerActivity: RouterActivity;
+  readonly unstored: UnstoredRounds;
+  readonly waiting: WaitingRouters;
   readonly runtime: RuntimeState;
   /** Applies cluster plans that another replica loaded. Throws if the fleet policy rejects a plan. */
   readonly applyClusters: (clusters: readonly TriggeredCluster[]) => void;

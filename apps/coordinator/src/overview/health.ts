@@ -20,6 +20,12 @@ import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster } from '../conditions/render';
 import { clusterUnconverted, outcomeNotStored } from '../conditions/service-conditions';
+import { type MemberLiveness } from '../fleet/member-liveness';
+import { type RouterActivity } from '../fleet/router-activity';
+import { type WaitingRouters } from '../fleet/waiting-routers';
+import { type Readiness } from '../monitoring/readiness';
+import { type LiveClusters } from '../planning/clusters';
+import { type UnstoredRounds } from '../rounds/unstored-rounds';
 import { checkAdvancingMarks } from '../schedule/advancing-marks';
 import { buildBudgetReport } from '../planning/budget';
 import { isUnconverted } from '../planning/conversion';
@@ -30,16 +36,11 @@ import { checkParticipantLimit } from '../planning/participant-limit';
 import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../planning/periods';
 import { listScheduleProblems } from '../planning/plan-problems';
 import { checkClosedPairs } from '../schedule/quiet-schedule';
-import { type RouteParts } from '../route-parts';
+import { type RoundTriggers } from '../schedule/start-rounds';
 import { type Attendance, checkAttendance } from './attendance';
-import { listNodes } from '../fleet/contacts';
+import { type Contacts, listNodes } from '../fleet/contacts';
 import { checkFleet } from './fleet-actions';
 import { eligibleRouters } from '../fleet/routers';
-
-type Sources = Pick<
-  RouteParts,
-  'clusters' | 'contacts' | 'memberLiveness' | 'readiness' | 'routerActivity' | 'triggers' | 'unstored' | 'waiting'
->;
 
 interface HealthQuery {
   /** Whether the caller may see which parties are present and which are missing. */
@@ -62,13 +63,17 @@ interface Health extends Pick<Overview, 'committee' | 'epoch'> {
 
 const isBroken = (conditions: readonly Condition[]): boolean => getVerdict(conditions) === 'broken';
 
+export interface HealthSources extends ClusterSources {
+  readonly readiness: Readiness;
+}
+
 /** Returns the conditions of the fleet and of each cluster. Call `MemberLiveness.updateIdleMembers` first. */
-export function assessHealth(state: CoordinatorState, sources: Sources, query: HealthQuery): Health {
+export function assessHealth(state: CoordinatorState, sources: HealthSources, query: HealthQuery): Health {
   const { withParties, nowMs } = query;
   const { view } = state;
   const { size, threshold, candidates } = view.policy.committee;
   const committee = { seats: size, to_decide: quorum(size, threshold), to_open: threshold };
-  const epoch = describeCommittee(state, sources, nowMs);
+  const epoch = describeCommittee(state, sources.contacts, sources.memberLiveness, nowMs);
   const fleetFacts = {
     view,
     epoch,
@@ -88,34 +93,52 @@ export function assessHealth(state: CoordinatorState, sources: Sources, query: H
     ...checkFleet(fleetFacts, withParties),
   ];
   const clusters = view.policy.clusters.map((policy) => {
-    const relevantConditions = conditions.filter(({ reason }) => affectsCluster(state, sources, reason, policy));
+    const relevantConditions = conditions.filter(({ reason }) =>
+      affectsCluster(state, sources.clusters, sources.readiness, reason, policy),
+    );
     return assessCluster(state, sources, policy, { ...query, isBlockedByFleet: isBroken(relevantConditions) });
   });
   return { committee, epoch, conditions, clusters };
 }
 
 /** Some readiness problems concern only certain clusters, and the others continue to run rounds. */
-function affectsCluster({ view }: CoordinatorState, sources: Sources, reason: string, policy: ClusterPolicy): boolean {
+function affectsCluster(
+  { view }: CoordinatorState,
+  clusters: LiveClusters,
+  readiness: Readiness,
+  reason: string,
+  policy: ClusterPolicy,
+): boolean {
   switch (reason) {
     case 'plan_conflict':
-      return Boolean(sources.readiness.getPlanProblems(view).get(policy.cluster)?.length);
+      return Boolean(readiness.getPlanProblems(view).get(policy.cluster)?.length);
     case 'members_unknown':
       return policy.members.some((id) => !view.certificates.has(id));
     case 'cluster_unknown':
       // The unknown cluster's plan was probably meant for a cluster that has none.
-      return sources.clusters.get(policy.cluster) === undefined;
+      return clusters.get(policy.cluster) === undefined;
     default:
       return true;
   }
 }
 
+interface ClusterSources {
+  readonly clusters: LiveClusters;
+  readonly contacts: Contacts;
+  readonly memberLiveness: MemberLiveness;
+  readonly routerActivity: RouterActivity;
+  readonly triggers: RoundTriggers;
+  readonly unstored: UnstoredRounds;
+  readonly waiting: WaitingRouters;
+}
+
 function assessCluster(
   state: CoordinatorState,
-  sources: Sources,
+  sources: ClusterSources,
   policy: ClusterPolicy,
   { isBlockedByFleet, ...query }: HealthQuery & { readonly isBlockedByFleet: boolean },
 ): ClusterHealth {
-  const facts = describeNextRound(state, sources, policy, query);
+  const facts = describeNextRound(state, sources.clusters, sources.triggers, sources.waiting, policy, query);
   const { cluster, next, canStart } = facts;
   const planned = sources.clusters.get(cluster);
   const needsConversion = planned !== undefined && isUnconverted(state.view, planned.plan);
@@ -124,7 +147,14 @@ function assessCluster(
   if (unstored) conditions.unshift(outcomeNotStored(unstored));
   const expectsMoreRounds = planned && !needsConversion && next && next.finishedAfter === undefined;
   if (expectsMoreRounds) {
-    const attendance = countAttendance(state, sources, planned, facts.needed, query.nowMs);
+    const attendance = countAttendance(
+      state,
+      sources.contacts,
+      sources.memberLiveness,
+      planned,
+      facts.needed,
+      query.nowMs,
+    );
     // Attendance is irrelevant while the policy rejects the planned round.
     const isRejectedByPolicy = facts.budget?.refusal?.code === 'policy';
     if (!isRejectedByPolicy) conditions.unshift(...checkAttendance(attendance, query.withParties));
@@ -148,26 +178,27 @@ function assessCluster(
 /** Collects the facts about a cluster's next round. A cluster that has no plan has no next round. */
 function describeNextRound(
   state: CoordinatorState,
-  sources: Sources,
+  clusters: LiveClusters,
+  triggers: RoundTriggers,
+  waiting: WaitingRouters,
   policy: ClusterPolicy,
   { withParties, nowMs }: HealthQuery,
 ): NextFacts & { readonly next: NextRound | undefined } {
   const { cluster } = policy;
-  const planned = sources.clusters.get(cluster);
+  const planned = clusters.get(cluster);
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
-  const next = sources.triggers.next(cluster);
+  const next = triggers.next(cluster);
   const budget = planned && buildBudgetReport(state, planned, [], nowMs);
   const { announced, ended } = pastRounds(state, cluster);
   const isInProgress = announced > ended;
   return {
     cluster,
     isPlanned: planned !== undefined,
-    canStart:
-      plan !== undefined && !isInProgress && !budget?.refusal && nowMs >= sources.triggers.findManualStart(plan),
+    canStart: plan !== undefined && !isInProgress && !budget?.refusal && nowMs >= triggers.findManualStart(plan),
     budget,
     scheduleProblems: planned ? listScheduleProblems(state, planned) : [],
     next,
-    waiting: withParties ? sources.waiting.countWaiting(cluster) : null,
+    waiting: withParties ? waiting.countWaiting(cluster) : null,
     needed: plan ? plan.minParticipantsPerGroup : policy.min_participants_per_group,
   };
 }
@@ -175,7 +206,8 @@ function describeNextRound(
 /** Compares the routers that are polling with the number that the cluster's next round needs. */
 function countAttendance(
   state: CoordinatorState,
-  { contacts, memberLiveness }: Sources,
+  contacts: Contacts,
+  memberLiveness: MemberLiveness,
   { plan, trigger }: TriggeredCluster,
   minimum: number,
   nowMs: number,
@@ -198,7 +230,8 @@ function countAttendance(
 /** Returns the active epoch and the state of its members, or null if there is no such epoch. */
 function describeCommittee(
   state: CoordinatorState,
-  { memberLiveness, contacts }: Sources,
+  contacts: Contacts,
+  memberLiveness: MemberLiveness,
   nowMs: number,
 ): Overview['epoch'] {
   const epoch = epochInForce(state, nowMs);

@@ -6,15 +6,20 @@ import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster, listDue } from '../conditions/render';
 import { type Excuse } from '../conditions/round-conditions';
+import { type Config } from '../config';
+import { type RouterActivity } from '../fleet/router-activity';
+import { type SiteCertificate } from '../monitoring/site-certificate';
+import { type LiveClusters } from '../planning/clusters';
+import { type RegressionReports } from '../results/regression-reports';
+import { type RoundLister, type ServedSignals } from '../results/results';
 import { describeRegressions } from './regression-overview';
 import { type RuntimeState } from '../state/runtime-state';
 import { withPeriodMinimum } from '../planning/periods';
-import { type RouteParts } from '../route-parts';
 import { checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
 import { checkCommitteeSize } from './committee-size';
-import { listNodes } from '../fleet/contacts';
+import { type Contacts, listNodes } from '../fleet/contacts';
 import { checkFirstSteps } from './first-steps';
-import { assessHealth, type ClusterHealth } from './health';
+import { assessHealth, type ClusterHealth, type HealthSources } from './health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { checkEvidence } from './recent-evidence';
 import { checkRoundAttendance } from '../fleet/round-attendance';
@@ -25,10 +30,15 @@ const RECENT_ROUNDS = 2;
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
+export interface OverviewSources extends HealthSources, ClusterOverviewSources {
+  readonly listStorageConditions: () => Condition[];
+  readonly siteCertificate: SiteCertificate;
+}
+
 /** @param withParties Whether the caller may see which parties are present and which are missing. */
 export async function buildOverview(
   runtime: RuntimeState,
-  sources: RouteParts,
+  sources: OverviewSources,
   withParties: boolean,
 ): Promise<Overview> {
   const { journal, context, tasks, now } = runtime;
@@ -104,9 +114,20 @@ function findExcuse(planned: TriggeredCluster | undefined): Excuse | undefined {
   return planned?.plan.watch ? 'watching' : undefined;
 }
 
+interface ClusterOverviewSources {
+  readonly clusters: LiveClusters;
+  /** The configuration at startup. Use `clusters` for the current clusters. */
+  readonly config: Omit<Config, 'clusters'>;
+  readonly contacts: Contacts;
+  readonly regressions: RegressionReports;
+  readonly rounds: RoundLister;
+  readonly routerActivity: RouterActivity;
+  readonly served: ServedSignals;
+}
+
 async function describeCluster(
   state: CoordinatorState,
-  sources: RouteParts,
+  sources: ClusterOverviewSources,
   { policy, budget, next, waiting, needed, canStart, conditions }: ClusterHealth,
   withParties: boolean,
   nowMs: number,
@@ -116,7 +137,7 @@ async function describeCluster(
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
   const { ended, aborted } = pastRounds(state, cluster);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
-  const regressions = await describeRegressions(state, sources, cluster);
+  const regressions = await describeRegressions(state, sources.clusters, sources.config, sources.regressions, cluster);
   const served = await sources.served.get(cluster);
   const [published] = served ? await sources.rounds.listRecords([served]) : [];
   const hasPromise = budget !== undefined && typeof budget.without_noise !== 'number';

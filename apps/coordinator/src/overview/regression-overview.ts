@@ -9,9 +9,9 @@ import {
   RETAINED_ROUNDS,
 } from '@secagg/regressions';
 import { historyRecovering, historyRestored, retentionTooShort } from '../conditions/service-conditions';
-import { type RouteParts } from '../route-parts';
-
-type Sources = Pick<RouteParts, 'regressions' | 'clusters' | 'config'>;
+import { type Config } from '../config';
+import { type LiveClusters } from '../planning/clusters';
+import { type RegressionReports } from '../results/regression-reports';
 
 const RETENTION_NEEDS = [
   { setting: 'recordRetentionMs', rounds: RETAINED_ROUNDS, purpose: 'detecting regressions' },
@@ -21,7 +21,9 @@ const RETENTION_NEEDS = [
 
 export async function describeRegressions(
   { numbering }: CoordinatorState,
-  { regressions, clusters, config }: Sources,
+  clusters: LiveClusters,
+  config: Omit<Config, 'clusters'>,
+  regressions: RegressionReports,
   cluster: string,
 ): Promise<{ status?: Overview['clusters'][number]['regressions']; conditions: Condition[] }> {
   const planned = clusters.get(cluster);
@@ -51,7 +53,10 @@ function checkRestore(skippedTo: number, rounds: readonly number[]): Condition[]
   return [historyRestored({ firstRound: skippedTo + 1 })];
 }
 
-const checkRetention = (config: Sources['config'], intervalMs: number): Condition[] =>
+const checkRetention = (
+  config: Pick<Config, 'recordRetentionMs' | 'transcriptRetentionMs'>,
+  intervalMs: number,
+): Condition[] =>
   RETENTION_NEEDS.filter(({ setting, rounds }) => config[setting] < rounds * intervalMs).map((need) =>
     retentionTooShort({ ...need, retentionMs: config[need.setting], intervalMs }),
   );

@@ -9,13 +9,24 @@ import {
   pageOperations,
   sessionOperations,
 } from '@secagg/http';
+import { type EvidenceRecorder } from '../rounds/misbehaviour';
 import { type RuntimeState } from '../state/runtime-state';
-import { committeeRoutes } from './committee';
+import { type CommitteeRouteParts, committeeRoutes } from './committee';
 import { fleetRoutes } from './fleet';
-import { operatorRoutes } from './operator-requests';
-import { reportRoutes } from './reports';
-import { roundRoutes } from './rounds';
-import { type RouteParts } from '../route-parts';
+import { type OperatorRouteParts, operatorRoutes } from './operator-requests';
+import { type ReportRouteParts, reportRoutes } from './reports';
+import { type RoundRouteParts, roundRoutes } from './rounds';
+
+/**
+ * The services that operations use in addition to the runtime state. Only this file and `startup` may name this type.
+ * Every other module declares the members that it uses.
+ */
+export interface RouteParts extends RoundRouteParts, ReportRouteParts, CommitteeRouteParts, OperatorRouteParts {
+  readonly misbehaviour: EvidenceRecorder;
+  readonly refreshGauges: () => void;
+  /** The directory that contains the built dashboard. */
+  readonly page: URL | undefined;
+}
 
 const LOGIN_HELP =
   "To log in, run `secagg login link` on the machine that has the operator's key, and open the link that it prints.";
@@ -33,9 +44,12 @@ const redirectRoot = defineOperation({
 
 export function createOperations(runtime: RuntimeState, parts: RouteParts): Operation[] {
   const { metrics, readiness, logins } = parts;
-  const routes = [roundRoutes, reportRoutes, committeeRoutes, fleetRoutes, operatorRoutes];
   const operations: Operation[] = [
-    ...routes.flatMap((createRoutes) => createRoutes(runtime, parts)),
+    ...roundRoutes(runtime, parts),
+    ...reportRoutes(runtime, parts),
+    ...committeeRoutes(runtime, parts),
+    ...fleetRoutes(runtime, parts.misbehaviour),
+    ...operatorRoutes(runtime, parts),
     ...sessionOperations({
       service: 'coordinator',
       id: runtime.context.identity.id,

@@ -7,14 +7,18 @@ import { ProofSource, ViewSource } from '../rounds/proofs';
 import { RoundLister, ServedSignals } from '../results/results';
 import { RoundDriver } from '../rounds/round-driver';
 import { RoundFinisher } from '../rounds/round-finisher';
-import { type RouteParts } from '../route-parts';
 import { type RuntimeState } from '../state/runtime-state';
 import { type SharedParts } from './shared-parts';
 
-export interface RoundParts extends Pick<
-  RouteParts,
-  'finisher' | 'histories' | 'misbehaviour' | 'proofs' | 'regressions' | 'rounds' | 'served' | 'views'
-> {
+export interface RoundParts {
+  readonly finisher: RoundFinisher;
+  readonly histories: PairHistories;
+  readonly misbehaviour: EvidenceRecorder;
+  readonly proofs: ProofSource;
+  readonly regressions: RegressionReports;
+  readonly rounds: RoundLister;
+  readonly served: ServedSignals;
+  readonly views: ViewSource;
   readonly driver: RoundDriver;
 }
 

@@ -4,7 +4,21 @@ import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type Node } from '../node';
 import { type CommitteeStore } from '../store/committee/committee-store';
 
-export interface Member extends Node {
+export interface Member extends Pick<
+  Node,
+  | 'client'
+  | 'collectGarbage'
+  | 'config'
+  | 'contact'
+  | 'context'
+  | 'fleet'
+  | 'log'
+  | 'metrics'
+  | 'now'
+  | 'random'
+  | 'tasks'
+  | 'traces'
+> {
   readonly store: CommitteeStore;
   readonly misbehaviour: MisbehaviourTracker;
 }

@@ -1,13 +1,33 @@
 /** Gives a feature its view of the core, which excludes the keys, the stores and the coordinator. */
+import { type Names } from '@secagg/gateway-formats/names';
 import { type FeatureHost, type RemoteJobs, type TotalStore } from '@secagg/node-feature/main';
 import { TOTALS } from '@secagg/schema/internal';
 import { type Config } from '../config';
+import { type ValueLog } from '../ingest/values';
+import { type Node } from '../node';
+import { type PeriodService } from '../rounds/period-service';
+import { type RoundFeed } from '../rounds/round-feed';
+import { type RoundMembers } from '../rounds/round-members';
+import { type TrialService } from '../rounds/trial-service';
+import { type RouterStore } from '../store/router/router-store';
 import { CallTags } from '../worker/ingest/call-tags';
-import { type RouterParts } from '../rounds/router-parts';
 import { drawUniform } from '../secrets/secret-random';
 import { requesterHash } from '../store/observations/rows/requester-hash';
+import { type ObservationStore } from '../worker/observation-store';
 
-export function createFeatureHost<Jobs>(router: RouterParts, feature: string): FeatureHost<Config, Jobs> {
+export interface FeatureHostParts
+  extends
+    TotalStoreParts,
+    Pick<Node, 'aliases' | 'context' | 'environment' | 'fleet' | 'log' | 'metrics' | 'random' | 'tasks' | 'warnings'> {
+  readonly names: Names;
+  readonly observations: ObservationStore;
+  readonly periods: PeriodService;
+  readonly roundMembers: RoundMembers;
+  readonly trial: TrialService;
+  readonly values: ValueLog;
+}
+
+export function createFeatureHost<Jobs>(router: FeatureHostParts, feature: string): FeatureHost<Config, Jobs> {
   const { config, log, metrics, warnings, tasks, aliases, names, trial, now, random, observations, store } = router;
   const services = { config, log, metrics, warnings, tasks, aliases, names, trial, now, random, drawUniform };
   return {
@@ -28,7 +48,12 @@ export function createFeatureHost<Jobs>(router: RouterParts, feature: string): F
   };
 }
 
-export const createTotalStore = ({ config, store, roundFeed, now }: RouterParts): TotalStore => ({
+interface TotalStoreParts extends Pick<Node, 'config' | 'now'> {
+  readonly roundFeed: RoundFeed;
+  readonly store: RouterStore;
+}
+
+export const createTotalStore = ({ config, store, roundFeed, now }: TotalStoreParts): TotalStore => ({
   list: () => store.history.list(TOTALS),
   getCatalogue: () => store.history.newest(config.cluster)?.layout.keys,
   async add(given, rounds) {

@@ -5,11 +5,10 @@ import { type Feature } from '@secagg/node-feature/main';
 import { startOwnComparison } from '@secagg/node-own-comparison/main';
 import { startRegressions } from '@secagg/node-regressions/main';
 import { startRouting } from '@secagg/node-routing/main';
-import { createFeatureHost } from './feature-host';
-import { type RouterParts } from '../rounds/router-parts';
+import { createFeatureHost, type FeatureHostParts } from './feature-host';
 
 /** Each name must match the name of the feature's other part in worker.ts. */
-export function startFeatures(router: RouterParts): Record<string, Feature> {
+export function startFeatures(router: FeatureHostParts): Record<string, Feature> {
   const regressions = startRegressions(createFeatureHost(router, 'regressions'));
   const comparison = startComparison(createFeatureHost(router, 'comparison'), regressions.getReport);
   const sharing = startSharing(createFeatureHost(router, 'sharing'));

@@ -127,12 +127,14 @@ const ROLES = {
   committee: { poll: 'work', level: 'info', text: 'not serving on the committee' },
 } as const;
 
+type RosterWaitParts = Pick<Node, 'config' | 'contact' | 'context' | 'fleet' | 'log' | 'now'>;
+
 /**
  * Waits until the roster gives this node the role.
  * @param isExempt ends the wait if the node can proceed without the role
  */
 export async function untilOnRoster(
-  { context, contact, config, fleet, log, now }: Node,
+  { context, contact, config, fleet, log, now }: RosterWaitParts,
   role: keyof typeof ROLES,
   viewNow: () => FleetView,
   signal: AbortSignal,

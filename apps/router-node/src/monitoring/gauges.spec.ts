@@ -1,9 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { type PublishedSignal } from '@secagg/client';
 import { createMetrics } from '@secagg/metrics';
-import { type RouterParts } from '../rounds/router-parts';
 import { type StoreStatus } from '../worker/messages';
-import { Gauges } from './gauges';
+import { Gauges, type GaugeSources } from './gauges';
 
 const CLUSTER = 'ab'.repeat(32);
 const ROUND = 9;
@@ -42,7 +41,7 @@ it('reports the current age of the result in seconds', async () => {
     signals: { refresh: async () => undefined },
     metrics,
     now: () => nowMs,
-  } as unknown as RouterParts);
+  } as unknown as GaugeSources);
 
   await gauges.refresh(status);
   expect(setAge).toHaveBeenLastCalledWith(CLUSTER, 90);
@@ -67,7 +66,7 @@ describe('when both databases fail during a scrape', () => {
           },
         },
       },
-    } as unknown as RouterParts);
+    } as unknown as GaugeSources);
 
     await expect(gauges.refresh(Promise.reject(new Error('disk I/O error')))).rejects.toThrow('disk I/O error');
     // Node.js reports an unhandled rejection before the next turn of the event loop, and Jest then fails this test.

@@ -3,17 +3,24 @@ import { serveSignal, signalSummary } from '@secagg/coordinator-api';
 import { measureLifetimes, secondsLeft } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { listPublishedKeys, readDisplayedValue } from '@secagg/schema/internal';
-import { updateBudgetGauges } from '../rounds/budget';
-import { type RouterParts } from '../rounds/router-parts';
-import { readScheduleFacts } from '../rounds/result-schedule';
+import { type SignalService } from '../ingest/signal-service';
+import { type Node } from '../node';
+import { type BudgetGaugeParts, updateBudgetGauges } from '../rounds/budget';
+import { readScheduleFacts, type ResultSchedule, type ScheduleSources } from '../rounds/result-schedule';
 import { type StoreStatus } from '../worker/messages';
+
+export interface GaugeSources
+  extends BudgetGaugeParts, ScheduleSources, Pick<Node, 'certificates' | 'contact' | 'fleet'> {
+  readonly schedule: ResultSchedule;
+  readonly signals: SignalService;
+}
 
 /** Updates the metrics that no event drives, whenever they are scraped. */
 export class Gauges {
   /** The round of the signal that the metrics show, so that each signal is parsed only once. */
   private shown: { readonly round: number; readonly timeMs: number } | undefined;
 
-  constructor(private readonly router: RouterParts) {}
+  constructor(private readonly router: GaugeSources) {}
 
   /** @param held the status of the store, which the verdict of the same scrape also uses */
   async refresh(held: Promise<StoreStatus>): Promise<void> {

@@ -1,17 +1,25 @@
 /** Runs every detector of a node, for the list of problems that its page, `secagg status` and `secagg doctor` show. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
+import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { checkExpiries } from '@secagg/host';
 import { type Feature } from '@secagg/node-feature/main';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type Committee } from '../committee/committee';
+import { type CoordinatorContact } from '../connection/coordinator-contact';
+import { type RejectedBatches } from '../ingest/rejected-batches';
+import { type Node } from '../node';
+import { type BudgetForecast } from '../rounds/budget-forecast';
+import { type ConversionConsent } from '../rounds/conversion-consent';
+import { type Exposure } from '../rounds/exposure';
+import { type VectorService } from '../rounds/vector-service';
 import { checkNames } from './name-problems';
 import { listSymptoms } from './symptoms';
 import { type AccountReport } from '../worker/account/account';
 import { checkForgottenRounds } from '../rounds/forgotten-rounds';
 import { type Participant } from '../rounds/participant';
-import { checkResults, readScheduleFacts } from '../rounds/result-schedule';
-import { getRouterState, type RouterParts } from '../rounds/router-parts';
+import { checkResults, readScheduleFacts, type ResultSchedule, type ScheduleSources } from '../rounds/result-schedule';
+import { getRouterState } from '../rounds/router-state';
 import { type StoreStatus } from '../worker/messages';
 import { checkBudgetMode } from '../conditions/budget-mode';
 import { clockOff, writesFailing } from '../conditions/machine-conditions';
@@ -41,8 +49,18 @@ import { checkWeakerPolicy } from '../conditions/weaker-policy';
 
 const MIN_UNMATCHED_SCORES = 20;
 
+export interface DetectorParts extends ScheduleSources, Pick<Node, 'certificates' | 'contact' | 'network' | 'tasks'> {
+  readonly budgetForecast: BudgetForecast;
+  readonly consent: ConversionConsent;
+  readonly exposure: Exposure;
+  readonly rejectedBatches: RejectedBatches;
+  readonly reports: Reports;
+  readonly schedule: ResultSchedule;
+  readonly vectors: VectorService;
+}
+
 interface Sources {
-  readonly router: RouterParts;
+  readonly router: DetectorParts;
   readonly participant: Participant;
   readonly committee?: Committee;
   readonly features: readonly Feature[];
@@ -63,20 +81,20 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
   const { router, participant, committee, features } = sources;
   const { status, held } = findings;
   const { config } = router;
-  const state = router.store.journal.hasBegun ? getRouterState(router) : undefined;
+  const state = router.store.journal.hasBegun ? getRouterState(router.store) : undefined;
   const policy = state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster);
   const missingPeriods = config.localFleet ? undefined : describeMissingPeriods(policy);
   const losses = router.reports.findLosses();
   return [
     ...[...features].reverse().flatMap((feature) => feature.listAlarms?.(status) ?? []),
     // A wrong clock can make the fleet's documents appear to be expired, so show it first.
-    ...(state ? checkClock(router, state.view.policy.clock_tolerance_ms) : []),
+    ...(state ? checkClock(router.contact, state.view.policy.clock_tolerance_ms) : []),
     ...router.consent.listConditions(state?.view),
     ...findings.notReady,
     ...(held.failedWrites ? [writesFailing(held.failedWrites)] : []),
     ...router.tasks.listConditions('node_owner'),
     // The warning about vector rounds has the same reason, and is more precise.
-    ...(router.vectors.findExhaustedBudget() ? [] : checkBudget(router, status, state?.restoredAtMs)),
+    ...(router.vectors.findExhaustedBudget() ? [] : checkBudget(router.budgetForecast, status, state?.restoredAtMs)),
     ...(losses ? [reportsLost(losses)] : []),
     ...listNumberConditions(participant, committee),
     ...checkLastRejection(status, participant, findings.account),
@@ -114,7 +132,7 @@ function listNumberConditions(participant: Participant, committee: Committee | u
 
 /** @param restoredAtMs when the node was last restored from a backup */
 function checkBudget(
-  { budgetForecast }: RouterParts,
+  budgetForecast: BudgetForecast,
   { privacy }: Status,
   restoredAtMs: number | undefined,
 ): Condition[] {
@@ -122,7 +140,7 @@ function checkBudget(
   return [budgetExhausted({ windowDays: privacy.window_days, restoredAtMs })];
 }
 
-function checkClock({ contact }: RouterParts, toleranceMs: number): Condition[] {
+function checkClock(contact: CoordinatorContact, toleranceMs: number): Condition[] {
   const aheadMs = contact.clock.findOffset(toleranceMs);
   return aheadMs === undefined ? [] : [clockOff({ aheadMs, toleranceMs })];
 }

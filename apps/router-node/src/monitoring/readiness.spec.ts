@@ -2,8 +2,7 @@
 import { SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { type RouterParts } from '../rounds/router-parts';
-import { Readiness } from './readiness';
+import { Readiness, type ReadinessSources } from './readiness';
 
 /** Builds a node whose store checks finish only when the test settles them. */
 function node() {
@@ -13,7 +12,7 @@ function node() {
     check: () => new Promise<void>((resolve, reject) => looks.push({ resolve, reject })),
   };
   const router = { store, observations, log: pino({ level: 'silent' }), metrics: { notReady: () => undefined } };
-  return { readiness: new Readiness(router as unknown as RouterParts, false, { declined: undefined }), looks };
+  return { readiness: new Readiness(router as unknown as ReadinessSources, false, { declined: undefined }), looks };
 }
 const yieldToEventLoop = () => new Promise((resolve) => setTimeout(resolve, 5));
 
@@ -39,7 +38,7 @@ describe('when the node declines rounds because of its own limits', () => {
   it('does not treat a failed request as part of an outage', () => {
     const config = { standalone: false };
     const router = { config, log: pino({ level: 'silent' }), metrics: { notReady: () => undefined } };
-    const readiness = new Readiness(router as unknown as RouterParts, false, { declined: undefined });
+    const readiness = new Readiness(router as unknown as ReadinessSources, false, { declined: undefined });
     const listConditions = jest.spyOn(readiness, 'listConditions');
     const error = new SecaggError('unavailable', 'the parent did not respond', { unreachable: true });
 

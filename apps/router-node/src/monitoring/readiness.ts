@@ -19,8 +19,9 @@ import { SecaggError } from '@secagg/schema';
 import { type NotReady } from '@secagg/schema/internal';
 import { named } from '../config';
 import { isAwaitingApproval } from '../fleet/enrolment';
+import { type Node } from '../node';
 import { type Participant } from '../rounds/participant';
-import { getRouterState, type RouterParts } from '../rounds/router-parts';
+import { getRouterState } from '../rounds/router-state';
 import { toNotReady } from '../conditions/reader';
 import {
   fleetUnknown,
@@ -29,6 +30,8 @@ import {
   storeKeyMissing,
   storeUnwritable,
 } from '../conditions/readiness-conditions';
+import { type RouterStore } from '../store/router/router-store';
+import { type ObservationStore } from '../worker/observation-store';
 
 const CHECK_INTERVAL_MS = 1000;
 /** How long to wait for a lock, because another process may hold one briefly. */
@@ -42,6 +45,14 @@ const CONNECTING_MS = 10_000;
 const isFromRequest = (error: unknown): boolean =>
   error instanceof SecaggError && (error.details.unreachable === true || error.details.status !== undefined);
 
+export interface ReadinessSources extends Pick<
+  Node,
+  'config' | 'contact' | 'context' | 'fleet' | 'log' | 'metrics' | 'now'
+> {
+  readonly observations: ObservationStore;
+  readonly store: RouterStore;
+}
+
 export class Readiness {
   private readonly log: ReadinessLog;
   private isWritable = true;
@@ -49,7 +60,7 @@ export class Readiness {
   private checkedAtMs = -Infinity;
 
   constructor(
-    private readonly router: RouterParts,
+    private readonly router: ReadinessSources,
     private readonly hasSeats: boolean,
     private readonly participant: Pick<Participant, 'declined'>,
   ) {
@@ -73,7 +84,7 @@ export class Readiness {
     const isUnapproved = uptimeMs < JOINING_MS && found.length === 1 && isAwaitingApproval(config, found[0]);
     const lacksCommittee = found.some(({ reason }) => reason === 'too_few_candidates');
     if (isConnecting || isUnapproved) this.log.show(found);
-    else if (uptimeMs < JOINING_MS && lacksCommittee && getRouterState(this.router).highestEpoch === 0)
+    else if (uptimeMs < JOINING_MS && lacksCommittee && getRouterState(this.router.store).highestEpoch === 0)
       this.log.reportWhileJoining(found);
     else this.log.report(found);
   }

@@ -9,6 +9,8 @@ import { statSync } from 'node:fs';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { getErrorMessage, getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
 import { boundPredecessor } from '@secagg/protocol/internal';
+import { type Logger } from 'pino';
+import { type Config } from '../config';
 import { type Node } from '../node';
 import { type RestoreFlag, type RouterStore } from '../store/router/router-store';
 import { LOST_LEDGER_REMEDY } from '../conditions/round-conditions';
@@ -17,7 +19,10 @@ import { LOST_LEDGER_REMEDY } from '../conditions/round-conditions';
  * If the ledger is lost, returns the restore flag of a backup that predates all spending.
  * @throws HostFault if the marker is unreadable or invalid
  */
-export function detectLostLedger({ config, context, log, now }: Node, store: RouterStore): RestoreFlag | undefined {
+export function detectLostLedger(
+  { config, context, log, now }: Pick<Node, 'config' | 'context' | 'log' | 'now'>,
+  store: RouterStore,
+): RestoreFlag | undefined {
   const marker = config.standalone || store.hasLedger() ? undefined : readLedgerMarker(config.identityKeyFile);
   if (!marker) return undefined;
   const { assumedRho: rho, predecessor } = marker;
@@ -35,7 +40,7 @@ export function detectLostLedger({ config, context, log, now }: Node, store: Rou
  * Writes the marker after the ledger is durable, so that an interrupted first start does not look like a loss. This
  * also erases the operator's statement, which must not apply to a later loss.
  */
-export function maintainLedgerMarker({ config, log }: Node, store: RouterStore): void {
+export function maintainLedgerMarker(config: Config, log: Logger, store: RouterStore): void {
   const path = getLedgerMarkerPath(config.identityKeyFile);
   const write = (): void => {
     try {

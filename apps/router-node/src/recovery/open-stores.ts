@@ -16,7 +16,9 @@ import {
 } from '@secagg/host';
 import { type Participation } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
-import { named } from '../config';
+import { type Logger } from 'pino';
+import { type Config, named } from '../config';
+import { type FleetTracker } from '../connection/fleet-tracker';
 import { type StartFiles } from '../secrets/key-files';
 import { KeyBackup } from './key-backup';
 import { detectLostLedger, maintainLedgerMarker } from './lost-ledger';
@@ -37,12 +39,14 @@ export interface WorkerOptions {
 
 export type Stores = Awaited<ReturnType<typeof openStores>>;
 
+type StoreOpeningParts = Pick<Node, 'config' | 'context' | 'fleet' | 'identity' | 'log' | 'now' | 'tasks'>;
+
 /**
  * Opens all stores. `seats` is undefined without a store key.
  * @throws HostFault if the data directory is unusable, after closing anything that was opened
  */
 export async function openStores(
-  node: Node,
+  node: StoreOpeningParts,
   { authorityKey, storeKey, aliases }: StartFiles,
   worker: WorkerOptions,
   host: ThreadHost,
@@ -69,7 +73,7 @@ export async function openStores(
       ? undefined
       : new KeyBackup(store.signingKeys, config, storeKey?.sealing, (text) => log.warn(text));
     if (keyBackup) node.identity.restoreFrom(keyBackup, store.journal.hasBegun ? store.journal.state.view : undefined);
-    const wasStoreLost = detectLostObservations(node, store);
+    const wasStoreLost = detectLostObservations(config, store);
     const observations = await openObservations(node, { storeKey, aliases }, worker, host);
     closers.unshift(() => observations.close());
     if (wasStoreLost) await observations.recordLostStore();
@@ -78,11 +82,11 @@ export async function openStores(
     endStoreKeyChange(storeKey, config, (text) => log.warn(text));
     const restoreFlag = store.restoreFlag ?? detectLostLedger(node, store);
     if (restoreFlag && seats && storeKey) {
-      dropSeats(node, seats);
+      dropSeats(config, node.fleet, log, seats);
       seats = await openSeats(node, authorityKey, storeKey, onFailure);
     }
     if (restoreFlag) await recoverFromBackup(node, restoreFlag, store, observations);
-    maintainLedgerMarker(node, store);
+    maintainLedgerMarker(config, log, store);
     const claims = new ClaimSettler(store.claimOutcomes, observations, node.tasks);
     await recoverClaims(store, observations, claims);
     return { store, observations, claims, seats, close };
@@ -94,13 +98,13 @@ export async function openStores(
 }
 
 /** A node creates its observation store before its journal begins, and only a backup omits that store. */
-function detectLostObservations({ config }: Node, { journal, restoreFlag }: RouterStore): boolean {
+function detectLostObservations(config: Config, { journal, restoreFlag }: RouterStore): boolean {
   if (config.standalone || restoreFlag || !journal.hasBegun) return false;
   return !statSync(join(config.dataDir, OBSERVATIONS_FILE), { throwIfNoEntry: false })?.size;
 }
 
 function openObservations(
-  { config, context, log }: Node,
+  { config, context, log }: Pick<Node, 'config' | 'context' | 'log'>,
   { storeKey, aliases }: Pick<StartFiles, 'storeKey' | 'aliases'>,
   { workerScript = new URL('./observations-worker.js', import.meta.url), withoutFeatures }: WorkerOptions,
   host: ThreadHost,
@@ -132,7 +136,7 @@ async function recoverClaims(store: RouterStore, observations: ObservationStore,
 
 /** Opens the committee store. A node without a store key cannot protect epoch secrets, so it takes no seats. */
 async function openSeats(
-  node: Node,
+  node: Pick<Node, 'config' | 'fleet'>,
   authorityKey: Uint8Array,
   storeKey: StoreKey,
   onFailure: (error: unknown) => void,
@@ -152,7 +156,7 @@ async function openSeats(
 }
 
 /** Discards the seats after a restore from backup, because the member cannot know how it has voted since. */
-function dropSeats({ config, fleet, log }: Node, seats: CommitteeStore): void {
+function dropSeats(config: Config, fleet: FleetTracker, log: Logger, seats: CommitteeStore): void {
   seats.close();
   fleet.remove(seats.journal);
   eraseCommitteeStore(config.dataDir);
@@ -160,7 +164,7 @@ function dropSeats({ config, fleet, log }: Node, seats: CommitteeStore): void {
 }
 
 async function recoverFromBackup(
-  { context, log, now }: Node,
+  { context, log, now }: Pick<Node, 'context' | 'log' | 'now'>,
   restoreFlag: RestoreFlag,
   store: RouterStore,
   observations: ObservationStore,

@@ -23,9 +23,9 @@ import { isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';
 import { TASKS } from '../tasks';
 import { budgetEnds } from '../conditions/budget-conditions';
-import { bindingBudget } from './budget';
-import { describeResults } from './result-schedule';
-import { getRouterState, type RouterParts } from './router-parts';
+import { bindingBudget, type BudgetSources } from './budget';
+import { describeResults, type ResultSources } from './result-schedule';
+import { getRouterState } from './router-state';
 
 /** The status warns this long before a blocked round. `SecaggBudgetEndsSoon` has the same threshold. */
 const NOTICE_MS = 7 * DAY_MS;
@@ -121,19 +121,19 @@ export function checkBudgetEnd(plan: SpendingPlan, facts: BudgetFacts): Conditio
   ];
 }
 
-type Sources = Node & Pick<RouterParts, 'store' | 'periods' | 'schedule'>;
+type ForecastSources = BudgetSources & ResultSources & Pick<Node, 'client' | 'contact' | 'tasks'>;
 
 export class BudgetForecast {
   private plan: SpendingPlan | undefined;
 
-  constructor(private readonly router: Sources) {}
+  constructor(private readonly router: ForecastSources) {}
 
   /** Polls the report hourly, and after a change of the policy. Neither time depends on the node's data. */
   async poll(signal: AbortSignal): Promise<void> {
     const { client, config, contact, context, store, tasks, now } = this.router;
     let last: { atMs: number; waitMs: number; policyVersion: number } | undefined;
     while (!signal.aborted) {
-      const view = store.journal.hasBegun ? getRouterState(this.router).view : undefined;
+      const view = store.journal.hasBegun ? getRouterState(store).view : undefined;
       const isMember = view && certificateProblem(view, context.identity, 'router', now()) === undefined;
       const isDue = !last || last.policyVersion !== view?.policy.version || Math.abs(now() - last.atMs) >= last.waitMs;
       if (isMember && isDue) {
@@ -178,7 +178,11 @@ export class BudgetForecast {
     if (!report?.forecast) return undefined;
     const { charge_rho, cost_rho, every_ms, pacing } = report.forecast;
     const { router } = this;
-    const { spentUnits, openUnits } = ledgerBalance(getRouterState(router).ledger, bindingBudget(router), router.now());
+    const { spentUnits, openUnits } = ledgerBalance(
+      getRouterState(router.store).ledger,
+      bindingBudget(router),
+      router.now(),
+    );
     return {
       chargeUnits: toUnits(charge_rho),
       costUnits: toUnits(Math.min(cost_rho, charge_rho)),
@@ -193,7 +197,7 @@ export class BudgetForecast {
   private readFacts(): BudgetFacts | undefined {
     const { router } = this;
     if (!this.plan) return undefined;
-    const { ledger, view } = getRouterState(router);
+    const { ledger, view } = getRouterState(router.store);
     const policy = view.policy.clusters.find(({ cluster }) => cluster === router.config.cluster);
     if (!policy) return undefined;
     const nextAt = describeResults(router)?.next_at;

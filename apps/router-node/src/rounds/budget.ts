@@ -1,7 +1,7 @@
 /** Summarises the privacy ledger for the operator. */
 import { type RouterPrivacy } from '@secagg/coordinator-api';
 import { type Budget, rhoToEpsilon } from '@secagg/dp-noise';
-import { ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
+import { type Balance, ledgerBalance, unitsToRho } from '@secagg/dp-noise/internal';
 import {
   breaksPromise,
   describeSampling,
@@ -10,20 +10,36 @@ import {
   whileCounted,
   windowEpsilon,
 } from '@secagg/protocol/internal';
-import { type RouterParts, getRouterState } from './router-parts';
+import { type Node } from '../node';
+import { type RouterStore } from '../store/router/router-store';
+import { getRouterState } from './router-state';
 
-export type BudgetSources = Pick<RouterParts, 'config' | 'context' | 'now' | 'store'>;
+export interface BudgetSources extends Pick<Node, 'config' | 'context' | 'now'> {
+  readonly store: RouterStore;
+}
 
 /** Returns the effective budget, which combines the node's own limits with the fleet policy for its cluster. */
-export function bindingBudget(router: BudgetSources): Budget {
+export function bindingBudget(router: Pick<BudgetSources, 'config' | 'context' | 'store'>): Budget {
   const { limits } = router.context;
-  const policy = getRouterState(router).view.policy.clusters.find(({ cluster }) => cluster === router.config.cluster);
+  const policy = getRouterState(router.store).view.policy.clusters.find(
+    ({ cluster }) => cluster === router.config.cluster,
+  );
   return policy ? effectiveBudget(limits, policy) : limits.budget;
 }
 
-export function routerPrivacy(router: RouterParts): RouterPrivacy {
+/** Describes the class in budget-forecast.ts, which imports this file. */
+interface BudgetForecast {
+  getSecondsLeft(): number | undefined;
+  countRemainingRounds(balance: Balance): number | null;
+}
+
+export interface PrivacySources extends BudgetSources {
+  readonly budgetForecast: BudgetForecast;
+}
+
+export function routerPrivacy(router: PrivacySources): RouterPrivacy {
   const budget = bindingBudget(router);
-  const { ledger, exact: newest, sampled: recorded } = getRouterState(router);
+  const { ledger, exact: newest, sampled: recorded } = getRouterState(router.store);
   const balance = ledgerBalance(ledger, budget, router.now());
   const exact = breaksPromise(newest, budget, router.now());
   const sampled = whileCounted(recorded, budget, router.now());
@@ -54,7 +70,9 @@ export function routerPrivacy(router: RouterParts): RouterPrivacy {
   };
 }
 
-export function updateBudgetGauges(router: RouterParts): void {
+export type BudgetGaugeParts = PrivacySources & Pick<Node, 'metrics'>;
+
+export function updateBudgetGauges(router: BudgetGaugeParts): void {
   const privacy = routerPrivacy(router);
   // A round without noise has no privacy guarantee, whatever the ledger has recorded.
   const hasGuarantee = privacy.without_noise === null;

@@ -7,12 +7,14 @@
  */
 import { pause } from '@secagg/coordinator-api';
 import { failureFields } from '@secagg/host';
-import { receiveQuarantine, receiveReceipt } from '@secagg/protocol/internal';
+import { receiveQuarantine, receiveReceipt, type RouterContext } from '@secagg/protocol/internal';
 import { type SecaggError } from '@secagg/schema';
 import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { getRejectionDelayMs, isRejectionFinal } from '../fleet/unsigned-responses';
-import { getRouterState, type RouterParts } from './router-parts';
+import { type Node } from '../node';
+import { type RouterStore } from '../store/router/router-store';
+import { getRouterState } from './router-state';
 import { type Slot, untilSlot } from './slot';
 
 const UPLOAD_TIMEOUT_MS = 30_000;
@@ -30,17 +32,19 @@ interface Contribution {
   readonly bytes: Uint8Array;
 }
 
+export type DeliveryParts = SendParts & Pick<Node, 'fleet'>;
+
 /**
  * Resolves once the node has stored a receipt or a signed quarantine notice, has been rejected for the last time, or
  * has run out of time. It does nothing if the journal no longer has the contribution's bytes.
  */
 export async function deliverContribution(
-  router: RouterParts,
+  router: DeliveryParts,
   key: string,
   slot: Slot,
   signal: AbortSignal,
 ): Promise<void> {
-  const contribution = findContribution(router, key);
+  const contribution = findContribution(router.store, key);
   if (!contribution) return;
   const { contact, log } = router;
   const { round, deadlineMs } = contribution;
@@ -67,7 +71,7 @@ export async function deliverContribution(
       } else {
         router.metrics.contributionRefused(error.code);
         log.warn({ round, ...failureFields(error) }, 'contribution rejected');
-        if (acceptQuarantineNotice(router, key, error)) return;
+        if (acceptQuarantineNotice(router.context, router.store, key, error)) return;
         // The error is only a hint. Fetch the latest roster, so that the status shows the verified reason.
         if (ROSTER_ERROR_CODES.includes(error.code)) router.fleet.untilRefreshed(signal).catch(() => undefined);
         // An attacker on the network can forge a rejection, so retry a few times before the deadline.
@@ -80,11 +84,18 @@ export async function deliverContribution(
   }
 }
 
-function findContribution(router: RouterParts, key: string): Contribution | undefined {
-  const participation = getRouterState(router).participations.get(key);
+function findContribution(store: RouterStore, key: string): Contribution | undefined {
+  const participation = getRouterState(store).participations.get(key);
   if (!participation?.bytes) return undefined;
   const { cluster, round, deadline_ms: deadlineMs } = roundConfigMessage.decode(participation.announcement.body);
   return { key, cluster, round, deadlineMs, bytes: participation.bytes };
+}
+
+interface SendParts extends Pick<
+  Node,
+  'client' | 'contact' | 'context' | 'log' | 'metrics' | 'network' | 'now' | 'traces'
+> {
+  readonly store: RouterStore;
 }
 
 /**
@@ -92,7 +103,7 @@ function findContribution(router: RouterParts, key: string): Contribution | unde
  * @throws SecaggError if the upload fails or is rejected, or if the receipt is invalid
  */
 async function sendOnce(
-  router: RouterParts,
+  router: SendParts,
   { key, cluster, round, deadlineMs, bytes }: Contribution,
   firstSentAtMs: number,
   signal: AbortSignal,
@@ -111,9 +122,14 @@ async function sendOnce(
 }
 
 /** If a rejection contains a valid, signed quarantine notice for this node, stores the notice and returns true. */
-function acceptQuarantineNotice(router: RouterParts, key: string, { code, details }: SecaggError): boolean {
+function acceptQuarantineNotice(
+  context: RouterContext,
+  store: RouterStore,
+  key: string,
+  { code, details }: SecaggError,
+): boolean {
   if (code !== 'quarantined') return false;
-  const { events } = receiveQuarantine(getRouterState(router), router.context, key, details.notice);
-  router.store.journal.append(events);
+  const { events } = receiveQuarantine(getRouterState(store), context, key, details.notice);
+  store.journal.append(events);
   return events.length > 0;
 }

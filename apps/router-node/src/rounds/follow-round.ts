@@ -21,16 +21,19 @@ import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } 
 import { HOUR_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-responses';
-import { OutcomeWait, type RoundSize } from './outcome-wait';
+import { type Node } from '../node';
+import { type RouterStore } from '../store/router/router-store';
+import { OutcomeWait, type RoundSize, type WaitParts } from './outcome-wait';
 import { fetchAttested } from './results';
-import { type RouterParts, getRouterState } from './router-parts';
+import { getRouterState } from './router-state';
 import {
-  checkOneDecision,
   buildReceiptEvidence,
+  checkOneDecision,
   raiseAlarm,
   settleFromAbort,
   settleFromOutcome,
   settleFromTranscript,
+  type TranscriptParts,
 } from './settle';
 
 /** The number of invalid outcomes after which the round is counted as failed. */
@@ -45,6 +48,8 @@ const MAX_BACKOFF_ATTEMPT = 3;
 /** `no-receipt` means that the node has no receipt, and therefore did not request an inclusion proof. */
 type Inclusion = VerifiedInclusion | 'no-receipt';
 
+export type RoundFollowerParts = TranscriptParts & WaitParts & Pick<Node, 'traces'>;
+
 export class RoundFollower {
   private readonly backoff = new ElapsedBackoff();
   private invalidOutcomes = 0;
@@ -58,14 +63,14 @@ export class RoundFollower {
 
   /** @param undecided contains `key` while the coordinator reports the round as finished without an outcome */
   constructor(
-    private readonly router: RouterParts,
+    private readonly router: RoundFollowerParts,
     private readonly key: string,
     private readonly undecided: Set<string>,
   ) {}
 
   /** Returns true if the round has a verified outcome, which another party may have supplied in the meantime. */
   isSettled(): boolean {
-    const participation = getRouterState(this.router).participations.get(this.key);
+    const participation = getRouterState(this.router.store).participations.get(this.key);
     return participation === undefined || participation.outcome !== undefined;
   }
 
@@ -124,7 +129,7 @@ export class RoundFollower {
     const inclusion = (this.inclusion ??= await checkInclusion(router, wait, signal));
     // Only the transcript shows why this node was left out.
     if (inclusion !== 'no-receipt' && inclusion?.standing.kind === 'included' && !this.needsTranscript) {
-      const attested = await fetchAttested(router, wait, { includesTerms: false }, signal);
+      const attested = await fetchAttested(router.log, wait, { includesTerms: false }, signal);
       if (attested && (await settleFromOutcome(router, key, attested, inclusion, signal))) return;
       this.needsTranscript = attested !== undefined;
     }
@@ -132,7 +137,7 @@ export class RoundFollower {
   }
 
   private findSize(): RoundSize | undefined {
-    const { view, participations } = getRouterState(this.router);
+    const { view, participations } = getRouterState(this.router.store);
     const participation = participations.get(this.key);
     if (!participation) return undefined;
     const round = answeredRound(view, participation);
@@ -164,7 +169,7 @@ export class RoundFollower {
 
   private abandonRound(): void {
     const { router, key } = this;
-    const { events } = settleUndecided(getRouterState(router), key, router.now());
+    const { events } = settleUndecided(getRouterState(router.store), key, router.now());
     if (events.length === 0) return;
     // The round may have been published to other parties, so its data must not enter another round.
     router.store.journal.append(events, () => router.claims.settle(key, 'abandoned'));
@@ -176,6 +181,10 @@ export class RoundFollower {
   }
 }
 
+interface InclusionParts extends Pick<Node, 'context' | 'log' | 'metrics' | 'now'> {
+  readonly store: RouterStore;
+}
+
 /**
  * Checks whether the coordinator honoured its receipt, as soon as a round is decided. Requests a proof of this node's
  * standing in the list that the quorum signed, and stores the decision and any evidence. A coordinator gains nothing by
@@ -183,14 +192,14 @@ export class RoundFollower {
  * @returns undefined if the coordinator provides no valid proof
  */
 async function checkInclusion(
-  router: RouterParts,
+  router: InclusionParts,
   wait: OutcomeWait,
   signal: AbortSignal,
 ): Promise<Inclusion | undefined> {
   const { log, metrics } = router;
   const { key } = wait;
   const { round } = ofRoundKey(key);
-  const participation = getRouterState(router).participations.get(key);
+  const participation = getRouterState(router.store).participations.get(key);
   if (!participation?.receipt) return 'no-receipt';
   let proof: InclusionProof | undefined;
   try {
@@ -213,18 +222,18 @@ async function checkInclusion(
  * @param participation the state at the time of the request, because the round may have been settled and pruned since
  */
 function storeInclusion(
-  router: RouterParts,
+  router: InclusionParts,
   key: string,
   participation: Participation,
   proof: InclusionProof,
 ): VerifiedInclusion {
   const { store, context } = router;
-  const { view } = getRouterState(router);
+  const { view } = getRouterState(store);
   const receipt = participation.receipt as Signed;
   const round = answeredRound(view, participation);
   const inclusion = verifyInclusionProof(round, context.identity.id, proof);
   const { decision, standing } = inclusion;
-  checkOneDecision(router, key, decision.decision.body);
+  checkOneDecision(router.log, store, key, decision.decision.body);
   const documents = namedView(view, round.config)?.documents;
   // The node does not retain very old documents, and a third party could not check a proof without them.
   if (!documents) return inclusion;
@@ -233,12 +242,12 @@ function storeInclusion(
   const isListed = standing.kind !== 'absent' && sameBytes(standing.headerHash, participation.headerHash);
   const evidence = isHonoured(receipt, isListed)
     ? undefined
-    : buildReceiptEvidence(router, receipt, decisionProof, proof.standing);
+    : buildReceiptEvidence(store, receipt, decisionProof, proof.standing);
   let isNew = false;
   store.journal.append(openingShown(participation, key), () => {
     store.decided.put(key, decisionProof, router.now());
     isNew = evidence !== undefined && store.evidence.put(key, receipt, evidence, router.now());
   });
-  if (isNew) raiseAlarm(router, round.config.cluster, round.config.round);
+  if (isNew) raiseAlarm(router.log, router.metrics, round.config.cluster, round.config.round);
   return inclusion;
 }

@@ -8,21 +8,25 @@ import {
   chargeForgottenRound,
   type OpenedRound,
   type OpenedSums,
+  type RouterContext,
   type RouterState,
   verifyInclusionProof,
 } from '@secagg/protocol/internal';
 import { DAY_MS } from '@secagg/schema/internal';
+import { type Logger } from 'pino';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { roundForgotten } from '../conditions/round-conditions';
-import { updateBudgetGauges } from './budget';
+import { type Node } from '../node';
+import { type BudgetGaugeParts, updateBudgetGauges } from './budget';
 import { type OutcomeWait } from './outcome-wait';
-import { getRouterState, type RouterParts } from './router-parts';
+import { getRouterState } from './router-state';
 
 const REPORTED_FOR_MS = 7 * DAY_MS;
 
 /** Returns true if a valid proof shows that the round lacks this node. An attested outcome does not list its routers. */
 export async function isProvenAbsent(
-  { context, log }: RouterParts,
+  context: RouterContext,
+  log: Logger,
   wait: OutcomeWait,
   { round: verified, decision }: OpenedSums,
   signal: AbortSignal,
@@ -39,25 +43,27 @@ export async function isProvenAbsent(
   }
 }
 
+type ChargeParts = BudgetGaugeParts & Pick<Node, 'log'>;
+
 /**
  * Charges an audited round if the node has forgotten it. The charge does not wait for the result to be stored, because
  * the node rejects a result under outdated fleet documents.
  * @returns true if the round is forgotten, even if an earlier call charged it
  */
-export async function chargeIfForgotten(router: RouterParts, audited: OpenedRound): Promise<boolean> {
+export async function chargeIfForgotten(router: ChargeParts, audited: OpenedRound): Promise<boolean> {
   const { cluster, round } = audited.round.config;
   await router.store.unlocked();
-  const events = chargeForgottenRound(getRouterState(router), router.context.identity, audited, router.now());
+  const events = chargeForgottenRound(getRouterState(router.store), router.context.identity, audited, router.now());
   if (events.length > 0) {
     router.store.journal.append(events);
     updateBudgetGauges(router);
-    logForgottenRound(router, round);
+    logForgottenRound(router.log, round);
   }
-  const { forgotten = [] } = getRouterState(router);
+  const { forgotten = [] } = getRouterState(router.store);
   return forgotten.some((entry) => entry.cluster === cluster && entry.round === round);
 }
 
-export function logForgottenRound({ log }: RouterParts, round: number): void {
+export function logForgottenRound(log: Logger, round: number): void {
   log.warn(
     { round },
     'the round includes a contribution that this node has no record of, so the node was rolled back or a copy of it ' +

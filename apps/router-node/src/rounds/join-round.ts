@@ -17,12 +17,22 @@ import { type OpenRound, type RoundConfig, SecaggError } from '@secagg/schema';
 import { roundConfigMessage } from '@secagg/schema/internal';
 import { formatCondition } from '../conditions/reader';
 import { clusterUnconverted } from '../conditions/unconverted-cluster';
+import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
+import { type ValueLog } from '../ingest/values';
+import { type Node } from '../node';
+import { type ClaimSettler } from '../store/router/claim-outcomes';
+import { type RouterStore } from '../store/router/router-store';
 import { type Prepared } from '../worker/messages';
-import { updateBudgetGauges } from './budget';
+import { type ObservationStore } from '../worker/observation-store';
+import { type BudgetGaugeParts, updateBudgetGauges } from './budget';
+import { type ConversionConsent } from './conversion-consent';
+import { type Exposure } from './exposure';
+import { type PeriodService } from './period-service';
 import { findChargedLimits } from './privacy-bound';
-import { type RouterParts, getRouterState } from './router-parts';
+import { getRouterState } from './router-state';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
 import { findMinVectorAfter, waitForEarlierRounds } from './vector-rounds';
+import { type VectorService } from './vector-service';
 
 /** The delay between an announcement and the start of preparation, which lets the next poll go out first. */
 const POLL_FIRST_MS = 50;
@@ -42,18 +52,26 @@ export interface EnteredRound {
   readonly slot: Slot;
 }
 
+export interface JoinParts extends PreparationParts, Pick<Node, 'fleet'> {
+  readonly values: ValueLog;
+}
+
 /**
  * Checks an announced round and starts preparing for it. Resolves without waiting for the preparation, because the
  * timing of the next poll must not reveal how much data there is.
  * @throws SecaggError if the node rejects the round
  */
 export async function enterRound(
-  router: RouterParts,
+  router: JoinParts,
   open: OpenRound,
   seenAtMs: number,
   signal: AbortSignal,
 ): Promise<EnteredRound> {
-  await router.fleet.catchUp(getRouterState(router).view, roundConfigMessage.decode(open.announcement.body), signal);
+  await router.fleet.catchUp(
+    getRouterState(router.store).view,
+    roundConfigMessage.decode(open.announcement.body),
+    signal,
+  );
   await router.fleet.renewStatementIfDue(signal);
   const checkedAtMs = router.now();
   const round = verifyRound(router, open, checkedAtMs);
@@ -66,10 +84,17 @@ export async function enterRound(
   return { preparation, slot };
 }
 
+interface VerificationParts extends Pick<Node, 'context'> {
+  readonly consent: ConversionConsent;
+  readonly misbehaviour: MisbehaviourTracker;
+  readonly periods: PeriodService;
+  readonly store: RouterStore;
+}
+
 /** Verifies a round, and throws without changing any state if the node rejects it. */
-function verifyRound(router: RouterParts, open: OpenRound, nowMs: number): VerifiedRound {
+function verifyRound(router: VerificationParts, open: OpenRound, nowMs: number): VerifiedRound {
   const { misbehaviour, store, context } = router;
-  const state = getRouterState(router);
+  const state = getRouterState(store);
   checkConverted(state.view, roundConfigMessage.decode(open.announcement.body));
   const round = checkRound(state, context, open, nowMs);
   checkSingleSum(round.config);
@@ -93,13 +118,20 @@ function checkConverted({ policy }: FleetView, { cluster, round, layout }: Round
     throw new SecaggError('policy', formatCondition(clusterUnconverted({ cluster })), { round });
 }
 
+interface PreparationParts extends VerificationParts, BudgetGaugeParts, Pick<Node, 'log'> {
+  readonly claims: ClaimSettler;
+  readonly exposure: Exposure;
+  readonly observations: ObservationStore;
+  readonly vectors: VectorService;
+}
+
 /**
  * Prepares the contribution to a verified round. On failure, nothing is charged and the claim is cancelled.
  * @returns the key of the participation, whose bytes are durable and ready to send
  * @throws SecaggError `slot_missed` if the contribution is not ready in time, or any error from recording it
  */
 async function prepareRound(
-  router: RouterParts,
+  router: PreparationParts,
   accepted: AcceptedRound,
   slot: Slot,
   signal: AbortSignal,
@@ -144,11 +176,16 @@ async function prepareRound(
 }
 
 /** Charges the budget and stores the contribution in the journal, in one transaction. */
-function chargeAndRecord(router: RouterParts, accepted: AcceptedRound, built: Prepared, seenAtMs: number): void {
+function chargeAndRecord(
+  router: VerificationParts & Pick<Node, 'config'>,
+  accepted: AcceptedRound,
+  built: Prepared,
+  seenAtMs: number,
+): void {
   // Check again, because the fleet documents and the ledger may have changed. Use the time of the first check. With
   // the current time, a coordinator could backdate the round so that only a node with little data passes.
   const round = verifyRound(router, accepted.open, accepted.checkedAtMs);
-  const { events } = recordContribution(getRouterState(router), router.context, round, built, seenAtMs);
+  const { events } = recordContribution(getRouterState(router.store), router.context, round, built, seenAtMs);
   const { observations, wasStoreFull } = built;
   router.store.journal.append(
     events.map((event) => (event.type === 'contribution-prepared' ? { ...event, observations } : event)),
@@ -158,7 +195,7 @@ function chargeAndRecord(router: RouterParts, accepted: AcceptedRound, built: Pr
 
 /** Returns claimed data to the store as soon as the database is unlocked. If that fails, the next start does so. */
 async function cancelClaimWithRetry(
-  { store, claims, log }: RouterParts,
+  { store, claims, log }: Pick<PreparationParts, 'claims' | 'log' | 'store'>,
   key: string,
   signal: AbortSignal,
 ): Promise<void> {

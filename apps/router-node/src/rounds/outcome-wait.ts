@@ -8,7 +8,7 @@ import { type AttestedOutcome, type InclusionProof } from '@secagg/schema';
 import { clamp } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus } from '../fleet/unsigned-responses';
-import { type RouterParts } from './router-parts';
+import { type Node } from '../node';
 
 /** If rounds follow each other faster than members attest them, more long polls would use up the node's connections. */
 const MAX_LONG_POLLS = 4;
@@ -33,7 +33,10 @@ interface WaitPlan {
   readonly delayMs: number;
 }
 
-type WaitParts = Pick<RouterParts, 'client' | 'contact' | 'config' | 'context' | 'outcomePolls'>;
+export interface WaitParts extends Pick<Node, 'client' | 'config' | 'contact' | 'context'> {
+  /** The waits for an attested outcome that have a long poll in progress. */
+  readonly outcomePolls: Set<object>;
+}
 
 export class OutcomeWait {
   private startMs = performance.now();

@@ -10,7 +10,7 @@
  * After a restart, unsettled rounds resume at step 2. If the node rejects or misses a round, it still fetches the
  * result (result-follower.ts).
  */
-import { type RouterNodeStatus } from '@secagg/client';
+import { type CoordinatorClient, type RouterNodeStatus } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import {
   authorityKeysOf,
@@ -29,26 +29,28 @@ import { applyReach, findGap } from '../fleet/reach';
 import { RoundCursor } from '../fleet/unsigned-responses';
 import { TASKS } from '../tasks';
 import { updateBudgetGauges } from './budget';
-import { deliverContribution } from './deliver-contribution';
-import { RoundFollower } from './follow-round';
-import { type EnteredRound, enterRound } from './join-round';
-import { ResultFollower } from './result-follower';
+import { deliverContribution, type DeliveryParts } from './deliver-contribution';
+import { RoundFollower, type RoundFollowerParts } from './follow-round';
+import { type EnteredRound, enterRound, type JoinParts } from './join-round';
+import { ResultFollower, type ResultFollowerParts } from './result-follower';
 import { RoundPollTiming } from './round-poll';
 import { RoundTasks } from './round-tasks';
-import { getRouterState, type RouterParts } from './router-parts';
+import { getRouterState } from './router-state';
 import { chooseResumedSlot, type Slot } from './slot';
 import { type RoundProgress } from './vector-service';
 
 /** The reason why the node did not join a round. `check` names the check that failed. */
 type Rejection = NonNullable<RouterNodeStatus['last_refusal']>;
 
-type OpenRoundQuery = Parameters<RouterParts['client']['openRound']>[1];
+type OpenRoundQuery = Parameters<CoordinatorClient['openRound']>[1];
 
 /**
  * The checks of this node's own limits. They depend only on its configuration and on the announcement, so the node can
  * reveal to the coordinator which of them failed.
  */
 const OWN_LIMIT_CHECKS = ['limits.round_cost', 'limits.honest_quorum', 'limits.noise', 'limits.privacy_unit'];
+
+export type ParticipantParts = JoinParts & DeliveryParts & RoundFollowerParts & ResultFollowerParts;
 
 export class Participant {
   /** The keys of the joined rounds that the coordinator reports as finished without an outcome. */
@@ -75,7 +77,7 @@ export class Participant {
   /** Whether the last poll failed, in which case the node may have missed rounds. */
   private wasUnreachable = false;
 
-  constructor(private readonly router: RouterParts) {
+  constructor(private readonly router: ParticipantParts) {
     this.tasks = new RoundTasks(router);
     this.resultFollower = new ResultFollower(router, this.undecided, this.preparing);
   }
@@ -119,7 +121,7 @@ export class Participant {
 
   private resumeUnsettledRounds(signal: AbortSignal): void {
     const { router } = this;
-    for (const [key, { outcome, announcement }] of getRouterState(router).participations) {
+    for (const [key, { outcome, announcement }] of getRouterState(router.store).participations) {
       if (outcome) continue;
       const config = roundConfigMessage.decode(announcement.body);
       router.contact.waits.beginRound(config);
@@ -132,7 +134,7 @@ export class Participant {
   private async pollAndJoin(signal: AbortSignal): Promise<boolean> {
     const { router } = this;
     try {
-      await untilOnRoster(router, 'router', () => getRouterState(router).view, signal);
+      await untilOnRoster(router, 'router', () => getRouterState(router.store).view, signal);
       const open = await this.pollOpenRound(signal);
       const mayBeBehind = this.wasUnreachable;
       this.wasUnreachable = false;
@@ -154,7 +156,7 @@ export class Participant {
   /** Long-polls for a round that this node has not handled yet. Resolves to undefined if none opens in time. */
   private pollOpenRound(signal: AbortSignal): Promise<OpenRound | undefined> {
     const { client, config, contact, periods } = this.router;
-    const highestAnswered = getRouterState(this.router).highestRound.get(config.cluster) ?? 0;
+    const highestAnswered = getRouterState(this.router.store).highestRound.get(config.cluster) ?? 0;
     // A coordinator that was unreachable may have been rolled back. Do not let it hold the poll, so that the node
     // checks its state immediately. After `silenceMs` without a response, the node treats the poll as lost.
     const { waitMs, silenceMs } = this.pollTiming.plan(this.wasUnreachable ? 0 : config.pollWaitMs);
@@ -219,7 +221,7 @@ export class Participant {
     const isOwnLimit = OWN_LIMIT_CHECKS.includes(rejection.check ?? '');
     this.declined = isOwnLimit ? rejection : undefined;
 
-    const state = getRouterState(router);
+    const state = getRouterState(router.store);
     this.rejectedGap = this.findRoundGap(open, config);
     const isAuthentic = cluster === router.config.cluster && isAnnounced(state, open.announcement);
     this.cursor.recordRejected(round, isAuthentic);
@@ -233,7 +235,7 @@ export class Participant {
   /** Only a signed announcement counts, because the remedy asks the node's owner to trust its numbers. */
   private findRoundGap({ announcement }: OpenRound, { cluster, round, epoch }: RoundConfig): NumberGap | undefined {
     const { config } = this.router;
-    const { view, highestRound, highestEpoch } = getRouterState(this.router);
+    const { view, highestRound, highestEpoch } = getRouterState(this.router.store);
     if (cluster !== config.cluster || !unlessRefused(() => openAnnouncement(view, announcement))) return undefined;
     const answered = highestRound.get(cluster) ?? 0;
     // Anyone can replay an old announcement.
@@ -286,7 +288,9 @@ export class Participant {
     const isRepeated = this.lastRejection?.round === round && this.lastRejection.code === error.code;
     this.lastRejection = { round, code: error.code, check: checkOf(error), problem: error.message };
     this.wasLate = error.details.isLateStart === true;
-    this.hadWrongClock = contact.clock.wasOffAtLastResponse(getRouterState(this.router).view.policy.clock_tolerance_ms);
+    this.hadWrongClock = contact.clock.wasOffAtLastResponse(
+      getRouterState(this.router.store).view.policy.clock_tolerance_ms,
+    );
     metrics.messageRefused(error.code);
     const fields = { round, ...failureFields(error) };
     if (isRepeated) log.debug(fields, 'round rejected');

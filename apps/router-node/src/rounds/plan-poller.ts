@@ -2,17 +2,27 @@ import { pause } from '@secagg/coordinator-api';
 import { SecaggError } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { isTransient } from '../connection/coordinator-contact';
+import { type ValueLog } from '../ingest/values';
+import { type Node } from '../node';
 import { TASKS } from '../tasks';
-import { type RouterParts } from './router-parts';
-import { SHAPE_EVERY_MS } from './vector-service';
+import { type ObservationStore } from '../worker/observation-store';
+import { type ResultSchedule } from './result-schedule';
+import { SHAPE_EVERY_MS, type VectorService } from './vector-service';
 
 /** A plan changes only when the coordinator restarts with a new one, so it is polled rarely. */
 const PLAN_EVERY_MS = HOUR_MS;
 /** A node that may accept vectors validates them against the plan, so it must notice a change sooner. */
 const VECTOR_PLAN_EVERY_MS = 30_000;
 
+interface PlanParts extends Pick<Node, 'client' | 'config' | 'contact' | 'now' | 'tasks'> {
+  readonly observations: ObservationStore;
+  readonly schedule: ResultSchedule;
+  readonly values: ValueLog;
+  readonly vectors: VectorService;
+}
+
 /** Polls the planned catalogue, so that the operator can check the gateway's names before the first round. */
-export async function pollPlan(router: RouterParts, signal: AbortSignal): Promise<void> {
+export async function pollPlan(router: PlanParts, signal: AbortSignal): Promise<void> {
   const { client, config, contact, observations, tasks, values, vectors } = router;
   let budgetDueAtMs = 0;
   for (let failures = 0; !signal.aborted;) {

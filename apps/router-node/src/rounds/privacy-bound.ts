@@ -10,7 +10,7 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { type Config } from '../config';
 import { findRoundLimits, NO_LIMITS, type RoundLimits, selectWeaker } from '../store/router/round-limits';
 import { bindingBudget, type BudgetSources } from './budget';
-import { getRouterState } from './router-parts';
+import { getRouterState } from './router-state';
 
 type PrivacyBound = NonNullable<RouterNodeStatus['privacy_bound']>;
 type Settings = Pick<Config, 'cluster' | 'privacyUnit' | 'requestsPerRequester'>;
@@ -36,7 +36,7 @@ export const findChargedLimits = ({ view }: VerifiedRound, settings: Settings, w
 function findWeakestLimits(router: BudgetSources, isStoreFull: boolean): RoundLimits {
   const { config, store, now } = router;
   if (config.privacyUnit !== 'request') return NO_LIMITS;
-  const { view, ledger, sampled, restoredAtMs } = getRouterState(router);
+  const { view, ledger, sampled, restoredAtMs } = getRouterState(store);
   const budget = bindingBudget(router);
   // No request displaced another in a sampled round, and such a cluster has no next round until it signs pairs.
   const isUnconverted = whileCounted(sampled, budget, now()) && !findPolicy(view, config)?.layout?.pairs;
@@ -72,7 +72,7 @@ function explain({ store, hasRequesterLimit }: RoundLimits, hasQuotas: boolean):
 
 export function describePrivacyBound(router: BudgetSources, isStoreFull: boolean): PrivacyBound {
   const { config, context, now } = router;
-  const { view, ledger, sampled } = getRouterState(router);
+  const { view, ledger, sampled } = getRouterState(router.store);
   const budget = bindingBudget(router);
   const policy = findPolicy(view, config);
   const hasQuotas = policy?.layout?.pairs?.quota !== undefined;

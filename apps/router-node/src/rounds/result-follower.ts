@@ -9,11 +9,12 @@ import { type RoundStatus, SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
+import { type Node } from '../node';
 import { TASKS } from '../tasks';
-import { observeRound } from './observe-round';
-import { readScheduleFacts } from './result-schedule';
+import { observeRound, type ObserverParts } from './observe-round';
+import { readScheduleFacts, type ResultSchedule, type ScheduleSources } from './result-schedule';
 import { RollbackReminder } from './rollback-reminder';
-import { type RouterParts, getRouterState } from './router-parts';
+import { getRouterState } from './router-state';
 
 const MAX_FOLLOWED_ROUNDS = 8;
 /** How long to follow a round without a result. After that, only the poll for the latest round can pick it up. */
@@ -25,6 +26,10 @@ const MAX_MISSED_VECTORS = 32;
 const MAX_CATCH_UPS = 10;
 /** A round that is still in progress is polled again after the constant delay of this backoff attempt. */
 const REPOLL_BACKOFF_ATTEMPT = 3;
+
+export interface ResultFollowerParts extends ObserverParts, ScheduleSources, Pick<Node, 'tasks'> {
+  readonly schedule: ResultSchedule;
+}
 
 export class ResultFollower {
   private readonly followed = new Set<number>();
@@ -54,7 +59,7 @@ export class ResultFollower {
 
   /** @param undecided the keys of answered rounds for which the coordinator reports no outcome */
   constructor(
-    private readonly router: RouterParts,
+    private readonly router: ResultFollowerParts,
     undecided: ReadonlySet<string>,
     private readonly preparing: ReadonlySet<number>,
   ) {
@@ -133,7 +138,7 @@ export class ResultFollower {
   }
 
   private isClockOff(): boolean {
-    const { policy } = getRouterState(this.router).view;
+    const { policy } = getRouterState(this.router.store).view;
     return this.router.contact.clock.wasOffAtLastResponse(policy.clock_tolerance_ms);
   }
 
@@ -210,7 +215,7 @@ export class ResultFollower {
     const key = roundKey(config.cluster, round);
     return (
       this.preparing.has(round) ||
-      getRouterState(this.router).participations.has(key) ||
+      getRouterState(store).participations.has(key) ||
       store.decided.decisionBody(key) !== undefined
     );
   }

@@ -287,17 +287,20 @@ function describeLastResult({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts):
 /** Formats a time as in `2026-01-01 06:00 UTC`. */
 export const formatMinute = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
-interface Sources extends Pick<Node, 'config' | 'now'> {
-  readonly store: RouterStore;
-  readonly periods: PeriodService;
+export interface ResultSources extends ScheduleSources {
   readonly schedule: ResultSchedule;
 }
 
 /** Returns the `results` of the node's status, or undefined for a standalone node, which has no fleet. */
-export const describeResults = (sources: Sources): Results | undefined =>
+export const describeResults = (sources: ResultSources): Results | undefined =>
   sources.config.standalone ? undefined : sources.schedule.describe(readScheduleFacts(sources));
 
-export function readScheduleFacts({ config, store, periods, now }: Sources): ScheduleFacts {
+export interface ScheduleSources extends Pick<Node, 'config' | 'now'> {
+  readonly periods: PeriodService;
+  readonly store: RouterStore;
+}
+
+export function readScheduleFacts({ config, store, periods, now }: ScheduleSources): ScheduleFacts {
   const view = store.journal.hasBegun ? store.journal.state.view : undefined;
   const periodMs = periods.terms?.minMs;
   const certifiedAtMs = view?.certificates.get(config.id)?.not_before_ms;

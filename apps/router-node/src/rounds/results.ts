@@ -5,13 +5,18 @@ import { type KnownRound } from '@secagg/node-feature/core-types';
 import { ofRoundKey, type OpenedSums, publishedResult, roundEvidence } from '@secagg/protocol/internal';
 import { type AttestedOutcome } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
+import { type Logger } from 'pino';
 import { assertSecaggError } from '../connection/coordinator-contact';
+import { type Node } from '../node';
+import { type RouterStore } from '../store/router/router-store';
 import { type StoredVectorResult } from '../store/router/vector-results';
-import { updateBudgetGauges } from './budget';
+import { type BudgetGaugeParts, updateBudgetGauges } from './budget';
+import { type Exposure } from './exposure';
 import { type OutcomeWait } from './outcome-wait';
-import { findRouters } from './round-members';
-import { type RouterParts } from './router-parts';
+import { type RoundFeed } from './round-feed';
+import { findRouters, type RoundMembers } from './round-members';
 import { buildVectorResult } from './vector-rounds';
+import { type VectorService } from './vector-service';
 
 export interface Result {
   readonly opened: OpenedSums;
@@ -31,7 +36,11 @@ interface OwnContribution {
   readonly isForgotten?: boolean;
 }
 
-export function buildResult(router: RouterParts, opened: OpenedSums, { isOurs, isForgotten }: OwnContribution): Result {
+interface ResultParts extends Pick<Node, 'config' | 'now'> {
+  readonly store: RouterStore;
+}
+
+export function buildResult(router: ResultParts, opened: OpenedSums, { isOurs, isForgotten }: OwnContribution): Result {
   const { withheld, participants, left_out, ...rest } = publishedResult(opened);
   const published = {
     ...rest,
@@ -42,7 +51,7 @@ export function buildResult(router: RouterParts, opened: OpenedSums, { isOurs, i
     verified_at: new Date(router.now()).toISOString(),
   };
   const evidence = roundEvidence(opened, published);
-  const vector = buildVectorResult(router, opened, rest, isOurs);
+  const vector = buildVectorResult(router.store, opened, rest, isOurs);
   const { start_ms: startMs, round_time_ms: endMs } = opened.round.config;
   const period = startMs === undefined ? undefined : { startMs, endMs };
   const absence = isForgotten ? 'other_copy' : left_out?.find((entry) => entry.router === router.config.id)?.reason;
@@ -51,15 +60,26 @@ export function buildResult(router: RouterParts, opened: OpenedSums, { isOurs, i
 }
 
 /** Stores a result. Call this inside the transaction that settles the round. */
-export function storeResult({ store, now }: RouterParts, { opened, published, known, routers, vector }: Result): void {
+export function storeResult(
+  now: () => number,
+  store: RouterStore,
+  { opened, published, known, routers, vector }: Result,
+): void {
   const { config } = opened.round;
   store.aggregates.put(config.cluster, config, addBounds(omitWatchKeys(published), config.layout));
   if (known) store.history.put(known, now(), routers);
   if (vector) store.vectorResults.put(config.cluster, vector);
 }
 
+export interface AnnouncementParts extends BudgetGaugeParts, Pick<Node, 'log'> {
+  readonly exposure: Exposure;
+  readonly roundFeed: RoundFeed;
+  readonly roundMembers: RoundMembers;
+  readonly vectors: VectorService;
+}
+
 export function announceResult(
-  router: RouterParts,
+  router: AnnouncementParts,
   { opened, published: { implausible }, known, routers, vector }: Result,
 ): void {
   const { cluster, round, round_time_ms: announcedMs } = opened.round.config;
@@ -92,7 +112,7 @@ export function announceResult(
  * @returns undefined if the coordinator provides no outcome
  */
 export async function fetchAttested(
-  { log }: RouterParts,
+  log: Logger,
   wait: OutcomeWait,
   { includesTerms }: { readonly includesTerms: boolean },
   signal: AbortSignal,
@@ -106,12 +126,16 @@ export async function fetchAttested(
   }
 }
 
+interface AttemptParts extends Pick<Node, 'log' | 'metrics'> {
+  readonly store: RouterStore;
+}
+
 /**
  * Tries to settle a round from an attested outcome.
  * @returns the result of `settle`, or false if the outcome is invalid, in which case nothing has changed
  */
 export async function tryAttested(
-  { store, metrics, log }: RouterParts,
+  { store, metrics, log }: AttemptParts,
   key: string,
   signal: AbortSignal,
   settle: () => boolean | Promise<boolean>,

@@ -8,9 +8,15 @@ import { type Signed } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
 import { type NumberGap } from '../conditions/number-conditions';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
-import { getRouterState, type RouterParts } from './router-parts';
+import { type Node } from '../node';
+import { type RouterStore } from '../store/router/router-store';
+import { getRouterState } from './router-state';
 
 const REMIND_EVERY_MS = MINUTE_MS;
+
+interface ReminderParts extends Pick<Node, 'client' | 'config' | 'contact' | 'log'> {
+  readonly store: RouterStore;
+}
 
 export class RollbackReminder {
   /** Set if the coordinator has announced another round below the highest answered one, despite the reminders. */
@@ -22,7 +28,7 @@ export class RollbackReminder {
 
   /** @param undecided the keys of answered rounds for which the coordinator reports no outcome */
   constructor(
-    private readonly router: RouterParts,
+    private readonly router: ReminderParts,
     private readonly undecided: ReadonlySet<string>,
   ) {}
 
@@ -84,7 +90,7 @@ export class RollbackReminder {
   findHighestAnswered(): Participation | undefined {
     const { cluster } = this.router.config;
     let highest: Participation | undefined;
-    for (const [key, participation] of getRouterState(this.router).participations) {
+    for (const [key, participation] of getRouterState(this.router.store).participations) {
       const { receipt, outcome, round } = participation;
       if (participation.cluster !== cluster || round <= (highest?.round ?? 0)) continue;
       if (receipt || outcome || this.undecided.has(key)) highest = participation;

@@ -1,8 +1,8 @@
 import { type AbortReason, type VoteBody } from '@secagg/schema';
 import { voteBodyMessage } from '@secagg/schema/internal';
 import { pino } from 'pino';
+import { type RouterStore } from '../store/router/router-store';
 import { checkOneDecision } from './settle';
-import { type RouterParts } from './router-parts';
 
 const about = {
   v: 1,
@@ -26,22 +26,22 @@ function routerWith(held: Uint8Array) {
   const logged: string[] = [];
   const log = pino({ level: 'error' }, { write: (line: string) => void logged.push(line) });
   const decisionBody = (key: string) => (key === 'c/1' ? held : undefined);
-  return { router: { log, store: { decided: { decisionBody } } } as unknown as RouterParts, logged };
+  return { log, store: { decided: { decisionBody } } as unknown as RouterStore, logged };
 }
 
 it('accepts a repeated decision but rejects a conflicting one', () => {
-  const { router, logged } = routerWith(ready(3));
-  expect(() => checkOneDecision(router, 'c/1', ready(3))).not.toThrow();
-  expect(() => checkOneDecision(router, 'c/2', ready(4))).not.toThrow();
+  const { log, store, logged } = routerWith(ready(3));
+  expect(() => checkOneDecision(log, store, 'c/1', ready(3))).not.toThrow();
+  expect(() => checkOneDecision(log, store, 'c/2', ready(4))).not.toThrow();
   expect(logged).toEqual([]);
   for (const other of [ready(4), abort('policy')])
-    expect(() => checkOneDecision(router, 'c/1', other)).toThrow(expect.objectContaining({ code: 'duplicate' }));
+    expect(() => checkOneDecision(log, store, 'c/1', other)).toThrow(expect.objectContaining({ code: 'duplicate' }));
   expect(logged).toHaveLength(2);
 });
 
 it('treats aborts with different reasons as the same decision', () => {
-  const { router, logged } = routerWith(abort('no_valid_proposal'));
-  expect(() => checkOneDecision(router, 'c/1', abort('coordinator_restored'))).not.toThrow();
+  const { log, store, logged } = routerWith(abort('no_valid_proposal'));
+  expect(() => checkOneDecision(log, store, 'c/1', abort('coordinator_restored'))).not.toThrow();
   expect(logged).toEqual([]);
-  expect(() => checkOneDecision(router, 'c/1', ready(3))).toThrow(expect.objectContaining({ code: 'duplicate' }));
+  expect(() => checkOneDecision(log, store, 'c/1', ready(3))).toThrow(expect.objectContaining({ code: 'duplicate' }));
 });

@@ -4,7 +4,7 @@ import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { availableAt, ledgerBalance } from '@secagg/dp-noise/internal';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { bindingBudget, type BudgetSources } from './budget';
-import { getRouterState } from './router-parts';
+import { getRouterState } from './router-state';
 import { type InsufficientBudget } from '../conditions/round-conditions';
 
 /** A caller keeps waiting if the budget returns this soon. */
@@ -27,8 +27,12 @@ export function findExhaustedBudget(
   return { isClusterWide, availableAtMs };
 }
 
-function findOwnAvailability(router: BudgetSources, roundRho: number, nowMs: number): number | null {
-  const { ledger } = getRouterState(router);
+function findOwnAvailability(
+  router: Pick<BudgetSources, 'config' | 'context' | 'store'>,
+  roundRho: number,
+  nowMs: number,
+): number | null {
+  const { ledger } = getRouterState(router.store);
   const budget = bindingBudget(router);
   if (roundRho === 0 || ledgerBalance(ledger, budget, nowMs).openUnits > 0) return nowMs;
   return availableAt(ledger, budget, rhoToBudgetUnits(roundRho), nowMs);

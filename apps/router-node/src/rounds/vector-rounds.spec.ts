@@ -1,8 +1,7 @@
 import { roundKey } from '@secagg/protocol/internal';
 import { type ClusterHash } from '@secagg/schema';
 import { voteBodyMessage } from '@secagg/schema/internal';
-import { type RouterParts } from './router-parts';
-import { findMinVectorAfter } from './vector-rounds';
+import { findMinVectorAfter, type VectorRoundParts } from './vector-rounds';
 import { VectorService } from './vector-service';
 
 const cluster = 'c'.repeat(16) as ClusterHash;
@@ -19,7 +18,7 @@ const abort = voteBodyMessage.encode({
 });
 
 /** Creates a node whose latest result is that of round 3, and which knows that round 4 was aborted. */
-function createRouter(isCatchingUp: boolean): RouterParts {
+function createRouter(isCatchingUp: boolean): VectorRoundParts {
   const config = { cluster, privacyUnit: 'router' } as const;
   const store = {
     journal: { hasBegun: true, state: { participations: new Map() } },
@@ -29,7 +28,7 @@ function createRouter(isCatchingUp: boolean): RouterParts {
   const progress = { reportedRound: undefined, isCatchingUp, undecided: new Set<string>() };
   const vectors = new VectorService(config, store as never, {} as never, () => undefined);
   vectors.followRounds(() => progress);
-  return { config, store, vectors, now: () => 0 } as unknown as RouterParts;
+  return { config, store, vectors, now: () => 0 } as unknown as VectorRoundParts;
 }
 
 describe('while the node is fetching missed rounds', () => {

@@ -3,17 +3,24 @@ import { pause } from '@secagg/coordinator-api';
 import { type OpenedResult } from '@secagg/protocol';
 import { decodeVectorSum, type OpenedSums } from '@secagg/protocol/internal';
 import { MINUTE_MS, roundConfigMessage } from '@secagg/schema/internal';
+import { type Node } from '../node';
+import { type RouterStore } from '../store/router/router-store';
 import { type StoredVectorResult } from '../store/router/vector-results';
-import { getRouterState, type RouterParts } from './router-parts';
+import { getRouterState } from './router-state';
+import { type VectorService } from './vector-service';
 
 /** How long after its deadline an unsettled round is still expected to produce a result. */
 const SETTLED_WITHIN_MS = 5 * MINUTE_MS;
 const RECHECK_MS = 20;
 
+interface UnsettledRoundParts extends Pick<Node, 'config' | 'now'> {
+  readonly store: RouterStore;
+}
+
 /** Returns the latest round that this node joined and still expects to settle, or 0 if there is none. */
-function findUnsettledRound(router: RouterParts): number {
+function findUnsettledRound(router: UnsettledRoundParts): number {
   let latest = 0;
-  for (const { cluster, round, outcome, announcement } of getRouterState(router).participations.values()) {
+  for (const { cluster, round, outcome, announcement } of getRouterState(router.store).participations.values()) {
     if (outcome || cluster !== router.config.cluster) continue;
     const { deadline_ms } = roundConfigMessage.decode(announcement.body);
     if (router.now() < deadline_ms + SETTLED_WITHIN_MS) latest = Math.max(latest, round);
@@ -26,17 +33,25 @@ function findUnsettledRound(router: RouterParts): number {
  * the abort of the previous round. The wait does not depend on whether the node has a vector. It uses at most a third
  * of the time until `sendAtMs`, so that the contribution is still ready for its slot.
  */
-export async function waitForEarlierRounds(router: RouterParts, sendAtMs: number, signal: AbortSignal): Promise<void> {
+export async function waitForEarlierRounds(
+  router: UnsettledRoundParts,
+  sendAtMs: number,
+  signal: AbortSignal,
+): Promise<void> {
   const isPending = () => findUnsettledRound(router) > 0 || router.store.claimOutcomes.all().length > 0;
   const untilMs = performance.now() + (sendAtMs - router.now()) / 3;
   while (performance.now() + RECHECK_MS < untilMs && isPending()) await pause(RECHECK_MS, signal);
+}
+
+export interface VectorRoundParts extends UnsettledRoundParts {
+  readonly vectors: VectorService;
 }
 
 /**
  * Returns the lowest `after` of a vector that a new round may use. A vector with a lower value is out of date, because
  * a later round already has a result, is about to have one, or may have one that the node has not fetched yet.
  */
-export function findMinVectorAfter(router: RouterParts, newRound: number): number {
+export function findMinVectorAfter(router: VectorRoundParts, newRound: number): number {
   const { store, config, vectors } = router;
   const latestResult = store.vectorResults.latestRound(config.cluster);
   return Math.max(latestResult, vectors.findMissedRound(newRound), findUnsettledRound(router));
@@ -47,7 +62,7 @@ export function findMinVectorAfter(router: RouterParts, newRound: number): numbe
  * @param isOurs whether the sum includes this node's contribution
  */
 export function buildVectorResult(
-  router: RouterParts,
+  store: RouterStore,
   opened: OpenedSums,
   { vector, privacy, signal }: Pick<OpenedResult, 'vector' | 'privacy' | 'signal'>,
   isOurs: boolean,
@@ -61,7 +76,7 @@ export function buildVectorResult(
   const description = {
     round,
     participants,
-    included: isOurs && getRouterState(router).participations.get(opened.round.key)?.observations === 1,
+    included: isOurs && getRouterState(store).participations.get(opened.round.key)?.observations === 1,
     length,
     l2_bound,
     resolution,

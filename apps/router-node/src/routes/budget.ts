@@ -2,13 +2,12 @@ import { type BudgetHistoryPage } from '@secagg/client';
 import { budgetHistorySchema } from '@secagg/client/internal';
 import { unitsToRho } from '@secagg/dp-noise/internal';
 import { defineOperation, integerText, json, jsonReply, type Operation, describeReply } from '@secagg/http';
-import { routerPrivacy } from '../rounds/budget';
-import { type RouterParts } from '../rounds/router-parts';
+import { type PrivacySources, routerPrivacy } from '../rounds/budget';
 
 const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 1000;
 
-export const getBudgetHistory = (router: RouterParts): Operation =>
+export const getBudgetHistory = (router: PrivacySources): Operation =>
   defineOperation({
     id: 'get-budget-history',
     path: '/v1/budget/history',

@@ -12,12 +12,11 @@ import {
 import { roundKey } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { decisionProofMessage } from '@secagg/schema/internal';
-import { type RouterParts } from '../rounds/router-parts';
-import { acceptDecision } from '../rounds/settle';
+import { type AbortParts, acceptDecision } from '../rounds/settle';
 
 const NO_DECISION = 'this node has not verified a decision on this round, or no longer stores it';
 
-export const decisionRoutes = (router: RouterParts): Operation[] => [
+export const decisionRoutes = (router: AbortParts): Operation[] => [
   defineOperation({
     id: 'get-decision',
     ...ofRound('/decision'),

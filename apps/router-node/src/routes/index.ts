@@ -8,15 +8,19 @@ import {
   pageOperations,
   sessionOperations,
 } from '@secagg/http';
+import { type Node } from '../node';
+import { type RoundMembers } from '../rounds/round-members';
+import { type AbortParts } from '../rounds/settle';
+import { type VectorService } from '../rounds/vector-service';
 import { getBudgetHistory } from './budget';
 import { decisionRoutes } from './decisions';
 import { documentRoutes } from './documents';
 import { evidenceRoutes } from './evidence';
 import { getSignalHistory } from './signal-history';
-import { ingestRoutes } from './ingest';
+import { type IngestRouteParts, ingestRoutes } from './ingest';
 import { postLoginLink } from './login-link';
 import { nameRoutes } from './names';
-import { signalRoutes } from './signal';
+import { type SignalRouteParts, signalRoutes } from './signal';
 import { getNodeReadiness, getStatus, type StatusSources } from './status';
 import { telemetryRoutes } from './telemetry';
 import { vectorRoutes } from './vector';
@@ -28,15 +32,24 @@ export interface OwnerPage {
   readonly page: URL | undefined;
 }
 
-export function createOperations(sources: StatusSources, { logins, page }: OwnerPage, refresh: () => Promise<void>) {
-  const { router } = sources;
+interface OperationParts extends IngestRouteParts, SignalRouteParts, AbortParts, Pick<Node, 'fleet' | 'warnings'> {
+  readonly roundMembers: RoundMembers;
+  readonly vectors: VectorService;
+}
+
+export function createOperations(
+  router: OperationParts,
+  sources: StatusSources,
+  { logins, page }: OwnerPage,
+  refresh: () => Promise<void>,
+) {
   const operations = [
     ...ingestRoutes(router),
     ...telemetryRoutes(router),
-    ...nameRoutes(router),
+    ...nameRoutes(router.observations),
     ...signalRoutes(router),
-    getSignalHistory(router),
-    ...vectorRoutes(router),
+    getSignalHistory(router.config, router.roundMembers, router.store),
+    ...vectorRoutes(router.observations, router.vectors),
     ...sources.features.flatMap(({ routes }) => routes),
     getStatus(sources),
     postWarnings(router.warnings),
@@ -48,7 +61,7 @@ export function createOperations(sources: StatusSources, { logins, page }: Owner
     postLoginLink(logins, router.now),
     ...pageOperations('/dashboard', page),
     getHealth('alive'),
-    getNodeReadiness(router, sources.readiness),
+    getNodeReadiness(router.fleet, router.now, router.store, sources.readiness),
     getStoreReadiness(
       'Reports whether the node can store observations. Use this check to decide whether to send them here',
       'the store is not writable',

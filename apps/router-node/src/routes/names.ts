@@ -2,7 +2,7 @@
 import { nameReportSchema } from '@secagg/client/internal';
 import { aliasRules } from '@secagg/gateway-formats/aliases';
 import { defineOperation, describeReply, json, JSON_TYPE, type Operation, type Reply } from '@secagg/http';
-import { type RouterParts } from '../rounds/router-parts';
+import { type ObservationStore } from '../worker/observation-store';
 
 const MAX_BODY_BYTES = 8 * 1024 * 1024;
 const PATH = '/v1/names';
@@ -10,7 +10,7 @@ const PATH = '/v1/names';
 /** The report can list thousands of keys, so the store's thread has already serialised it. */
 const reportReply = (body: Uint8Array): Reply => ({ status: 200, type: JSON_TYPE, body });
 
-export const nameRoutes = ({ observations }: RouterParts): Operation[] => [
+export const nameRoutes = (observations: ObservationStore): Operation[] => [
   defineOperation({
     id: 'get-names',
     path: PATH,

@@ -2,10 +2,12 @@ import { buildPairHistory, type HistorySource, pairHistorySchema } from '@secagg
 import { defineOperation, describeReply, json, jsonReply, type Operation } from '@secagg/http';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { describePairParameter, omitsFailedLatencies } from '@secagg/schema/internal';
-import { type RouterParts } from '../rounds/router-parts';
+import { type Config } from '../config';
+import { type RoundMembers } from '../rounds/round-members';
 import { type RoundHistory } from '../store/router/round-history';
+import { type RouterStore } from '../store/router/router-store';
 
-export const getSignalHistory = ({ store, config, roundMembers }: RouterParts): Operation =>
+export const getSignalHistory = (config: Config, roundMembers: RoundMembers, store: RouterStore): Operation =>
   defineOperation({
     id: 'get-signal-history',
     path: '/v1/signal/history',

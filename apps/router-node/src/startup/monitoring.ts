@@ -5,9 +5,9 @@ import { Gauges } from '../monitoring/gauges';
 import { Readiness } from '../monitoring/readiness';
 import { INGEST_SOURCES } from '../monitoring/setup-warnings';
 import { VerdictGauge } from '../monitoring/verdict-gauge';
-import { type RouterParts } from '../rounds/router-parts';
 import { buildStatus, type StatusSources } from '../routes/status';
 import { type Roles } from './roles';
+import { type RouterParts } from './router';
 
 export interface Monitoring extends Pick<OpenedService<unknown>, 'checkReadiness'> {
   readonly readiness: Readiness;

@@ -11,7 +11,8 @@ import { type Node } from '../node';
 import { type Stores } from '../recovery/open-stores';
 import { Participant } from '../rounds/participant';
 import { pollPlan } from '../rounds/plan-poller';
-import { type RouterParts } from '../rounds/router-parts';
+import { type RouterStore } from '../store/router/router-store';
+import { type RouterParts } from './router';
 
 export interface Roles {
   /** Follows the fleet's documents, on which both roles depend. */
@@ -26,7 +27,7 @@ export interface Roles {
 }
 
 export function createRoles(node: Node, { seats }: Stores, router: RouterParts): Roles {
-  const freshness = followDocuments(node, router);
+  const freshness = followDocuments(node, router.store);
   const participant = new Participant(router);
   router.vectors.followRounds(() => participant.progress);
   const member = seats && { ...node, store: seats, misbehaviour: router.misbehaviour };
@@ -45,7 +46,7 @@ export function createRoles(node: Node, { seats }: Stores, router: RouterParts):
 }
 
 /** Loads the fleet's documents from the journal and from `documentsDir`, and returns the poller for later versions. */
-function followDocuments(node: Node, { store }: RouterParts): FreshnessPoller {
+function followDocuments(node: Node, store: RouterStore): FreshnessPoller {
   const { config, fleet, log } = node;
   fleet.add(store.journal);
   const path = config.documentsDir;

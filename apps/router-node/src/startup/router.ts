@@ -1,9 +1,10 @@
 /** Creates the parts with which the node accepts reports, and contributes them to rounds. */
 import { type Condition } from '@secagg/conditions';
-import { createNames } from '@secagg/gateway-formats/names';
+import { createNames, type Names } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
 import { authorityKeysOf } from '@secagg/protocol/internal';
 import { MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
+import { type IngestParts } from '../ingest/ingest-body';
 import { RejectedBatches } from '../ingest/rejected-batches';
 import { SignalService } from '../ingest/signal-service';
 import { ValueLog } from '../ingest/values';
@@ -16,18 +17,41 @@ import { PeriodService } from '../rounds/period-service';
 import { ResultSchedule } from '../rounds/result-schedule';
 import { RoundFeed } from '../rounds/round-feed';
 import { RoundMembers } from '../rounds/round-members';
-import { type RouterParts } from '../rounds/router-parts';
 import { TrialService } from '../rounds/trial-service';
 import { BudgetForecast } from '../rounds/budget-forecast';
 import { findExhaustedBudget } from '../rounds/vector-budget';
 import { VectorService } from '../rounds/vector-service';
 import { isSignedTask } from '../store/observations/claims/periods';
+import { type ClaimSettler } from '../store/router/claim-outcomes';
+import { type RouterStore } from '../store/router/router-store';
 import { TASKS } from '../tasks';
 import { checkConversion } from '../conditions/unconverted-cluster';
 import { logCondition } from '../conditions/reader';
 import { budgetExhausted } from '../conditions/round-conditions';
 import { type ObservationStore } from '../worker/observation-store';
 import { type RunningFeatures } from './running-features';
+
+/** Only `startup` and `service.ts` may name this type. Every other module declares the members that it uses. */
+export interface RouterParts extends Node, IngestParts {
+  readonly store: RouterStore;
+  readonly observations: ObservationStore;
+  readonly claims: ClaimSettler;
+  readonly misbehaviour: MisbehaviourTracker;
+  readonly names: Names;
+  readonly reports: Reports;
+  readonly roundFeed: RoundFeed;
+  readonly roundMembers: RoundMembers;
+  /** The waits for an attested outcome that have a long poll in progress. */
+  readonly outcomePolls: Set<object>;
+  readonly exposure: Exposure;
+  readonly consent: ConversionConsent;
+  readonly periods: PeriodService;
+  readonly schedule: ResultSchedule;
+  readonly budgetForecast: BudgetForecast;
+  readonly trial: TrialService;
+  readonly signals: SignalService;
+  readonly vectors: VectorService;
+}
 
 export function createRouterParts(node: Node, stores: Stores, features: RunningFeatures): RouterParts {
   const { config, log, metrics } = node;

@@ -1,15 +1,17 @@
 /** Creates the node's HTTP servers, with their logins and operations. */
 import { type IncomingHttpHeaders } from 'node:http';
+import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { type HttpServers, httpServers, Logins, readBearerToken } from '@secagg/http';
 import { SecaggError } from '@secagg/schema';
 import { fleetDocumentsMessage } from '@secagg/schema/internal';
+import { type Warnings } from '../conditions/warning-list';
 import { checkRejection, INGEST_SOURCES } from '../monitoring/setup-warnings';
-import { type RouterParts } from '../rounds/router-parts';
 import { createOperations } from '../routes';
 import { MAX_PAYLOADS_BYTES } from '../routes/ingest';
 import { type StartFiles } from '../secrets/key-files';
 import { KnownTokens } from './known-tokens';
 import { type Monitoring } from './monitoring';
+import { type RouterParts } from './router';
 
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;
@@ -22,7 +24,7 @@ export function createServers(router: RouterParts, monitoring: Monitoring, { lis
   const tokens = listLogins && new KnownTokens(router, router.store.acceptedTokens, listLogins);
   const logins = tokens && new Logins(tokens.listLogins, context.identity.secretKey, now);
   const page = new URL('./dashboard/', import.meta.url);
-  const operations = createOperations(monitoring.statusSources, { logins, page }, monitoring.refreshGauges);
+  const operations = createOperations(router, monitoring.statusSources, { logins, page }, monitoring.refreshGauges);
   return httpServers(operations, config, {
     service: 'router-node',
     logins,
@@ -33,7 +35,7 @@ export function createServers(router: RouterParts, monitoring: Monitoring, { lis
     metrics,
     largestBodyBytes: Math.max(MAX_PAYLOADS_BYTES, fleetDocumentsMessage.maxBytes),
     onRejected: (cause, operation, headers) => {
-      recordRejection(router, cause, operation);
+      recordRejection(router.warnings, router.reports, cause, operation);
       const code = cause instanceof SecaggError ? cause.code : 'internal';
       if (REQUEST_OPERATIONS.has(operation) && isKnownSender(tokens, code, headers))
         router.rejectedBatches.record(code);
@@ -47,7 +49,7 @@ function isKnownSender(tokens: KnownTokens | undefined, code: string, headers?: 
 }
 
 /** Makes a rejected request visible in the status. */
-function recordRejection({ warnings, reports }: RouterParts, cause: unknown, operation: string): void {
+function recordRejection(warnings: Warnings, reports: Reports, cause: unknown, operation: string): void {
   for (const warning of checkRejection(cause, operation)) warnings.raise(warning);
   const source = INGEST_SOURCES.get(operation);
   if (source && cause instanceof SecaggError) reports.addFailure(source, cause);

@@ -5,18 +5,19 @@ import { openOwnComparison } from '@secagg/node-own-comparison/worker';
 import { type RewardObservation } from '@secagg/schema';
 import { type OwnSuccess } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
-import { createFeatureHost } from '../../src/features/feature-host';
-import { type RouterParts } from '../../src/rounds/router-parts';
+import { createFeatureHost, type FeatureHostParts } from '../../src/features/feature-host';
 import { type ObservationStoreOptions } from '../../src/worker/messages';
 import { openObservationStore } from '../../src/worker/observation-store';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
 
-const mockStartFeatures = (router: RouterParts): Record<string, Feature> => ({
+const mockStartFeatures = (router: FeatureHostParts): Record<string, Feature> => ({
   ownComparison: startOwnComparison(createFeatureHost(router, 'ownComparison')),
 });
-jest.mock('../../src/features/main', () => ({ startFeatures: (router: RouterParts) => mockStartFeatures(router) }));
+jest.mock('../../src/features/main', () => ({
+  startFeatures: (router: FeatureHostParts) => mockStartFeatures(router),
+}));
 
 /** Runs the store in this thread, because the shipped worker opens either all features or none. */
 const mockOpenStore = (options: ObservationStoreOptions): Promise<object> =>

@@ -6,8 +6,7 @@ import { SecaggError } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
 import { quietFleet, Scenario } from '../../../../libs/protocol/test/support/scenario';
 import { CoordinatorContact } from '../../src/connection/coordinator-contact';
-import { OutcomeWait, type RoundSize } from '../../src/rounds/outcome-wait';
-import { type RouterParts } from '../../src/rounds/router-parts';
+import { OutcomeWait, type RoundSize, type WaitParts } from '../../src/rounds/outcome-wait';
 
 const scenario = new Scenario(quietFleet(1, 1, 3));
 const round = scenario.round.verified;
@@ -74,14 +73,14 @@ beforeEach(() => {
 });
 afterEach(() => jest.restoreAllMocks().useRealTimers());
 
-const createRouter = (): RouterParts =>
+const createRouter = (): WaitParts =>
   ({
     client: coordinator,
     contact: new CoordinatorContact(Date.now, RETRY_MAX_MS),
     config: { pollWaitMs: 25_000 },
     context: { identity: { id: 'router' } },
     outcomePolls: new Set(),
-  }) as unknown as RouterParts;
+  }) as unknown as WaitParts;
 
 const createWait = (size: RoundSize | undefined, router = createRouter()): OutcomeWait =>
   new OutcomeWait(router, scenario.key, () => size);

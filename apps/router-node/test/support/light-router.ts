@@ -18,8 +18,7 @@ import { type PartyId, type RewardObservation } from '@secagg/schema';
 import { accumulate, roundConfigMessage } from '@secagg/schema/internal';
 import { assertSecaggError, CoordinatorContact, isTransient } from '../../src/connection/coordinator-contact';
 import { isReportedFinished, pollRoundStatus } from '../../src/fleet/unsigned-responses';
-import { OutcomeWait } from '../../src/rounds/outcome-wait';
-import { type RouterParts } from '../../src/rounds/router-parts';
+import { OutcomeWait, type WaitParts } from '../../src/rounds/outcome-wait';
 
 /** A node's default settings. */
 const POLL_WAIT_MS = 25_000;
@@ -85,7 +84,7 @@ export class LightRouter {
     if (!contribution) throw new Error('the contribution has not been prepared');
     await this.retry(() => client.contribute(cluster, number, contribution));
     const config = { pollWaitMs: POLL_WAIT_MS };
-    const parts = { client, contact, config, context: { identity }, outcomePolls: new Set() } as unknown as RouterParts;
+    const parts = { client, contact, config, context: { identity }, outcomePolls: new Set() } as unknown as WaitParts;
     for (let polls = 1; !isReportedFinished(await pollRoundStatus(parts, cluster, number, stopped.signal)); polls++)
       await contact.backOff(Math.min(polls, 3), stopped.signal);
 

@@ -51,9 +51,8 @@ function routerOver(database: Database, learned: KnownRound[]) {
     },
     roundFeed: { learn: (round: KnownRound) => void learned.push(round) },
     now: () => NOW_MS,
-    log: pino({ level: 'silent' }),
   } as unknown as Parameters<typeof createTotalStore>[0];
-  return { ...core, totals: createTotalStore(core) };
+  return { ...core, log: pino({ level: 'silent' }), totals: createTotalStore(core) };
 }
 
 it("accepts other fleets' totals, rejecting its own rounds and duplicates", async () => {
