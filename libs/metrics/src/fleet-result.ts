@@ -1,21 +1,7 @@
+import { type DisplayedQuantity, type DisplayedValue, QUANTITIES } from '@secagg/schema/internal';
 import { type Instruments } from './instruments';
 
-const GAUGES = [
-  ['total_samples', 'router_fleet_requests', 'Counted requests, which are limited per router,'],
-  ['success_rate', 'router_fleet_success_ratio', 'Success rate'],
-  ['quality_score', 'router_fleet_quality', 'Mean quality score'],
-  ['latency_p50', 'router_fleet_latency_median_seconds', 'Median latency'],
-  ['latency_p95', 'router_fleet_latency_p95_seconds', '95th percentile of latency'],
-  [
-    'avg_latency',
-    'router_fleet_latency_mean_seconds',
-    'Mean latency, which is capped at eight medians unless the routers send signals,',
-  ],
-  ['cost_efficiency', 'router_fleet_cost_usd_per_token', 'Cost per token, as a mean over requests,'],
-  ['speed_p50', 'router_fleet_speed_median_tokens_per_second', 'Median output tokens per second'],
-] as const;
-
-/** Each pair has up to 25 series. */
+/** Each pair has three series for each quantity, and up to two plain means. */
 const MAX_PAIRS = 250;
 
 /** A published model–task pair. */
@@ -23,24 +9,11 @@ export interface ResultPair {
   readonly model: string;
   readonly task: string;
   readonly requests: number;
-  readonly read: (quantity: (typeof GAUGES)[number][0]) => Estimate | undefined;
-}
-
-/** A value with its 95% interval. */
-interface Estimate {
-  readonly value: number;
-  readonly low: number;
-  /** Infinity if only a lower bound is known. */
-  readonly high: number;
-  readonly isWithheld?: boolean;
-  /** The plain mean, if the cap lowers a mean latency. */
-  readonly unlimited?: number;
-  /** Whether a cost is known only as a range. `value` is then the plain mean. */
-  readonly is_range?: boolean;
+  readonly read: (quantity: DisplayedQuantity) => DisplayedValue | undefined;
 }
 
 /** Returns the samples of an estimate, by the value of the label `estimate`. */
-function listSamples({ value, low, high, unlimited, is_range: isRange }: Estimate): Record<string, number> {
+function listSamples({ value, low, high, unlimited, is_range: isRange }: DisplayedValue): Record<string, number> {
   if (isRange) return { low, high, unlimited: value };
   return { ...(high === Infinity ? { low } : { value, low, high }), ...(unlimited && { unlimited }) };
 }
@@ -50,7 +23,7 @@ export function fleetResultMetrics(instruments: Instruments): {
   fleetResult: (cluster: string, pairs: readonly ResultPair[]) => void;
   fleetResultAge: (cluster: string, seconds: number) => void;
 } {
-  const gauges = GAUGES.map(([quantity, name, subject]) => ({
+  const gauges = QUANTITIES.map(({ name: quantity, gauge: { name, subject } }) => ({
     quantity,
     gauge: instruments.gauge(name, `${subject} in the fleet's verified result`, [
       'cluster',

@@ -1,9 +1,9 @@
 /** Compares each number in the aggregate with its true value. */
 import { type PublishedResult } from '@secagg/protocol';
 import { type FederatedRewardSignal, type Measure } from '@secagg/schema';
-import { isPlaceholder, MEASURES } from '@secagg/schema/internal';
+import { isPlaceholder, SIGNAL_MEASURES } from '@secagg/schema/internal';
 
-const COMPARED: readonly Measure[] = ['total_samples', ...MEASURES.map(({ mean }) => mean)];
+const COMPARED: readonly Measure[] = ['total_samples', ...SIGNAL_MEASURES.map(({ mean }) => mean)];
 
 /**
  * An upper bound on the relative change in a mean that a different summation order can cause, at the demo's input

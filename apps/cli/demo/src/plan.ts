@@ -2,7 +2,7 @@
 import { epsilonToRho } from '@secagg/dp-noise';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { type RewardObservation, signalKey } from '@secagg/schema';
-import { buildSignedFields, costPerToken, getSignedBounds, KNOTS, MEASURES } from '@secagg/schema/internal';
+import { buildSignedFields, costPerToken, getSignedBounds, KNOTS, SIGNAL_MEASURES } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { choosePairTerms, type PairChoices } from './signed-pairs';
 
@@ -50,7 +50,7 @@ export function makePlan(
     /** The largest rounding error of each mean without noise: half of its field's integer unit. */
     resolution: Object.fromEntries(
       buildSignedFields(layout).flatMap(({ name, scale }) =>
-        MEASURES.flatMap((measure) => (measure.name === name ? [[measure.mean, 0.5 / scale]] : [])),
+        SIGNAL_MEASURES.flatMap((measure) => (measure.name === name ? [[measure.mean, 0.5 / scale]] : [])),
       ),
     ),
   };

@@ -23,8 +23,8 @@ import {
   getDenominator,
   MAX_REQUESTS_PER_PAIR,
   MAX_STORED_REQUESTS,
-  MEASURES,
-  type MeasureSpec,
+  SIGNAL_MEASURES,
+  type SignalMeasure,
   MIN_QUOTA,
   requestNorm,
   type SignedLayout,
@@ -227,7 +227,7 @@ export function planPrivacy(given: PlanOptions) {
  */
 function errorsPerKey(fields: ReturnType<typeof buildSignedFields>, noise: number, requests: number, scores: number) {
   const findField = (name: string) => fields.find((entry) => entry.name === name);
-  const meanError = ({ name }: MeasureSpec) => {
+  const meanError = ({ name }: SignalMeasure) => {
     const field = findField(name);
     const denominator = findField(getDenominator(name, fields));
     if (!field || !denominator) return undefined;
@@ -240,7 +240,7 @@ function errorsPerKey(fields: ReturnType<typeof buildSignedFields>, noise: numbe
     requests_per_key: requests,
     standard_errors: {
       total_samples: samples,
-      ...toRecord(MEASURES, (measure) => [measure.mean, meanError(measure)]),
+      ...toRecord(SIGNAL_MEASURES, (measure) => [measure.mean, meanError(measure)]),
     },
     withheld_below_requests: DEFAULT_WITHHOLD_BELOW * samples,
   };

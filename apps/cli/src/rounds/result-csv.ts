@@ -1,8 +1,14 @@
 /** Writes verified results as CSV, with one row for each round and model–task pair. */
 import { type PublishedSignal } from '@secagg/client';
 import { splitSignalKey } from '@secagg/schema';
-import { type DisplayedQuantity, type DisplayedValue, listPublishedKeys } from '@secagg/schema/internal';
-import { getResultColumn, readCell } from './result-columns';
+import {
+  type DisplayedValue,
+  listPublishedKeys,
+  QUANTITIES,
+  type Quantity,
+  QUANTITY_BY_NAME,
+} from '@secagg/schema/internal';
+import { readCell } from './result-cells';
 
 /** One model–task pair in one round. */
 interface Row {
@@ -14,64 +20,58 @@ interface Row {
 
 /** Adjacent columns whose cells are computed together. */
 interface ColumnGroup {
+  /** The position of the first column, counted from 1. */
+  readonly position: number;
   readonly headings: readonly string[];
   readonly format: (row: Row) => readonly (string | number)[];
 }
 
-/** Scripts read columns by position, so append new columns, and never move or remove one. */
-const COLUMNS: readonly ColumnGroup[] = [
-  defineColumn('round', ({ result }) => result.signal.aggregation_round),
-  defineColumn('time', ({ result }) => result.signal.timestamp),
-  defineColumn('routers', ({ result }) => result.signal.participant_count),
-  defineColumn('model', ({ key }) => quoteName(splitSignalKey(key).model)),
-  defineColumn('task', ({ key }) => quoteName(splitSignalKey(key).task)),
-  defineEstimate('counted_requests', 'total_samples'),
-  defineEstimate('success_percent', 'success_rate'),
-  defineEstimate('quality', 'quality_score'),
-  defineEstimate('latency_p50_s', 'latency_p50'),
-  defineEstimate('latency_p95_s', 'latency_p95'),
-  defineEstimate('latency_mean_s', 'avg_latency'),
-  defineEstimate('mean_usd_per_1m_tokens', 'cost_efficiency'),
-  defineColumn('latency_of', ({ result }) => result.latency_of ?? 'all'),
-  defineColumn('withheld', ({ withheldReason }) => withheldReason ?? ''),
-  defineEstimate('speed_p50_tokens_per_s', 'speed_p50'),
-  defineLimit('latency_limit_s', 'avg_latency', 'latency_limit_s'),
-  definePlainMean('latency_plain_mean_s', 'avg_latency'),
-  defineLimit('limit_usd_per_1m_tokens', 'cost_efficiency', 'cost_limit_usd_per_token'),
-  definePlainMean('plain_mean_usd_per_1m_tokens', 'cost_efficiency'),
-];
+const { avg_latency: MEAN_LATENCY, cost_efficiency: MEAN_COST } = QUANTITY_BY_NAME;
 
-function defineColumn(heading: string, format: (row: Row) => string | number): ColumnGroup {
-  return { headings: [heading], format: (row) => [format(row)] };
+/** Scripts read columns by position, so append new columns, and never move or remove one. The quantities fill the gaps. */
+const COLUMNS: readonly ColumnGroup[] = [
+  defineColumn(1, 'round', ({ result }) => result.signal.aggregation_round),
+  defineColumn(2, 'time', ({ result }) => result.signal.timestamp),
+  defineColumn(3, 'routers', ({ result }) => result.signal.participant_count),
+  defineColumn(4, 'model', ({ key }) => quoteName(splitSignalKey(key).model)),
+  defineColumn(5, 'task', ({ key }) => quoteName(splitSignalKey(key).task)),
+  defineColumn(27, 'latency_of', ({ result }) => result.latency_of ?? 'all'),
+  defineColumn(28, 'withheld', ({ withheldReason }) => withheldReason ?? ''),
+  defineColumn(32, 'latency_limit_s', (row) => formatLimit(row, MEAN_LATENCY, 'latency_limit_s')),
+  defineColumn(33, 'latency_plain_mean_s', (row) => formatPlainMean(row, MEAN_LATENCY)),
+  defineColumn(34, 'limit_usd_per_1m_tokens', (row) => formatLimit(row, MEAN_COST, 'cost_limit_usd_per_token')),
+  defineColumn(35, 'plain_mean_usd_per_1m_tokens', (row) => formatPlainMean(row, MEAN_COST)),
+  ...QUANTITIES.map(defineEstimate),
+].sort((a, b) => a.position - b.position);
+
+function defineColumn(position: number, heading: string, format: (row: Row) => string | number): ColumnGroup {
+  return { position, headings: [heading], format: (row) => [format(row)] };
 }
 
 /** An estimate has three columns: its value, and the two ends of its interval. */
-function defineEstimate(heading: string, quantity: DisplayedQuantity): ColumnGroup {
-  const column = getResultColumn(quantity);
+function defineEstimate(quantity: Quantity): ColumnGroup {
+  const { position, heading } = quantity.csv;
   return {
+    position,
     headings: [heading, `${heading}_low`, `${heading}_high`],
-    format: ({ result, key }) => formatCells(readCell(result, key, column)),
+    format: ({ result, key }) => formatCells(readCell(result, key, quantity)),
   };
 }
 
-function defineLimit(
-  heading: string,
-  quantity: DisplayedQuantity,
+function formatLimit(
+  { result, key, withheldReason }: Row,
+  { factor }: Quantity,
   field: 'latency_limit_s' | 'cost_limit_usd_per_token',
-): ColumnGroup {
-  return defineColumn(heading, ({ result, key, withheldReason }) => {
-    const limit = withheldReason === undefined ? result.details[key][field] : undefined;
-    return limit === undefined ? '' : formatNumber(getResultColumn(quantity).factor * limit);
-  });
+): string {
+  const limit = withheldReason === undefined ? result.details[key][field] : undefined;
+  return limit === undefined ? '' : formatNumber(factor * limit);
 }
 
 /** The cell is empty unless the cap lowers a latency, or a cost is only a range. */
-function definePlainMean(heading: string, quantity: DisplayedQuantity): ColumnGroup {
-  return defineColumn(heading, ({ result, key }) => {
-    const cell = readCell(result, key, getResultColumn(quantity));
-    const mean = cell?.is_range ? cell.value : cell?.unlimited;
-    return mean === undefined ? '' : formatNumber(mean);
-  });
+function formatPlainMean({ result, key }: Row, quantity: Quantity): string {
+  const cell = readCell(result, key, quantity);
+  const mean = cell?.is_range ? cell.value : cell?.unlimited;
+  return mean === undefined ? '' : formatNumber(mean);
 }
 
 const MAX_DECIMALS = 6;

@@ -4,26 +4,23 @@ import { type RoundLayout, type Withheld } from '@secagg/schema';
 import {
   CAP_NOTE,
   capsLatency,
-  COST_NOTE,
   describeClosedPairs,
-  type DisplayedQuantity,
   type DisplayedValue,
   formatShortList,
   GENERAL_TASK,
   LIMITED_NOTE,
   listPublishedKeys,
   LOWER_BOUND_NOTE,
+  type Quantity,
   RANGE_NOTE,
-  SPEED_NOTE,
   splitKey,
 } from '@secagg/schema/internal';
 import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
-import { type ResultColumn } from './result-columns';
 
 export type Layout = Pick<RoundLayout, 'fields' | 'input' | 'max_requests_per_router' | 'max_requests_per_pair'>;
 
 interface Table {
-  readonly columns: readonly ResultColumn[];
+  readonly columns: readonly Quantity[];
   /** The cells of each row. A cell is undefined if the table shows a dash. */
   readonly cells: readonly (readonly (DisplayedValue | undefined)[])[];
 }
@@ -91,20 +88,20 @@ function describeWithheldPairs(withheld: readonly Withheld[]): string[] {
 }
 
 function explainCells(served: PublishedSignal, layout: Layout, { columns, cells }: Table): string[] {
-  const listCells = (...quantities: DisplayedQuantity[]): DisplayedValue[] =>
-    cells.flatMap((row) => row.flatMap((cell, c) => (cell && quantities.includes(columns[c].quantity) ? [cell] : [])));
-  const hasLatency = listCells('avg_latency', 'latency_p50', 'latency_p95').length > 0;
+  const shown = columns.filter((_, c) => cells.some((row) => row[c]));
+  const hasLatency = shown.some(({ measure }) => measure === 'latency');
+  const countColumn = columns.findIndex(({ name }) => name === 'total_samples');
+  const counts = cells.flatMap((row) => row[countColumn] ?? []);
   const dash = cells.flat().includes(undefined) ? ' A dash indicates a value that is withheld or not collected.' : '';
   return [
     `Margins and ranges are 95% intervals.${dash}`,
-    ...describeLimit(layout, listCells('total_samples'), listKeys(served).length),
+    ...describeLimit(layout, counts, listKeys(served).length),
     ...(hasLatency && served.latency_of === 'successes' ? ['Latency covers only successful requests.'] : []),
     ...(cells.flat().some((cell) => cell?.high === Infinity) ? [LOWER_BOUND_NOTE] : []),
     ...(capsLatency(served) ? [CAP_NOTE] : []),
     ...(cells.flat().some((cell) => cell?.unlimited) ? [LIMITED_NOTE] : []),
     ...(cells.flat().some((cell) => cell?.is_range) ? [RANGE_NOTE] : []),
-    ...(listCells('cost_efficiency').length > 0 ? [COST_NOTE] : []),
-    ...(listCells('speed_p50').length > 0 ? [SPEED_NOTE] : []),
+    ...shown.flatMap(({ note }) => note ?? []),
   ];
 }
 

@@ -1,8 +1,7 @@
 import { type PublishedSignal } from '@secagg/client';
 import { serveSignal } from '@secagg/coordinator-api';
 import { type RewardSignal, type RoundLayout } from '@secagg/schema';
-import { accumulate, buildSignedFields, createSignedLayout, defaultFields } from '@secagg/schema/internal';
-import { RESULT_COLUMNS } from './result-columns';
+import { accumulate, buildSignedFields, createSignedLayout, defaultFields, QUANTITIES } from '@secagg/schema/internal';
 import { formatResultCsv } from './result-csv';
 import { formatResultTable } from './result-output';
 
@@ -241,11 +240,12 @@ describe("the CSV's header", () => {
       ...['counted_requests', 'success_percent', 'quality'].flatMap(withInterval),
       ...['latency_p50_s', 'latency_p95_s', 'latency_mean_s', 'mean_usd_per_1m_tokens'].flatMap(withInterval),
       ...['latency_of', 'withheld', ...withInterval('speed_p50_tokens_per_s'), 'latency_limit_s'],
+      ...['latency_plain_mean_s', 'limit_usd_per_1m_tokens', 'plain_mean_usd_per_1m_tokens'],
     ];
     expect(headings.slice(0, released.length)).toEqual(released);
   });
 
-  it('has an estimate for each column of the table', () => {
-    expect(headings.filter((heading) => heading.endsWith('_low'))).toHaveLength(RESULT_COLUMNS.length);
+  it.each(QUANTITIES)('has the estimate of $name at its declared position', ({ csv: { heading, position } }) => {
+    expect(headings.slice(position - 1, position + 2)).toEqual([heading, `${heading}_low`, `${heading}_high`]);
   });
 });

@@ -8,9 +8,11 @@ import {
   isPercentile,
   LIMITED_SUFFIX,
   listPublishedKeys,
+  PERCENTILE_BY_NAME,
+  QUANTITIES,
 } from '@secagg/schema/internal';
 import { alignColumns } from '../base/output';
-import { readCell, RESULT_COLUMNS } from './result-columns';
+import { readCell } from './result-cells';
 import { type Layout, listResultNotes } from './result-notes';
 
 const MAX_DECIMALS = 4;
@@ -22,8 +24,8 @@ const MAX_DECIMALS = 4;
  */
 export function formatResultTable(served: PublishedSignal, layout: Layout, advice: readonly string[] = []): string {
   const keys = listPublishedKeys(served);
-  const columns = RESULT_COLUMNS.filter(
-    ({ quantity }) => !isPercentile(quantity) || findHistogram(layout.fields, quantity.split('_')[0]),
+  const columns = QUANTITIES.filter(
+    ({ name }) => !isPercentile(name) || findHistogram(layout.fields, PERCENTILE_BY_NAME[name].measure),
   );
   const cells = keys.map((key) => columns.map((column) => readCell(served, key, column)));
   const rows = alignColumns([

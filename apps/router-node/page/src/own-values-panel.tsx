@@ -13,7 +13,7 @@ import { buildValueColumns } from '@secagg/dashboard/models/value-column';
 import { formatCount } from '@secagg/dashboard/parts/format';
 import { Empty, Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
-import { COST_NOTE, formatDuration, HOUR_MS, type OwnValues } from '@secagg/schema/internal';
+import { formatDuration, HOUR_MS, type OwnValues, QUANTITY_BY_NAME } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 
 const POLL_MS = 5000;
@@ -75,7 +75,7 @@ function Values({
       <Footnotes>
         The values are as measured, without noise. Latency covers only successful requests, and success omits outages
         that have ended.
-        {columns.includes('cost_efficiency') ? ` ${COST_NOTE}` : ''}
+        {columns.includes('cost_efficiency') ? ` ${QUANTITY_BY_NAME.cost_efficiency.note}` : ''}
       </Footnotes>
     </>
   );

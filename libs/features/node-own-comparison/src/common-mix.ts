@@ -3,7 +3,15 @@
  * difference (Greenland and Robins, Biometrics 41, 1985). docs/design/adr/0177 explains how the noise affects them.
  */
 import { type FieldSpec } from '@secagg/schema';
-import { findHistogram, getDenominator, readKnotCounts, selectKnots, sumKnots } from '@secagg/schema/internal';
+import {
+  findHistogram,
+  findMeasure,
+  getDenominator,
+  type MeasureName,
+  readKnotCounts,
+  selectKnots,
+  sumKnots,
+} from '@secagg/schema/internal';
 
 /**
  * A stratum's requests count as at least this many of their standard errors. The noise of a smaller divisor would
@@ -11,7 +19,6 @@ import { findHistogram, getDenominator, readKnotCounts, selectKnots, sumKnots } 
  */
 const MIN_REQUEST_ERRORS = 30;
 
-export type Measure = 'successes' | 'quality' | 'latency' | 'cost' | 'speed';
 type SideName = 'own' | 'others';
 
 /** One model–task pair in one round. */
@@ -69,7 +76,7 @@ export function addStrata(strata: readonly Stratum[], side: SideName, weights?: 
 export function computeCommonMix(
   allStrata: readonly Stratum[],
   fields: readonly FieldSpec[],
-  measure: Measure,
+  measure: MeasureName,
 ): CommonMix | undefined {
   const read = createHistogramReader(allStrata, fields, measure) ?? createLinearReader(fields, measure);
   if (!read) return undefined;
@@ -113,7 +120,7 @@ function computeWeightError(tallies: readonly StratumTally[], total: number): nu
 function createHistogramReader(
   strata: readonly Stratum[],
   fields: readonly FieldSpec[],
-  measure: Measure,
+  measure: MeasureName,
 ): ReadTally | undefined {
   const histogram = findHistogram(fields, measure);
   if (!histogram) return undefined;
@@ -127,10 +134,11 @@ function createHistogramReader(
   return (sums, noiseVariance) => sumKnots(knots, readKnotCounts(histogram, sums, 0), noiseVariance / scale ** 2, used);
 }
 
-function createLinearReader(fields: readonly FieldSpec[], measure: Measure): ReadTally | undefined {
+function createLinearReader(fields: readonly FieldSpec[], measure: MeasureName): ReadTally | undefined {
   const sumOffset = fields.findIndex(({ name }) => name === measure);
-  if (measure === 'speed' || sumOffset < 0) return undefined;
-  const countOffset = fields.findIndex(({ name }) => name === getDenominator(measure, fields));
+  const summed = findMeasure(measure);
+  if (!summed || sumOffset < 0) return undefined;
+  const countOffset = fields.findIndex(({ name }) => name === getDenominator(summed.name, fields));
   const { scale, centre_units: centre } = fields[sumOffset];
   const countScale = fields[countOffset].scale;
   return (sums, noiseVariance) => ({

@@ -6,18 +6,20 @@ import {
   type CommonValues,
   computeBonferroniLimit,
   type DisplayedQuantity,
+  type MeasureName,
   type OwnComparison,
   type OwnDifference,
   type OwnTaskComparison,
   type PoolableRound,
+  QUANTITIES,
   readProfileValue,
 } from '@secagg/schema/internal';
-import { addStrata, computeCommonMix, type Measure, type Stratum, type Totals } from './common-mix';
+import { addStrata, computeCommonMix, type Stratum, type Totals } from './common-mix';
 import {
   type ComparedQuantity,
   type Difference,
+  getMeasure,
   listComparedQuantities,
-  MEASURE_BY_QUANTITY,
   measureDifference,
   type Side,
 } from './difference';
@@ -26,8 +28,7 @@ import { decodeModel, listOwnPairs } from './own-pairs';
 /** A normal error exceeds three standard errors with this probability. The tasks of a model share it. */
 const FALSE_POSITIVE_RATE = 0.0027;
 /** Tasks can differ tenfold in these measures. The median of their mixture can then hide a large change in either. */
-const TASK_MEASURES: readonly Measure[] = ['latency', 'speed'];
-const LATENCIES: readonly DisplayedQuantity[] = ['latency_p50', 'latency_p95', 'avg_latency'];
+const TASK_MEASURES: readonly MeasureName[] = ['latency', 'speed'];
 /** A lower mean shows that the gateway reported no latencies, which some layouts count as 0. */
 const MIN_LATENCY_S = 0.001;
 
@@ -99,10 +100,10 @@ function compareTasks(
   model: string,
   latest: PoolableRound,
   strata: readonly Stratum[],
-  measures: readonly Measure[],
+  measures: readonly MeasureName[],
 ): TaskResult[] {
   const quantities = listComparedQuantities(latest.layout.fields).filter((quantity) =>
-    measures.includes(MEASURE_BY_QUANTITY[quantity]),
+    measures.includes(getMeasure(quantity)),
   );
   const byTask = new Map<string, Stratum[]>(strata.map(({ task }) => [task, []]));
   for (const stratum of strata) byTask.get(stratum.task)?.push(stratum);
@@ -138,12 +139,12 @@ function measureStrata(
   const commonMix: Measurements['commonMix'] = {};
   const differences = new Map<ComparedQuantity, Difference>();
   for (const quantity of quantities) {
-    const measure = MEASURE_BY_QUANTITY[quantity];
+    const measure = getMeasure(quantity);
     const mix = computeCommonMix(strata, latest.layout.fields, measure);
     const own = mix && decode(mix.own);
     const others = mix && decode(mix.others);
     if (!own || !others || isUnreported(own, measure)) continue;
-    for (const shown of measure === 'latency' ? LATENCIES : [quantity]) {
+    for (const { name: shown } of QUANTITIES.filter((entry) => entry.measure === measure)) {
       const values = readCommonValues(own, others, shown);
       if (values) commonMix[shown] = values;
     }
@@ -164,7 +165,7 @@ function listStrata(model: string, round: PoolableRound, part: Float64Array | un
   }));
 }
 
-const isUnreported = ({ profile }: Side, measure: Measure): boolean =>
+const isUnreported = ({ profile }: Side, measure: MeasureName): boolean =>
   measure === 'latency' && (profile.estimates?.avg_latency?.value ?? 0) < MIN_LATENCY_S;
 
 const toBound = (value: number): number | null => (Number.isFinite(value) ? value : null);

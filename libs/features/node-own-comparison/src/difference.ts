@@ -9,15 +9,23 @@ import {
   computeMaxDeviation,
   computeQuantileError,
   decodeHistogram,
+  DISPLAYED_MEASURES,
   estimateQuantile,
   findHistogram,
   findMeasureBound,
   getDenominator,
+  isPercentile,
+  type MeasureName,
   MIN_SKEWED_VALUES,
   type ModelProfile,
   PEAK_ERRORS,
+  type Percentile,
+  PERCENTILE_BY_NAME,
+  QUANTITY_BY_NAME,
   readKnotCounts,
   readPercentile,
+  SIGNAL_MEASURES,
+  toRecord,
 } from '@secagg/schema/internal';
 
 /** A profile, with the totals from which it was decoded. */
@@ -49,29 +57,25 @@ interface Reading {
   readonly randomError: number;
 }
 
-const MEANS = {
-  success_rate: 'successes',
-  quality_score: 'quality',
-  avg_latency: 'latency',
-  cost_efficiency: 'cost',
-} as const;
-const MEDIANS = { latency_p50: 'latency', speed_p50: 'speed' } as const;
-export const MEASURE_BY_QUANTITY = { ...MEANS, ...MEDIANS };
+const MEANS = toRecord(SIGNAL_MEASURES, ({ mean, name }) => [mean, name]);
 
 type Mean = keyof typeof MEANS;
-type Median = keyof typeof MEDIANS;
-export type ComparedQuantity = Mean | Median;
+/** A mean or a median. */
+export type ComparedQuantity = Mean | Percentile['name'];
 
-const isMedian = (quantity: string): quantity is Median => quantity in MEDIANS;
+export const getMeasure = (quantity: ComparedQuantity): MeasureName =>
+  isPercentile(quantity) ? PERCENTILE_BY_NAME[quantity].measure : MEANS[quantity];
 
-/** Prefers the median latency, because noise hides the slow requests of the other members but not the gateway's own. */
-export const listComparedQuantities = (fields: readonly FieldSpec[]): ComparedQuantity[] => [
-  'success_rate',
-  'quality_score',
-  findHistogram(fields, 'latency') ? 'latency_p50' : 'avg_latency',
-  'cost_efficiency',
-  'speed_p50',
-];
+/**
+ * Selects each measure's first quantity that is a mean or an available median. For latency, this prefers the median,
+ * because noise hides the slow requests of the other members but not the gateway's own.
+ */
+export function listComparedQuantities(fields: readonly FieldSpec[]): ComparedQuantity[] {
+  const isComparable = (quantity: ComparedQuantity): boolean =>
+    !isPercentile(quantity) ||
+    (PERCENTILE_BY_NAME[quantity].rank === 0.5 && findHistogram(fields, getMeasure(quantity)) !== undefined);
+  return DISPLAYED_MEASURES.flatMap(({ quantities }) => quantities.map(({ name }) => name).find(isComparable) ?? []);
+}
 
 function readHistogram(side: Side, measure: string) {
   const { fields, sums, noiseVariance } = side;
@@ -84,9 +88,9 @@ function readHistogram(side: Side, measure: string) {
 }
 
 /** The rank of a sample's median has a standard error of 0.5 / sqrt(n). */
-function readMedian(side: Side, quantity: Median): Reading | undefined {
+function readMedian(side: Side, quantity: Percentile['name']): Reading | undefined {
   const median = readPercentile(side.profile, quantity);
-  const histogram = readHistogram(side, MEDIANS[quantity]);
+  const histogram = readHistogram(side, getMeasure(quantity));
   if (!median || !histogram || histogram.count < MIN_SKEWED_VALUES) return undefined;
   const { value, low, high } = median;
   const { knots, shares, count } = histogram;
@@ -142,7 +146,7 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
     return { value, below: margin, above: margin, randomError: margin / 2 };
   };
   const otherSpread = readSpread(other, quantity);
-  if (quantity === 'success_rate' || quantity === 'quality_score') {
+  if (QUANTITY_BY_NAME[quantity].isRate) {
     const otherValue = other.profile.estimates?.[quantity]?.value ?? 0;
     // `known` includes the sampling error, but understates it if a small sample happens to have few failures.
     const pooled = (value * count + otherValue * otherSpread.count) / (count + otherSpread.count);
@@ -175,7 +179,7 @@ function coverRange(reading: Reading, { profile }: Side, quantity: ComparedQuant
  */
 export function measureDifference(own: Side, others: Side, quantity: ComparedQuantity): Difference | undefined {
   const read = (side: Side, other: Side): Reading | undefined =>
-    isMedian(quantity) ? readMedian(side, quantity) : readMean(side, other, quantity);
+    isPercentile(quantity) ? readMedian(side, quantity) : readMean(side, other, quantity);
   const a = read(own, others);
   const reading = read(others, own);
   if (!a || !reading) return undefined;

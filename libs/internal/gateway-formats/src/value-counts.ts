@@ -1,6 +1,6 @@
 /** Counts the reported values that a round will clip, and those that were dropped as unusable. */
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { BOUNDED_MEASURES, findMeasureBound, joinKey, readMeasure, toRecord } from '@secagg/schema/internal';
+import { BOUNDED_MEASURES, costPerToken, findMeasureBound, joinKey, toRecord } from '@secagg/schema/internal';
 import { type OptionalValue } from './rows';
 
 /** How the report of clipped values names each bounded measure, and the usual cause of values above the bound. */
@@ -78,11 +78,11 @@ export function countValues(
       const { model } = observation;
       let counts = successes.get(model);
       if (!counts) successes.set(model, (counts = { model, priced: 0, unpriced: 0 }));
-      counts[readMeasure('cost', observation) === undefined ? 'unpriced' : 'priced']++;
+      counts[costPerToken(observation) === undefined ? 'unpriced' : 'priced']++;
     }
     for (const field of lost) dropped.add(field, key);
-    for (const { name, field } of BOUNDED_VALUES) {
-      const value = readMeasure(name, observation);
+    for (const { read, field } of BOUNDED_VALUES) {
+      const value = read(observation);
       const bound = bounds[field];
       if (value === undefined && observation[field] !== undefined) dropped.add(field, key);
       if (value === undefined || bound === undefined) continue;

@@ -1,6 +1,7 @@
 import { clamp } from '../clamp';
 import { SecaggError } from '../problems';
-import { MEASURES } from '../signal/measures';
+import { type MeasureName, MEASURES } from '../signal/measures';
+import { type Percentile, PERCENTILE_BY_NAME } from '../signal/quantities';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
 import { isWatchKey } from '../signal/watch-keys';
 import { type FieldName, type FieldSpec, getDenominator, separatesComparisons } from './fields';
@@ -165,6 +166,11 @@ const WIDEST_LATENCY: FieldSpec = {
   centre_units: 0,
 };
 
+/** Auditors of every release compare the bytes of `signal.json`, so a measure's further percentiles are added when it is served. */
+const DECODED_PERCENTILES = (['latency_p50', 'latency_p95', 'speed_p50'] as const).map(
+  (name) => PERCENTILE_BY_NAME[name],
+);
+
 /** Builds a signal entry and its statistics, one mean at a time. */
 export class EntryBuilder {
   readonly entry: RewardSignal;
@@ -172,7 +178,7 @@ export class EntryBuilder {
   private readonly standardErrors: RewardSignal;
   private readonly clamped: Mean[] = [];
   private isLatencyWithheld = false;
-  private percentiles: Pick<KeyDetails, 'latency_p50' | 'latency_p95' | 'speed_p50'> = {};
+  private readonly percentiles: Partial<Record<Percentile['name'], number>> = {};
   private highestKnots: KeyDetails['highest_knots'];
 
   /** @param samples The unrounded sample count. */
@@ -191,18 +197,16 @@ export class EntryBuilder {
     this.standardErrors[measure] = standardError;
   }
 
-  addHistogram(measure: Mean, { mean, standardError, highestKnot, shares }: HistogramEstimate): void {
+  addHistogram(measure: Mean, { mean, standardError, highestKnot }: HistogramEstimate): void {
     this.entry[measure] = mean;
     this.unclamped[measure] = mean;
     this.standardErrors[measure] = standardError;
     this.highestKnots = { ...this.highestKnots, [measure]: highestKnot };
-    if (measure !== 'avg_latency') return;
-    const [median, tail] = [0.5, 0.95].map((fraction) => estimateQuantile(KNOTS.latency, shares, fraction));
-    this.percentiles = { latency_p50: median, latency_p95: tail };
   }
 
-  addSpeed({ shares }: HistogramEstimate): void {
-    this.percentiles = { ...this.percentiles, speed_p50: estimateQuantile(KNOTS.speed, shares, 0.5) };
+  addPercentiles(measured: MeasureName, { shares }: HistogramEstimate): void {
+    for (const { name, measure, rank } of DECODED_PERCENTILES)
+      if (measure === measured) this.percentiles[name] = estimateQuantile(KNOTS[measure], shares, rank);
   }
 
   /** Uses the bound as a placeholder, so that a router that ignores `withheld` does not prefer an unmeasured model. */
@@ -238,9 +242,9 @@ interface LocatedField {
 /** The position of each measure among a key's coordinates, which is the same for all keys of a layout. */
 interface KeyPositions {
   readonly samples: LocatedField | undefined;
-  readonly speed: Histogram | undefined;
-  readonly means: readonly {
-    readonly measure: Mean;
+  readonly measures: readonly {
+    readonly name: MeasureName;
+    readonly mean: Mean | undefined;
     readonly sum: LocatedField | undefined;
     readonly denominator: LocatedField | undefined;
     readonly histogram: Histogram | undefined;
@@ -254,11 +258,11 @@ function locateMeasures(fields: readonly FieldSpec[]): KeyPositions {
   };
   return {
     samples: locate('samples'),
-    speed: findHistogram(fields, 'speed'),
-    means: MEASURES.map(({ name, mean }) => ({
-      measure: mean,
-      sum: locate(name),
-      denominator: locate(getDenominator(name, fields)),
+    measures: MEASURES.map(({ name, mean }) => ({
+      name,
+      mean,
+      sum: mean && locate(name),
+      denominator: mean && locate(getDenominator(name, fields)),
       histogram: findHistogram(fields, name),
     })),
   };
@@ -284,10 +288,13 @@ function decodeKey(
   if (samples === undefined || reason !== undefined) return { withheld: [{ key, reason: reason ?? 'no_samples' }] };
   const published = new EntryBuilder(samples.requests, samples.standardError);
   const withheld: Withheld[] = [];
-  for (const { measure, sum, denominator, histogram } of positions.means) {
+  for (const { name, mean: measure, sum, denominator, histogram } of positions.measures) {
+    const estimate = histogram && readHistogram(histogram, sums, noise);
+    if (estimate) published.addPercentiles(name, estimate);
+    // `withheld` lists only the means of a signal.
+    if (!measure) continue;
     let why: Withheld['reason'] | undefined;
     if (histogram) {
-      const estimate = readHistogram(histogram, sums, noise);
       if (estimate) published.addHistogram(measure, estimate);
       else why = noise > 0 ? 'noise' : 'no_samples';
     } else if (sum && denominator) {
@@ -300,8 +307,6 @@ function decodeKey(
     withheld.push({ key, measure, reason: why });
     if (measure === 'avg_latency') published.withholdLatency(sum?.field);
   }
-  const speed = positions.speed && readHistogram(positions.speed, sums, noise);
-  if (speed) published.addSpeed(speed);
   return { withheld, published };
 }
 

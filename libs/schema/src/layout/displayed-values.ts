@@ -3,6 +3,15 @@
  * this module, so it must not depend on zod.
  */
 import { clamp } from '../clamp';
+import {
+  type DisplayedQuantity,
+  isLatencyInterval,
+  isPercentile,
+  type Percentile,
+  PERCENTILE_BY_NAME,
+  type PercentileField,
+  QUANTITY_BY_NAME,
+} from '../signal/quantities';
 import { type RewardSignal } from '../signal/signal';
 import { splitKey } from '../signal/split-key';
 import { type DecodedSums, type KeyDetails, type Measure } from './decode';
@@ -26,23 +35,17 @@ export interface DisplayedValue {
   readonly is_range?: boolean;
 }
 
-type Percentile = 'latency_p50' | 'latency_p95' | 'speed_p50';
-export type DisplayedQuantity = Measure | Percentile;
-
 type PresentedResult = ScreenedResult<DecodedSums> & { readonly robust?: unknown };
-type Percentiles = Pick<KeyDetails, Percentile | 'latency_intervals' | 'speed_interval'>;
+type Percentiles = Pick<KeyDetails, PercentileField>;
 
 export const WEIGHT_NOTE =
   'Values describe the counted requests, so busy routers and busy hours can weigh less than in the traffic.';
-export const COST_NOTE = 'Cost is a mean over requests, not the bill divided by the tokens.';
 export const LOWER_BOUND_NOTE = '"At least" means that slower or more expensive requests may be hidden.';
 export const LIMITED_SUFFIX = '*';
 export const CAP_NOTE = 'The mean latency counts each request as at most eight times the median.';
 export const LIMITED_NOTE = `${LIMITED_SUFFIX} indicates that this cap lowers the mean.`;
 export const RANGE_NOTE =
   'A cost "from … to …" depends on requests above 24 times the median, which may be honest or a mistake such as cents.';
-export const SPEED_NOTE =
-  'Speed is the median of output tokens per second of the whole call, for answers of at least 100 tokens.';
 
 type Entries = Pick<PresentedResult, 'without_latency'> & {
   readonly signal: Pick<DecodedSums['signal'], 'reward_signals'>;
@@ -74,13 +77,11 @@ export function rateError(rate: number, noiseError: number, requests: number): n
   return Math.sqrt(noiseError ** 2 + (adjusted * (1 - adjusted)) / count);
 }
 
-export const isPercentile = (quantity: string): quantity is Percentile => /_p\d+$/.test(quantity);
-
 /** Reads a percentile of a pair's details or of a model's profile. A percentile without an interval is not shown. */
-export function readPercentile(source: Percentiles, name: Percentile): DisplayedValue | undefined {
-  const { latency_intervals: latency, speed_interval: speed } = source;
+export function readPercentile(source: Percentiles, name: Percentile['name']): DisplayedValue | undefined {
+  const { interval: field } = PERCENTILE_BY_NAME[name];
   const value = source[name];
-  const interval = { latency_p50: latency?.p50, latency_p95: latency?.p95, speed_p50: speed }[name];
+  const interval = isLatencyInterval(field) ? source.latency_intervals?.[field] : source[field];
   return value === undefined || !interval ? undefined : { value, low: interval.low, high: interval.high ?? Infinity };
 }
 
@@ -126,7 +127,7 @@ function readMeasure(result: PresentedResult, key: string, entry: Entry, measure
   const range = measure === 'cost_efficiency' ? details.cost_range : undefined;
   if (range) return readCostRange(range, estimate, details.standard_errors.cost_efficiency);
 
-  const isRate = measure === 'success_rate' || measure === 'quality_score';
+  const { isRate } = QUANTITY_BY_NAME[measure];
   const max = isRate ? 1 : Infinity;
   const value = clamp(estimate, 0, max);
   const noise = decoded.standard_errors[measure] ?? 0;

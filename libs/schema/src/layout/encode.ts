@@ -1,6 +1,6 @@
 import { SecaggError } from '../problems';
 import { joinKey } from '../signal/key';
-import { findMeasure, type MeasureSpec, readMeasure, SPEED } from '../signal/measures';
+import { MEASURES, type MeasureSpec } from '../signal/measures';
 import { type RewardObservation } from '../signal/observation';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
 import { isWatchKey } from '../signal/watch-keys';
@@ -19,12 +19,9 @@ import { getPairLimit, getScoreLimit } from './signed-pairs';
 
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
-  if (field === 'speed_knot')
-    return { field, name: SPEED.name, mean: undefined, isCount: true, knots: getKnots(field) };
-  const { name, mean } = findMeasure(
-    field === 'samples' || field === 'presence' ? 'successes' : field.replace(/_(samples|knot)$/, ''),
-  ) as MeasureSpec;
-  return { field, name, mean, isCount: name !== field, knots: getKnots(field) };
+  const measure = field === 'samples' || field === 'presence' ? 'successes' : field.replace(/_(samples|knot)$/, '');
+  const { read, mean } = MEASURES.find(({ name }) => name === measure) as MeasureSpec;
+  return { field, read, mean, isCount: measure !== field, knots: getKnots(field) };
 }
 
 /** The latest source at each position. Consecutive calls nearly always have the same layout. */
@@ -56,8 +53,8 @@ export function encodeObservation(layout: RoundLayout, observation: RewardObserv
 function encodeRequest(fields: readonly FieldSpec[], observation: RewardObservation, out: Float64Array): void {
   for (let f = 0; f < fields.length;) {
     const field = fields[f];
-    const { name, isCount, knots } = getSource(field, f);
-    const value = field.successes_only && !observation.success ? undefined : readMeasure(name, observation);
+    const { read, isCount, knots } = getSource(field, f);
+    const value = field.successes_only && !observation.success ? undefined : read(observation);
     if (knots) encodeKnots({ offset: f, scale: field.scale, knots }, value, out);
     else out[f] = value === undefined ? 0 : encodeValue(field, isCount ? 1 : value);
     f += knots?.length ?? 1;

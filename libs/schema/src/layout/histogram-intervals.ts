@@ -6,12 +6,11 @@
  * 1,000 to 1,500 requests.
  */
 import { clamp } from '../clamp';
+import { type Percentile } from '../signal/quantities';
 import { type KeyDetails } from './decode';
-import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
-import { type KnotTotals } from './pool-rounds';
+import { estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
 
-type Intervals = NonNullable<KeyDetails['latency_intervals']>;
-type Interval = Intervals['mean'];
+type Interval = NonNullable<KeyDetails['latency_intervals']>['mean'];
 
 /** With fewer requests, the noise hides so much of the tails that the median needs the wider allowance. */
 const MIN_REQUESTS = 2000;
@@ -81,16 +80,11 @@ function boundQuantile(
   };
 }
 
-function boundMedian(knots: readonly number[], estimate: HistogramEstimate, error: number): Interval {
-  return boundQuantile(knots, estimate, error, 0.5, showsTail(estimate.count, error) ? BUSY_MEDIAN : HALF_KNOT);
-}
-
-export const computePercentileIntervals = (estimate: HistogramEstimate, error: number): Omit<Intervals, 'mean'> => ({
-  p50: boundMedian(KNOTS.latency, estimate, error),
-  p95: boundQuantile(KNOTS.latency, estimate, error, 0.95, HALF_KNOT),
-});
-
-export function computeSpeedInterval({ counts, error }: KnotTotals): Interval | undefined {
-  const estimate = decodeHistogram(KNOTS.speed, counts, error);
-  return estimate && boundMedian(KNOTS.speed, estimate, error);
+/**
+ * Returns the 95% interval of a percentile.
+ * @param error the standard error of each count
+ */
+export function boundPercentile({ measure, rank }: Percentile, estimate: HistogramEstimate, error: number): Interval {
+  const allowance = rank === 0.5 && showsTail(estimate.count, error) ? BUSY_MEDIAN : HALF_KNOT;
+  return boundQuantile(KNOTS[measure], estimate, error, rank, allowance);
 }

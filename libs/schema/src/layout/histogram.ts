@@ -1,8 +1,8 @@
-/** Encodes and decodes latency, cost and speed as histograms on fixed knots (docs/design/protocol.md, "Signed layouts"). */
+/** Encodes and decodes measures as histograms on fixed knots (docs/design/protocol.md, "Signed layouts"). */
 import { clamp } from '../clamp';
 import { HISTOGRAM_MEASURES, toRecord } from '../signal/measures';
 
-/** The values at which a histogram counts requests, in seconds, in USD per token and in tokens per second. */
+/** The values at which a histogram counts requests, in the unit of a signal. */
 export const KNOTS = toRecord(HISTOGRAM_MEASURES, ({ name, histogram }) => [name, histogram.knots]);
 
 /** A layout repeats such a field once for each knot, so every field is still one coordinate. */

@@ -5,7 +5,7 @@
  * An entry with a noisy latency remains, and measured-entries.ts then decides how it is served. The unit `router`
  * removes it.
  */
-import { MEASURES, type MeasureSpec, OPTIONAL_MEASURES } from '../signal/measures';
+import { MEASURES, OPTIONAL_MEASURES, type SignalMeasure } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';
 import { type DecodedSums, DEFAULT_WITHHOLD_BELOW, isPlaceholder, type KeyDetails, type Withheld } from './decode';
 import { type RoundLayout } from './layout';
@@ -39,7 +39,7 @@ export type ScreenedResult<Result> = Result & {
   readonly bounds?: ResultBounds;
 };
 
-function isMostlyNoise({ mean, bound }: MeasureSpec, entry: RewardSignal, details: KeyDetails): boolean {
+function isMostlyNoise({ mean, bound }: SignalMeasure, entry: RewardSignal, details: KeyDetails): boolean {
   const value = entry[mean];
   const error = details.standard_errors[mean];
   if (value === undefined || error === undefined) return false;
@@ -100,7 +100,7 @@ export function withholdNoisyValues<Result extends DecodedSums & { readonly priv
   const added: Withheld[] = [];
   for (const [key, entry] of Object.entries(entries)) {
     const keyDetails = result.details[key];
-    const isNoisy = (measure: MeasureSpec): boolean => isMostlyNoise(measure, entry, keyDetails);
+    const isNoisy = (measure: SignalMeasure): boolean => isMostlyNoise(measure, entry, keyDetails);
     if (isNoisy(SUCCESS) || (result.privacy.unit === 'router' && isNoisy(LATENCY))) {
       delete entries[key];
       delete details[key];

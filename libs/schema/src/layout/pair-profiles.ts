@@ -1,6 +1,6 @@
 /** Describes what a pooled signal does not state about each model–task pair. */
 import * as z from 'zod';
-import { MEASURES, type MeasureSpec } from '../signal/measures';
+import { SIGNAL_MEASURES, type SignalMeasure } from '../signal/measures';
 import { type DecodedSums, type DecodeOptions, type Mean } from './decode';
 import { findEntry, readDisplayedValue } from './displayed-values';
 import { getDenominator } from './fields';
@@ -56,7 +56,7 @@ export function profilePairs(
   const errors = computeTotalErrors(result, rounds[0].layout, totals);
   const profiles: Record<string, PairProfile> = {};
   for (const [key, open] of listOpenRounds(rounds, [...totals.keys()])) {
-    const missing = open.length > 1 ? MEASURES.filter(({ mean }) => !hasValue(result, key, mean)) : [];
+    const missing = open.length > 1 ? SIGNAL_MEASURES.filter(({ mean }) => !hasValue(result, key, mean)) : [];
     const singles = missing.flatMap((measure) => {
       const found = listCandidates(open, measure).find((candidate) =>
         hasValue(presentAlone(candidate, result.privacy, header), key, measure.mean),
@@ -95,7 +95,7 @@ const hasValue = (result: DecodedSums, key: string, mean: Mean): boolean =>
  * Selects the latest round that has data for a measure, and the round that has the most. Decoding every round of every
  * pair would block the service's thread for too long.
  */
-function listCandidates(open: readonly OpenRound[], { name }: MeasureSpec): OpenRound[] {
+function listCandidates(open: readonly OpenRound[], { name }: SignalMeasure): OpenRound[] {
   const { fields } = open[0].round.layout;
   const countName = fields.some((field) => field.name === name) ? getDenominator(name, fields) : `${name}_knot`;
   const offsets = fields.flatMap((field, offset) => (field.name === countName ? offset : []));

@@ -3,6 +3,7 @@
  * would lack the values that each round withholds. This is post-processing, so it costs no privacy budget (Bun and
  * Steinke, "Concentrated Differential Privacy", 2016).
  */
+import { type MeasureName } from '../signal/measures';
 import { isWatchKey } from '../signal/watch-keys';
 import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
 import { type FieldSpec, omitsFailedLatencies } from './fields';
@@ -150,7 +151,7 @@ export interface KnotTotals {
 export function readKnotTotals(
   { fields }: PoolableRound['layout'],
   totals: ReadonlyMap<string, NoisySums>,
-  measure: 'latency' | 'cost' | 'speed',
+  measure: MeasureName,
 ): Map<string, KnotTotals> {
   const histogram = findHistogram(fields, measure);
   if (!histogram) return new Map();

@@ -1,9 +1,12 @@
 /** Adds what a service derives from a result's histograms. `signal.json` has none of these values. */
+import { HISTOGRAM_MEASURES, toRecord } from '../signal/measures';
+import { isLatencyInterval, type Percentile, PERCENTILE_BY_NAME, PERCENTILES } from '../signal/quantities';
 import { type RewardSignal } from '../signal/signal';
 import { boundCappedLatency, estimateCappedLatency } from './capped-latency';
 import { estimateCost } from './cost-range';
 import { type DecodedSums, type KeyDetails, type Withheld } from './decode';
-import { computePercentileIntervals, computeSpeedInterval } from './histogram-intervals';
+import { decodeHistogram, estimateQuantile, KNOTS } from './histogram';
+import { boundPercentile } from './histogram-intervals';
 import {
   countTimedRequests,
   type KnotTotals,
@@ -33,7 +36,11 @@ function capLatency(pair: Pair, totals: KnotTotals, timed: NoisyCount): Pair {
       standard_errors: { ...details.standard_errors, avg_latency: error },
       clamped: isLowered ? [...details.clamped, 'avg_latency'] : details.clamped,
       latency_limit_s: cap,
-      latency_intervals: { mean: { low, high }, ...computePercentileIntervals(capped, totals.error) },
+      latency_intervals: {
+        mean: { low, high },
+        p50: boundPercentile(PERCENTILE_BY_NAME.latency_p50, capped, totals.error),
+        p95: boundPercentile(PERCENTILE_BY_NAME.latency_p95, capped, totals.error),
+      },
     },
   };
 }
@@ -58,13 +65,18 @@ function checkCost(pair: Pair, totals: KnotTotals): Pair {
   return { entry, details: { ...details, cost_range: ends, cost_limit_usd_per_token: limit } };
 }
 
-function addSpeedInterval(pair: Pair, totals: KnotTotals): Pair {
-  const interval = computeSpeedInterval(totals);
-  return interval ? { ...pair, details: { ...pair.details, speed_interval: interval } } : pair;
+/** Adds a percentile's interval, and also its value if `signal.json` has none. */
+function addPercentile(pair: Pair, percentile: Percentile, { counts, error }: KnotTotals): Pair {
+  const { name, measure, rank, interval } = percentile;
+  const estimate = decodeHistogram(KNOTS[measure], counts, error);
+  if (!estimate) return pair;
+  const value = pair.details[name] ?? estimateQuantile(KNOTS[measure], estimate.shares, rank);
+  const details = { ...pair.details, [name]: value, [interval]: boundPercentile(percentile, estimate, error) };
+  return { ...pair, details };
 }
 
 /**
- * Caps the mean latency, withholds a cost that is only a range or a lower bound, and adds the intervals of latency and speed.
+ * Caps the mean latency, withholds a cost that is only a range or a lower bound, and adds the percentiles' intervals.
  * @param totals the sums from which each pair of the result was decoded
  */
 export function serveHistograms<Result extends DecodedSums>(
@@ -72,18 +84,19 @@ export function serveHistograms<Result extends DecodedSums>(
   layout: PoolableRound['layout'],
   totals: ReadonlyMap<string, NoisySums>,
 ): Result {
-  const [latencies, costs, speeds] = (['latency', 'cost', 'speed'] as const).map((measure) =>
-    readKnotTotals(layout, totals, measure),
-  );
+  const histograms = toRecord(HISTOGRAM_MEASURES, ({ name }) => [name, readKnotTotals(layout, totals, name)]);
   const entries = { ...result.signal.reward_signals };
   const details = { ...result.details };
   const withheld: Withheld[] = [...result.withheld];
   for (const key of Object.keys(details)) {
-    const [total, latency, cost, speed] = [totals.get(key), latencies.get(key), costs.get(key), speeds.get(key)];
+    const [total, latency, cost] = [totals.get(key), histograms.latency.get(key), histograms.cost.get(key)];
     let pair: Pair = { entry: entries[key], details: details[key] };
     if (total && latency) pair = capLatency(pair, latency, countTimedRequests(layout, total));
     if (cost) pair = checkCost(pair, cost);
-    if (speed) pair = addSpeedInterval(pair, speed);
+    for (const percentile of PERCENTILES) {
+      const histogram = histograms[percentile.measure].get(key);
+      if (histogram && !isLatencyInterval(percentile.interval)) pair = addPercentile(pair, percentile, histogram);
+    }
     const range = pair.details.cost_range;
     if (range)
       withheld.push({ key, measure: 'cost_efficiency', reason: range.high === null ? 'lower_bound' : 'range' });

@@ -3,10 +3,11 @@
  * cost, they include sampling error. docs/design/estimates.md, "The highest and lowest values", describes their use.
  */
 import { splitSignalKey } from '../signal/key';
-import { MEASURES } from '../signal/measures';
+import { HISTOGRAM_MEASURES, SIGNAL_MEASURES, type SignalMeasure } from '../signal/measures';
+import { type DisplayedQuantity, QUANTITY_BY_NAME } from '../signal/quantities';
 import { estimateCappedLatency } from './capped-latency';
 import { type DecodedSums } from './decode';
-import { type DisplayedQuantity, type DisplayedValue, listPublishedKeys, readDisplayedValue } from './displayed-values';
+import { type DisplayedValue, listPublishedKeys, readDisplayedValue } from './displayed-values';
 import { type FieldSpec, findMeasureBound, getDenominator } from './fields';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
 import { computeQuantileError } from './histogram-intervals';
@@ -22,13 +23,9 @@ interface Statistic {
   readonly rank?: number;
 }
 
-const STATISTICS: readonly Statistic[] = [
-  { quantity: 'latency_p50', measure: 'latency', rank: 0.5 },
-  { quantity: 'latency_p95', measure: 'latency', rank: 0.95 },
-  { quantity: 'avg_latency', measure: 'latency' },
-  { quantity: 'cost_efficiency', measure: 'cost' },
-  { quantity: 'speed_p50', measure: 'speed', rank: 0.5 },
-];
+const STATISTICS = HISTOGRAM_MEASURES.flatMap(({ name: measure, quantities }) =>
+  quantities.map(({ name }): Statistic => ({ quantity: name, measure, rank: QUANTITY_BY_NAME[name].rank })),
+);
 
 /** Noise can also hide a peak that is slightly above the decoder's threshold, so the threshold is raised by half. */
 const THRESHOLD_FACTOR = 1.5;
@@ -59,7 +56,7 @@ export function computeTotalErrors(
       if (error !== undefined) pairErrors[quantity] = error;
     }
   };
-  for (const { name, mean, bound } of MEASURES) {
+  for (const { name, mean, bound } of SIGNAL_MEASURES) {
     // The displayed error of a rate already includes sampling error.
     if (!bound) fill(mean, (_key, _value, known) => known);
     else if (layout.fields.some((field) => field.name === name))
@@ -88,7 +85,7 @@ export function computeTotalErrors(
 const readKnownError = (result: DecodedSums, key: string, quantity: DisplayedQuantity, shown: DisplayedValue): number =>
   shown.error ?? (quantity === 'avg_latency' ? result.details[key].standard_errors.avg_latency : 0);
 
-function readCount(fields: readonly FieldSpec[], total: NoisySums | undefined, measure: 'latency' | 'cost'): number {
+function readCount(fields: readonly FieldSpec[], total: NoisySums | undefined, measure: SignalMeasure['name']): number {
   const offset = fields.findIndex(({ name }) => name === getDenominator(measure, fields));
   return (total?.sums[offset] ?? 0) / fields[offset].scale;
 }

@@ -5,7 +5,7 @@ import { SecaggError } from '../problems';
 import { MAX_SIGNAL_SKEW_MS } from './declarations';
 import { signalKey } from './key';
 import { StatisticsByKey } from './key-statistics';
-import { BOUNDED_MEASURES, readMeasure, toRecord } from './measures';
+import { BOUNDED_MEASURES, toRecord } from './measures';
 import { parseObservation, type RewardObservation } from './observation';
 import { type RequestSignal } from './request-signal';
 
@@ -80,8 +80,8 @@ export class SignalAccumulator {
       this.routed++;
       return;
     }
-    this.statistics.of(signalKey(valid.model, valid.task)).add(({ name, bound }) => {
-      const value = readMeasure(name, valid);
+    this.statistics.of(signalKey(valid.model, valid.task)).add(({ read, bound }) => {
+      const value = read(valid);
       return value !== undefined && bound ? Math.min(value, this.bounds[bound.declared]) : value;
     }, 1);
   }

@@ -2,7 +2,6 @@ import { checkArray, checkIterable, checkObject } from '../bytes';
 import { SecaggError } from '../problems';
 import { signalKey } from './key';
 import { StatisticsByKey } from './key-statistics';
-import { readMeasure } from './measures';
 import { type RewardObservation } from './observation';
 import { type FederatedRewardSignal } from './signal';
 
@@ -40,7 +39,7 @@ export function signalFromObservations(
   const statistics = new StatisticsByKey();
   for (const observation of observations) {
     checkObject('observation', observation);
-    statistics.of(signalKey(observation.model, observation.task)).add(({ name }) => readMeasure(name, observation), 1);
+    statistics.of(signalKey(observation.model, observation.task)).add(({ read }) => read(observation), 1);
   }
   return {
     schema_version: 1,

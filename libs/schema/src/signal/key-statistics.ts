@@ -1,14 +1,14 @@
 import { SecaggError } from '../problems';
 import { compareKeys } from './key';
-import { MEASURES, type MeasureSpec } from './measures';
+import { SIGNAL_MEASURES, type SignalMeasure } from './measures';
 import { type RewardSignal } from './signal';
 
 /** Accumulates the statistics of one key. Each optional mean has its own weight. */
 class KeyStatistics {
-  private readonly means = MEASURES.map((measure) => ({ measure, values: new WeightedMean() }));
+  private readonly means = SIGNAL_MEASURES.map((measure) => ({ measure, values: new WeightedMean() }));
 
   /** Adds `samples` requests with the means that `read` returns. Undefined means are skipped. */
-  add(read: (measure: MeasureSpec) => number | undefined, samples: number): void {
+  add(read: (measure: SignalMeasure) => number | undefined, samples: number): void {
     for (const { measure, values } of this.means) {
       const value = read(measure);
       if (value !== undefined) values.add(value, samples);

@@ -1,42 +1,9 @@
-/** Declares each measure that a round can aggregate. To extend it, see docs/design/changes.md, "Add a measure". */
-import { costPerToken, countOutputTokens, type RewardObservation } from './observation';
-import { type RewardSignal } from './signal';
-
-interface Declaration {
-  /** The layout field that sums the values. For an optional measure, it is also the option that enables it. */
-  readonly name: string;
-  /** The measure's name in a signed policy, in settings and on the command line. */
-  readonly policyName: string;
-  /** The layout field that counts the values. A measure is optional if it has its own count. */
-  readonly count: 'samples' | `${string}_samples`;
-  readonly mean: keyof RewardSignal;
-  /** Undefined for a rate, which ranges from 0 to 1. */
-  readonly bound: Bound | undefined;
-  /** The linear fields in each kind of signed layout (docs/design/protocol.md, "Signed layouts"). */
-  readonly weights: Readonly<Record<SignedLayoutKind, LinearWeights | undefined>>;
-  /** Replaces the linear fields in a signed layout of the kind `requests`. The knots are in the measure's unit. */
-  readonly histogram: { readonly knots: readonly number[]; readonly weight: number } | undefined;
-}
-
-export type SignedLayoutKind = 'requests' | 'signals';
-
-/** The most that one request adds to each field, as a multiple of `units_per_request`. */
-interface LinearWeights {
-  readonly sum: number;
-  /** Undefined if the measure shares the count of successes. */
-  readonly count: number | undefined;
-}
-
-interface Bound {
-  /** The bound's name in `FieldOptions` and `SignalAccumulatorOptions`. */
-  readonly option: string;
-  /** The bound's name in a signal's `request_bounds`. */
-  readonly declared: string;
-  readonly default: number;
-  readonly min: number;
-  /** A mean with at most this standard error is informative even if it is close to zero. */
-  readonly negligibleError: number;
-}
+/**
+ * Declares each measure that a round can aggregate, and the quantities that people see of it. To extend the table, see
+ * docs/design/changes.md, "Add a measure". The pages bundle this module, so it must not depend on zod.
+ */
+import { type MeasureDeclaration } from './measure-declaration';
+import { computeSpeed, costPerToken, MIN_SPEED_TOKENS } from './request-values';
 
 const listKnots = (first: number, count: number): number[] => [
   0,
@@ -48,35 +15,104 @@ export const MEASURES = [
   {
     name: 'successes',
     policyName: 'success',
-    count: 'samples',
+    plural: 'outcomes',
+    read: ({ success }): number => (success ? 1 : 0),
+    isRate: true,
+    isLowerBetter: false,
+    factor: 100,
     mean: 'success_rate',
+    count: 'samples',
     bound: undefined,
     weights: { requests: { sum: 1, count: 1 }, signals: { sum: 1, count: 1 } },
     histogram: undefined,
+    quantities: [
+      {
+        name: 'success_rate',
+        heading: 'success %',
+        title: 'Success (%)',
+        csv: { heading: 'success_percent', position: 9 },
+        gauge: { name: 'router_fleet_success_ratio', subject: 'Success rate' },
+      },
+    ],
   },
   {
     name: 'latency',
     policyName: 'latency',
-    count: 'samples',
+    plural: 'latencies',
+    read: ({ latency_s: latency }): number => latency,
+    isRate: false,
+    isLowerBetter: true,
+    factor: 1,
     mean: 'avg_latency',
+    count: 'samples',
     bound: { option: 'latencyBoundSeconds', declared: 'latency_s', default: 60, min: 1e-3, negligibleError: 0.05 },
     weights: { requests: undefined, signals: { sum: 1.06, count: 1.06 } },
-    histogram: { knots: listKnots(1 / 16, 17), weight: 1.5 },
+    histogram: { knots: listKnots(1 / 16, 17), weight: 1.5, omitsFailures: true },
+    // The median precedes the mean, because a minority of false requests cannot move the median far.
+    quantities: [
+      {
+        name: 'latency_p50',
+        rank: 0.5,
+        interval: 'p50',
+        heading: 'median s',
+        title: 'Median latency (s)',
+        csv: { heading: 'latency_p50_s', position: 15 },
+        gauge: { name: 'router_fleet_latency_median_seconds', subject: 'Median latency' },
+      },
+      {
+        name: 'latency_p95',
+        rank: 0.95,
+        interval: 'p95',
+        heading: 'p95 s',
+        title: 'p95 (s)',
+        csv: { heading: 'latency_p95_s', position: 18 },
+        gauge: { name: 'router_fleet_latency_p95_seconds', subject: '95th percentile of latency' },
+      },
+      {
+        name: 'avg_latency',
+        heading: 'mean latency s',
+        title: 'Mean latency (s)',
+        csv: { heading: 'latency_mean_s', position: 21 },
+        gauge: {
+          name: 'router_fleet_latency_mean_seconds',
+          subject: 'Mean latency, which is capped at eight medians unless the routers send signals,',
+        },
+      },
+    ],
   },
   {
     name: 'quality',
     policyName: 'quality',
-    count: 'quality_samples',
+    plural: 'scores',
+    read: ({ quality }): number | undefined => quality,
+    isRate: true,
+    isLowerBetter: false,
+    factor: 1,
     mean: 'quality_score',
+    count: 'quality_samples',
     bound: undefined,
     weights: { requests: { sum: 1, count: 0.75 }, signals: { sum: 1, count: 0.75 } },
     histogram: undefined,
+    quantities: [
+      {
+        name: 'quality_score',
+        heading: 'quality',
+        title: 'Quality',
+        csv: { heading: 'quality', position: 12 },
+        gauge: { name: 'router_fleet_quality', subject: 'Mean quality score' },
+      },
+    ],
   },
   {
     name: 'cost',
     policyName: 'cost',
-    count: 'cost_samples',
+    plural: 'costs',
+    read: costPerToken,
+    isRate: false,
+    isLowerBetter: true,
+    factor: 1e6,
     mean: 'cost_efficiency',
+    count: 'cost_samples',
     bound: {
       option: 'costBoundUsdPerToken',
       declared: 'cost_usd_per_token',
@@ -85,62 +121,66 @@ export const MEASURES = [
       negligibleError: 1e-7,
     },
     weights: { requests: undefined, signals: { sum: 0.53, count: 0.53 } },
-    histogram: { knots: listKnots(1e-6 / 64, 16), weight: 0.75 },
+    histogram: { knots: listKnots(1e-6 / 64, 16), weight: 0.75, omitsFailures: false },
+    quantities: [
+      {
+        name: 'cost_efficiency',
+        heading: 'USD/1M tokens',
+        title: 'USD/1M tokens',
+        csv: { heading: 'mean_usd_per_1m_tokens', position: 24 },
+        gauge: { name: 'router_fleet_cost_usd_per_token', subject: 'Cost per token, as a mean over requests,' },
+        note: 'Cost is a mean over requests, not the bill divided by the tokens.',
+      },
+    ],
   },
-] as const satisfies readonly Declaration[];
-
-/**
- * Output tokens per second of the whole call. A signal has no field for it, so it is not in {@link MEASURES}. It exists
- * only as a histogram in version 2 of the signed layout, and results report its median in their details.
- */
-export const SPEED = {
-  name: 'speed',
-  policyName: 'speed',
-  histogram: { knots: listKnots(1, 13), weight: 0.75 },
-  /** The latency of a shorter answer is mostly the wait for its first token. */
-  minOutputTokens: 100,
-} as const;
-
-function readSpeed(observation: RewardObservation): number | undefined {
-  const { success, latency_s: latency } = observation;
-  const tokens = countOutputTokens(observation) ?? 0;
-  // A latency of 0 means that the call was not timed.
-  return success && latency > 0 && tokens >= SPEED.minOutputTokens ? tokens / latency : undefined;
-}
-
-/** Returns a request's value for a measure. Unlike functions in the table, a switch can be inlined on the hot path. */
-export function readMeasure(name: MeasureSpec['name'] | 'speed', observation: RewardObservation): number | undefined {
-  switch (name) {
-    case 'successes':
-      return observation.success ? 1 : 0;
-    case 'latency':
-      return observation.latency_s;
-    case 'quality':
-      return observation.quality;
-    case 'cost':
-      return costPerToken(observation);
-    case 'speed':
-      return readSpeed(observation);
-  }
-}
+  {
+    name: 'speed',
+    policyName: 'speed',
+    plural: 'speeds',
+    read: computeSpeed,
+    isRate: false,
+    isLowerBetter: false,
+    factor: 1,
+    mean: undefined,
+    count: undefined,
+    histogram: { knots: listKnots(1, 13), weight: 0.75, omitsFailures: true },
+    quantities: [
+      {
+        name: 'speed_p50',
+        rank: 0.5,
+        interval: 'speed_interval',
+        heading: 'tokens/s',
+        title: 'Tokens/s',
+        csv: { heading: 'speed_p50_tokens_per_s', position: 29 },
+        gauge: { name: 'router_fleet_speed_median_tokens_per_second', subject: 'Median output tokens per second' },
+        note: `Speed is the median of output tokens per second of the whole call, for answers of at least ${MIN_SPEED_TOKENS} tokens.`,
+      },
+    ],
+  },
+] as const satisfies readonly MeasureDeclaration[];
 
 export type MeasureSpec = (typeof MEASURES)[number];
-export type ContinuousMeasure = Exclude<MeasureSpec, { name: 'successes' }>;
+export type MeasureName = MeasureSpec['name'];
+export type SignalMeasure = Exclude<MeasureSpec, { mean: undefined }>;
+export type ContinuousMeasure = Exclude<SignalMeasure, { name: 'successes' }>;
 
+/** The measures whose mean is a field of a signal. Only these can have linear fields. */
+export const SIGNAL_MEASURES = MEASURES.filter((measure) => measure.mean !== undefined);
 /** The measures whose values are not only 0 or 1. A precomputed signal needs a declaration to send them. */
-export const CONTINUOUS_MEASURES = MEASURES.filter((measure) => measure.name !== 'successes');
-export const OPTIONAL_MEASURES = MEASURES.filter((measure) => measure.count !== 'samples');
-export const BOUNDED_MEASURES = MEASURES.filter((measure) => measure.bound !== undefined);
-export const HISTOGRAM_MEASURES = [...MEASURES.filter((measure) => measure.histogram !== undefined), SPEED];
+export const CONTINUOUS_MEASURES = SIGNAL_MEASURES.filter((measure) => measure.name !== 'successes');
+export const OPTIONAL_MEASURES = SIGNAL_MEASURES.filter((measure) => measure.count !== 'samples');
+export const BOUNDED_MEASURES = SIGNAL_MEASURES.filter((measure) => measure.bound !== undefined);
+export const HISTOGRAM_MEASURES = MEASURES.filter((measure) => measure.histogram !== undefined);
 
 /** The measures that every input and every version of the signed layout supports. */
-export const DEFAULT_MEASURES = MEASURES.map(({ policyName }) => policyName);
+export const DEFAULT_MEASURES = SIGNAL_MEASURES.map(({ policyName }) => policyName);
 /** The names that a signed policy can list, in the required order. */
-export const SIGNED_MEASURES = [...DEFAULT_MEASURES, SPEED.policyName];
+export const SIGNED_MEASURES = MEASURES.map(({ policyName }) => policyName);
 export const CONTINUOUS_MEASURE_NAMES = CONTINUOUS_MEASURES.map(({ policyName }) => policyName);
 
-/** Returns the measure that a layout field sums, or undefined if the field is a count. */
-export const findMeasure = (field: string): MeasureSpec | undefined => MEASURES.find(({ name }) => name === field);
+/** Returns the measure that a linear field sums, or undefined if the field is a count or a knot. */
+export const findMeasure = (field: string): SignalMeasure | undefined =>
+  SIGNAL_MEASURES.find(({ name }) => name === field);
 
 /** Builds an object with one property per item. Unlike `Object.fromEntries`, it retains the type of the keys. */
 export const toRecord = <Item, Key extends string, Value>(

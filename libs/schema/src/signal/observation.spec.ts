@@ -1,6 +1,7 @@
 import { SecaggError } from '../problems';
 import { signalKey, splitSignalKey } from './key';
-import { costPerToken, parseObservation } from './observation';
+import { parseObservation } from './observation';
+import { costPerToken } from './request-values';
 
 const valid = { model: 'a:b', task: 't', success: true, latency_s: 0.5 };
 

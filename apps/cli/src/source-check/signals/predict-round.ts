@@ -8,7 +8,7 @@ import {
   decodeSums,
   encodeAndReport,
   keyIndex,
-  MEASURES,
+  SIGNAL_MEASURES,
   presentResult,
   readDisplayedValue,
   reportTotals,
@@ -40,7 +40,7 @@ export interface Prediction {
   readonly result: DecodedSums;
 }
 
-const FIELDS: readonly Field[] = ['total_samples', ...MEASURES.map(({ mean }) => mean)];
+const FIELDS: readonly Field[] = ['total_samples', ...SIGNAL_MEASURES.map(({ mean }) => mean)];
 /** A field is borderline if this much noise, in standard deviations, changes whether it is published. */
 const BORDERLINE_DEVIATIONS = 2;
 /** The decoder copies a header into its result, but the prediction does not read it. */

@@ -1,8 +1,8 @@
 /** The result of `check-source --signals`, and its text form. */
 import { type DecodedSums } from '@secagg/schema';
-import { formatDuration, type SignalWarning } from '@secagg/schema/internal';
+import { formatDuration, QUANTITIES, type Quantity, type SignalWarning } from '@secagg/schema/internal';
 import { alignColumns, pluralise } from '../../base/output';
-import { readCell, RESULT_COLUMNS, type ResultColumn } from '../../rounds/result-columns';
+import { readCell } from '../../rounds/result-cells';
 import { formatCell } from '../../rounds/result-output';
 import { wrap } from '../../base/text-layout';
 import { type FleetCommands, MAX_TRIAL_NODES, type TrialCommands } from './commands';
@@ -180,10 +180,9 @@ function formatCounting({
 
 /** Formats the pairs as the table of `round result` does, so that the user can compare the two. */
 function formatPairs(pairs: readonly PairPrediction[], result: DecodedSums): string[][] {
-  const isMeasured = ({ standard_errors: errors = {} }: PairPrediction, { quantity }: ResultColumn): boolean =>
-    quantity in errors;
-  const columns = RESULT_COLUMNS.filter(
-    (column) => column.quantity !== 'total_samples' && pairs.some((pair) => isMeasured(pair, column)),
+  const isMeasured = ({ standard_errors: errors = {} }: PairPrediction, { name }: Quantity): boolean => name in errors;
+  const columns = QUANTITIES.filter(
+    (column) => column.name !== 'total_samples' && pairs.some((pair) => isMeasured(pair, column)),
   );
   const rows = pairs.map((pair) => {
     const { key, requests, outcome, borderline } = pair;
@@ -191,7 +190,7 @@ function formatPairs(pairs: readonly PairPrediction[], result: DecodedSums): str
     const cells = columns.map((column) => {
       if (outcome !== 'published' || !isMeasured(pair, column)) return '-';
       const cell = readCell(result, key, column);
-      return (cell ? formatCell(cell) : 'withheld') + getMark(column.quantity);
+      return (cell ? formatCell(cell) : 'withheld') + getMark(column.name);
     });
     return [key, formatCount(requests), outcome + getMark('total_samples'), ...cells];
   });

@@ -1,6 +1,6 @@
 /** Remarks on means that look rounded. This is never a contradiction, because an exact mean can also be short. */
 import { type RequestSignal } from '@secagg/schema';
-import { CONTINUOUS_MEASURES, type MeasureSpec } from '@secagg/schema/internal';
+import { CONTINUOUS_MEASURES, type SignalMeasure } from '@secagg/schema/internal';
 import { type Finding, note } from './finding';
 import { groupByPair, listSteps, type SignalEntry } from './series';
 
@@ -17,7 +17,7 @@ const MIN_VALUES = 3;
 const countSignificantDigits = (value: number): number => value.toExponential().replace(/\.|e.*/g, '').length;
 
 /** Returns the means of one model–task pair, or nothing if they are too constant to show how they were computed. */
-function listVaryingMeans(entries: readonly SignalEntry[], { mean, count }: MeasureSpec): number[] {
+function listVaryingMeans(entries: readonly SignalEntry[], { mean, count }: SignalMeasure): number[] {
   const means = entries.flatMap((entry) => {
     const values = (count === 'samples' ? undefined : entry[count]) ?? entry.total_samples;
     const value = entry[mean];

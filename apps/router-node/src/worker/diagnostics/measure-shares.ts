@@ -15,6 +15,9 @@ import {
   getDenominator,
   isClosed,
   isWatchKey,
+  type MeasureName,
+  MEASURES,
+  type MeasureSpec,
   type PoolableRound,
   readKnotCounts,
   selectKnots,
@@ -30,13 +33,14 @@ import { type DominatedMeasures, dominatesMeasure } from './contribution-conditi
 /** If two routers supply a measure, each can subtract its own part and read the other's, so this is below one half. */
 const LARGE_SHARE = 0.4;
 
-/** The word for each measure's values in the warning. */
-const NOUNS = { quality: 'scores', cost: 'costs', speed: 'speeds', latency: 'latencies', successes: 'outcomes' };
-type Measure = keyof typeof NOUNS;
-const MEASURES = Object.keys(NOUNS) as Measure[];
+/** The order of the warning: first the measures that only some requests have, and the outcomes last. */
+const LISTED_MEASURES: readonly MeasureSpec[] = [
+  ...MEASURES.filter(({ count }) => count !== 'samples'),
+  ...MEASURES.filter(({ count }) => count === 'samples').toReversed(),
+];
 
 interface Finding {
-  readonly measure: Measure;
+  readonly measure: MeasureName;
   readonly model: string;
   /** Absent if the finding applies to the total of the model's pairs. */
   readonly key?: string;
@@ -119,22 +123,26 @@ function getOrCreateTotals(byName: Map<string, Totals>, name: string, width: num
 
 function findLargeShares(fields: readonly FieldSpec[], { byPair, byModel }: RunningTotals): Finding[] {
   const findings: Finding[] = [];
-  for (const measure of MEASURES) {
+  for (const measure of LISTED_MEASURES) {
     for (const [key, totals] of byPair) {
       const isLarge = computeOwnShare(fields, measure, totals) >= LARGE_SHARE;
-      if (isLarge) findings.push({ measure, model: splitSignalKey(key).model, key });
+      if (isLarge) findings.push({ measure: measure.name, model: splitSignalKey(key).model, key });
     }
     for (const [model, totals] of byModel) {
       const isLarge = computeOwnShare(fields, measure, totals) >= LARGE_SHARE;
-      if (isLarge) findings.push({ measure, model });
+      if (isLarge) findings.push({ measure: measure.name, model });
     }
   }
   return findings;
 }
 
 /** Returns the node's share of the values from which the decoder estimates a measure, or 0 if it withholds them. */
-function computeOwnShare(fields: readonly FieldSpec[], measure: Measure, { own, all, noiseVariances }: Totals): number {
-  const histogram = findHistogram(fields, measure);
+function computeOwnShare(
+  fields: readonly FieldSpec[],
+  measure: MeasureSpec,
+  { own, all, noiseVariances }: Totals,
+): number {
+  const histogram = findHistogram(fields, measure.name);
   if (histogram) {
     // The decoder uses only the knots whose counts stand out from the noise.
     const allCounts = readKnotCounts(histogram, all, 0);
@@ -143,9 +151,9 @@ function computeOwnShare(fields: readonly FieldSpec[], measure: Measure, { own, 
     const ownCounts = readKnotCounts(histogram, own, 0);
     return sumSelected(ownCounts, isSelected) / sumSelected(allCounts, isSelected);
   }
-  // Speed exists only as a histogram. Any other measure can be a sum that is divided by a count.
-  if (measure === 'speed' || !fields.some(({ name }) => name === measure)) return 0;
-  const countName = getDenominator(measure, fields);
+  // Only a measure with a mean can be a sum that is divided by a count.
+  if (!measure.mean || !fields.some(({ name }) => name === measure.name)) return 0;
+  const countName = getDenominator(measure.name, fields);
   const countField = fields.findIndex(({ name }) => name === countName);
   const halfRequest = fields[countField].scale / 2;
   const noiseDeviation = Math.sqrt(noiseVariances[countField]);
@@ -160,11 +168,11 @@ const sumSelected = (counts: readonly number[], isSelected: readonly boolean[]):
 function groupFindings(findings: readonly Finding[]): DominatedMeasures[] {
   const pairFindings = findings.filter(({ key }) => key);
   const explained = new Set(pairFindings.map(({ measure, model }) => `${measure} ${model}`));
-  const measuresByName = new Map<string, Set<Measure>>();
+  const measuresByName = new Map<string, Set<MeasureName>>();
   for (const { measure, model, key } of findings) {
     if (!key && explained.has(`${measure} ${model}`)) continue;
     const name = key ?? model;
-    const measures = measuresByName.get(name) ?? new Set<Measure>();
+    const measures = measuresByName.get(name) ?? new Set<MeasureName>();
     measures.add(measure);
     measuresByName.set(name, measures);
   }
@@ -173,6 +181,6 @@ function groupFindings(findings: readonly Finding[]): DominatedMeasures[] {
   const sorted = [...measuresByName].sort(([, a], [, b]) => Number(a.has('successes')) - Number(b.has('successes')));
   return sorted.map(([name, measures]) => ({
     name,
-    nouns: MEASURES.filter((measure) => measures.has(measure)).map((measure) => NOUNS[measure]),
+    nouns: LISTED_MEASURES.filter((measure) => measures.has(measure.name)).map(({ plural }) => plural),
   }));
 }

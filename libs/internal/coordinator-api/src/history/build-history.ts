@@ -4,7 +4,7 @@
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { SecaggError } from '@secagg/schema';
-import { selectPoolable } from '@secagg/schema/internal';
+import { type DisplayedQuantity, QUANTITIES, QUANTITY_BY_NAME, selectPoolable } from '@secagg/schema/internal';
 import {
   decodePair,
   type HistorySource,
@@ -14,13 +14,7 @@ import {
   type PairValues,
   readPair,
 } from './pair-rounds';
-import {
-  HISTORY_QUANTITIES,
-  type HistoryPoint,
-  type HistoryQuantity,
-  type MeasureHistory,
-  type PairHistory,
-} from './schema';
+import { type HistoryPoint, type MeasureHistory, type PairHistory } from './schema';
 import { countPeriods, groupByTime, type Step, type TimeGroup } from './time-groups';
 
 /** A chart cannot separate more single rounds than this. A month has 120 rounds by default. */
@@ -36,7 +30,7 @@ const USABLE_RATE_MARGIN = 0.1;
 type DecodedGroup = TimeGroup<HistorySource> & PairValues;
 type Groups = Readonly<Partial<Record<Step, readonly DecodedGroup[]>>>;
 
-const isRate = (quantity: HistoryQuantity): boolean => quantity === 'success_rate' || quantity === 'quality_score';
+const isRate = (quantity: DisplayedQuantity): boolean => QUANTITY_BY_NAME[quantity].isRate;
 const toTime = (ms: number): string => new Date(ms).toISOString();
 
 /**
@@ -80,8 +74,8 @@ export async function buildPairHistory(
   }
   // A new definition of latency would look like a change in the model.
   const redefined = rounds.find((round) => measuresOnlySuccesses(round) !== measuresOnlySuccesses(latest));
-  const measures = HISTORY_QUANTITIES.flatMap((quantity) => {
-    const afterMs = redefined && quantity.includes('latency') ? redefined.timeMs : -Infinity;
+  const measures = QUANTITIES.flatMap(({ name: quantity, measure }) => {
+    const afterMs = redefined && measure === 'latency' ? redefined.timeMs : -Infinity;
     const history = buildMeasure(groups, quantity, afterMs);
     return history.points.some(({ estimate }) => estimate) ? [[quantity, history] as const] : [];
   });
@@ -106,19 +100,19 @@ function listSteps(rounds: readonly HistorySource[]): Step[] {
 const hasSameSettings = (a: HistorySource, b: HistorySource): boolean =>
   isPoolable(a) && isPoolable(b) ? selectPoolable([a, b]).length === 2 : isPoolable(a) === isPoolable(b);
 
-function isPrecise(quantity: HistoryQuantity, { shown, error = Infinity }: Measurement): boolean {
+function isPrecise(quantity: DisplayedQuantity, { shown, error = Infinity }: Measurement): boolean {
   const limit = isRate(quantity) ? PRECISE_RATE_MARGIN : PRECISE_RELATIVE_MARGIN * shown.value;
   return shown.high < Infinity && !shown.is_range && 2 * error <= limit;
 }
 
-const isUsable = (quantity: HistoryQuantity, { shown, error = 0 }: Measurement): boolean =>
+const isUsable = (quantity: DisplayedQuantity, { shown, error = 0 }: Measurement): boolean =>
   isRate(quantity) ? 2 * error <= USABLE_RATE_MARGIN : shown.high < Infinity;
 
 /**
  * Selects the shortest step at which enough points are clear, or else the longest. It ignores the times at which
  * even the longest step has no value, so that a measure which began recently is not reduced to one point.
  */
-function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
+function selectStep(groups: Groups, quantity: DisplayedQuantity): Step {
   const steps = Object.keys(groups) as Step[];
   // Single rounds would show mostly the daily peaks.
   if (quantity === 'total_samples' && groups.day) return 'day';
@@ -144,7 +138,7 @@ function selectStep(groups: Groups, quantity: HistoryQuantity): Step {
 function hasPreciseRounds(
   rounds: readonly DecodedGroup[],
   relevant: readonly DecodedGroup[],
-  quantity: HistoryQuantity,
+  quantity: DisplayedQuantity,
 ): boolean {
   if (relevant.length === 0) return false;
   const span = rounds.slice(rounds.indexOf(relevant[0]), rounds.indexOf(relevant[relevant.length - 1]) + 1);
@@ -153,7 +147,7 @@ function hasPreciseRounds(
 }
 
 /** @param afterMs Points whose values come only from rounds at or before this time are gaps. */
-function buildMeasure(groups: Groups, quantity: HistoryQuantity, afterMs: number): MeasureHistory {
+function buildMeasure(groups: Groups, quantity: DisplayedQuantity, afterMs: number): MeasureHistory {
   const step = selectStep(groups, quantity);
   const points = (groups[step] ?? []).map(({ fromMs, toMs, rounds, latestMs = fromMs, values }): HistoryPoint => {
     const measured = latestMs > afterMs ? values[quantity] : undefined;

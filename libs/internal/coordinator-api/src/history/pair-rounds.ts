@@ -4,16 +4,17 @@ import {
   addRounds,
   computeTotalErrors,
   decodeTotals,
+  type DisplayedQuantity,
   type DisplayedValue,
   isClosed,
   omitsFailedLatencies,
   type PoolableRound,
   presentResult,
+  QUANTITY_NAMES,
   readDisplayedValue,
   selectPoolable,
 } from '@secagg/schema/internal';
 import { buildHeader } from '../serve-signal';
-import { HISTORY_QUANTITIES, type HistoryQuantity } from './schema';
 
 /** A round whose sums cannot be combined, because it is robust or because the service did not store them. */
 interface DecodedRound {
@@ -36,7 +37,7 @@ export interface PairValues {
   readonly rounds: number;
   /** The time of the latest of those rounds, whose settings the others share. */
   readonly latestMs?: number;
-  readonly values: Partial<Record<HistoryQuantity, Measurement>>;
+  readonly values: Partial<Record<DisplayedQuantity, Measurement>>;
 }
 
 export const isPoolable = (round: HistorySource): round is PoolableRound => 'source' in round;
@@ -112,10 +113,10 @@ export function decodePair(rounds: readonly HistorySource[], key: string): PairV
 function readValues(
   result: DecodedSums,
   key: string,
-  errors?: Partial<Record<HistoryQuantity, number>>,
+  errors?: Partial<Record<DisplayedQuantity, number>>,
 ): PairValues['values'] {
   return Object.fromEntries(
-    HISTORY_QUANTITIES.flatMap((quantity) => {
+    QUANTITY_NAMES.flatMap((quantity) => {
       const shown = readDisplayedValue(result, key, quantity);
       return shown && !shown.isWithheld ? [[quantity, { shown, error: errors?.[quantity] ?? shown.error }]] : [];
     }),

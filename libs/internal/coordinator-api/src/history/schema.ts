@@ -1,17 +1,6 @@
 /** The history of one model–task pair, as served by both the coordinator and the node. */
-import { memberHistorySchema } from '@secagg/schema/internal';
+import { memberHistorySchema, QUANTITY_NAMES } from '@secagg/schema/internal';
 import * as z from 'zod';
-
-export const HISTORY_QUANTITIES = [
-  'total_samples',
-  'success_rate',
-  'quality_score',
-  'latency_p50',
-  'latency_p95',
-  'avg_latency',
-  'cost_efficiency',
-  'speed_p50',
-] as const;
 
 const time = z.iso.datetime();
 
@@ -59,11 +48,10 @@ export const pairHistorySchema = z.object({
     .describe('The number of stored rounds that are damaged, and therefore omitted.'),
   members: memberHistorySchema.optional().describe('When members began or stopped contributing, for every pair alike.'),
   measures: z
-    .partialRecord(z.enum(HISTORY_QUANTITIES), measureSchema)
+    .partialRecord(z.enum(QUANTITY_NAMES), measureSchema)
     .describe('The measures that have a value. total_samples is the mean of the rounds that decrypted the pair.'),
 });
 
 export type HistoryPoint = z.infer<typeof pointSchema>;
 export type MeasureHistory = z.infer<typeof measureSchema>;
 export type PairHistory = z.infer<typeof pairHistorySchema>;
-export type HistoryQuantity = (typeof HISTORY_QUANTITIES)[number];

@@ -4,9 +4,10 @@ import {
   computeBonferroniLimit,
   type DisplayedQuantity,
   type DisplayedValue,
+  QUANTITIES,
+  QUANTITY_BY_NAME,
   roundLowerBound,
 } from '@secagg/schema/internal';
-import { COLUMNS } from './rows';
 import { getRowKey, type TaskRow } from './task-groups';
 
 /** A page tests up to six measures in each task, so the usual 5% would put a false mark on most pages. */
@@ -17,15 +18,7 @@ export const TIE_PREFIX = '≈ ';
 
 export const NOT_RULED_OUT = 'not ruled out';
 
-const MARKED_QUANTITIES: readonly DisplayedQuantity[] = [
-  'success_rate',
-  'quality_score',
-  'latency_p50',
-  'latency_p95',
-  'avg_latency',
-  'cost_efficiency',
-  'speed_p50',
-];
+const MARKED_QUANTITIES = QUANTITIES.filter(({ measure }) => measure !== undefined).map(({ name }) => name);
 
 /** One displayed value in the column of a task. */
 export interface Contender {
@@ -50,7 +43,7 @@ export function addMarks(rows: readonly TaskRow[], profiles: PairProfiles): Task
         const shown = row.cells[quantity]?.interval;
         return shown ? { key, shown, error: profiles[key]?.total_errors?.[quantity] } : [];
       });
-      const marks = markColumn(contenders, COLUMNS[quantity].isLowerBetter === true);
+      const marks = markColumn(contenders, QUANTITY_BY_NAME[quantity].isLowerBetter);
       for (const row of group) {
         const cell = row.cells[quantity];
         const text = marks.get(getRowKey(row));

@@ -10,37 +10,57 @@ import {
   CAP_NOTE,
   RANGE_NOTE,
   type ModelProfile,
+  QUANTITIES,
+  QUANTITY_BY_NAME,
   readProfileValue,
+  toRecord,
 } from '@secagg/schema/internal';
 import { formatCount, formatEstimate, formatNumber } from '../parts/format';
 import { formatCurrent, type Series } from './wording';
 
 export type ColumnName = DisplayedQuantity | 'comparison' | 'own_success';
 
-export const isQuantity = (column: ColumnName): column is DisplayedQuantity =>
-  column !== 'comparison' && column !== 'own_success';
+export const isQuantity = (column: ColumnName): column is DisplayedQuantity => Object.hasOwn(QUANTITY_BY_NAME, column);
 
 interface Definition {
   readonly title: string;
   /** Converts a signal's value to the column's unit. */
   readonly factor?: number;
   readonly max?: number;
-  readonly isLowerBetter?: true;
+  readonly isLowerBetter?: boolean;
   /** The column's name in the regression report. */
   readonly measure?: Series['measure'];
+  /** Explains the column below the fleet's table. */
+  readonly note?: string;
 }
 
+const REPORTED_MEASURES: Readonly<Partial<Record<DisplayedQuantity, Series['measure']>>> = {
+  success_rate: 'success',
+  quality_score: 'quality',
+  avg_latency: 'latency',
+};
+
+const { total_samples, success_rate, ...otherQuantities } = toRecord(
+  QUANTITIES,
+  ({ name, title, factor, isRate, isLowerBetter, note }): [DisplayedQuantity, Definition] => [
+    name,
+    { title, factor, max: isRate ? factor : undefined, isLowerBetter, measure: REPORTED_MEASURES[name], note },
+  ],
+);
+
 export const COLUMNS: Readonly<Record<ColumnName, Definition>> = {
-  total_samples: { title: 'Requests' },
-  success_rate: { title: 'Success (%)', factor: 100, max: 100, measure: 'success' },
-  own_success: { title: 'Your success (%)' },
-  quality_score: { title: 'Quality', max: 1, measure: 'quality' },
-  latency_p50: { title: 'Median latency (s)', isLowerBetter: true },
-  latency_p95: { title: 'p95 (s)', isLowerBetter: true },
-  avg_latency: { title: 'Mean latency (s)', isLowerBetter: true, measure: 'latency' },
-  cost_efficiency: { title: 'USD/1M tokens', factor: 1e6, isLowerBetter: true },
-  speed_p50: { title: 'Tokens/s' },
-  comparison: { title: 'Net win rate', measure: 'comparison' },
+  total_samples,
+  success_rate,
+  own_success: {
+    title: 'Your success (%)',
+    note: "Your success covers your part of these requests, without noise. Your busy hours can differ from the fleet's.",
+  },
+  ...otherQuantities,
+  comparison: {
+    title: 'Net win rate',
+    measure: 'comparison',
+    note: 'The net win rate is wins minus losses per comparison with the other watched models, in its own period.',
+  },
 };
 const NAMES = Object.keys(COLUMNS) as ColumnName[];
 

@@ -1,19 +1,17 @@
 /** Explains the values in the fleet's table, and what the table lacks. */
 import { type PublishedSignal } from '@secagg/coordinator-api';
 import {
-  COST_NOTE,
   describeClosedPairs,
   listClosedModels,
   LOWER_BOUND_NOTE,
   type RegressionReport,
-  SPEED_NOTE,
   splitKey,
   WEIGHT_NOTE,
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
 import { type FleetRow } from './fleet-rows';
 import { NOT_RULED_OUT } from './leaders';
-import { type ColumnName, explainLimits, hasMark, listColumns } from './rows';
+import { COLUMNS, explainLimits, hasMark, listColumns } from './rows';
 import { getRowKey } from './task-groups';
 import { describeSparseModels } from './wording';
 
@@ -69,15 +67,6 @@ export const explainComparison = (rows: readonly FleetRow[], hasPlot: boolean): 
 
 export function explainValues(rows: readonly FleetRow[], result: PublishedSignal | undefined): string {
   const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests.' : '';
-  const notes: Partial<Record<ColumnName, string>> = {
-    own_success:
-      "Your success covers your part of these requests, without noise. Your busy hours can differ from the fleet's.",
-    avg_latency: scope,
-    cost_efficiency: COST_NOTE,
-    speed_p50: SPEED_NOTE,
-    comparison:
-      'The net win rate is wins minus losses per comparison with the other watched models, in its own period.',
-  };
   return [
     'Margins and ranges are 95% intervals, and a dash indicates a value with too little data.',
     'Each router counts a limited number of requests, so counts can be lower than the traffic.',
@@ -90,7 +79,7 @@ export function explainValues(rows: readonly FleetRow[], result: PublishedSignal
       !result.pooled?.pairs &&
       `Values without a number of rounds are from round ${result.signal.aggregation_round}.`,
     result?.robust && 'Intervals include the variation between groups.',
-    ...listColumns(rows).map((column) => notes[column]),
+    ...listColumns(rows).map((column) => (column === 'avg_latency' ? scope : COLUMNS[column].note)),
     rows.some(({ cells }) => cells.avg_latency ?? cells.cost_efficiency) && LOWER_BOUND_NOTE,
     explainLimits(
       rows.flatMap(({ cells }) => Object.values(cells)),

@@ -1,6 +1,6 @@
 /** The headline, values and footnotes of the models panel. */
 import { describeCollapses, describeRoundJump } from '@secagg/regressions';
-import { formatRange, type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { formatRange, QUANTITIES, type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { formatCount, formatDate } from '../parts/format';
 import { type Tone } from '../parts/panel';
 
@@ -78,18 +78,9 @@ export function describeSparseModels(models: readonly string[], { all_models }: 
   return `${sentence} The success rate of all models together is ${value} (${detail}).`;
 }
 
-const QUANTITY_NOUNS: Readonly<Record<string, string>> = {
-  success_rate: 'success',
-  quality_score: 'quality',
-  latency_p50: 'latency',
-  avg_latency: 'latency',
-  cost_efficiency: 'cost',
-  speed_p50: 'speed',
-};
-
 /** Names the quantities in which a node's gateway differs from the other members. */
 export function describeClearDifference(quantities: readonly string[], direction: 'higher' | 'lower'): string {
-  const nouns = quantities.map((quantity) => QUANTITY_NOUNS[quantity] ?? quantity);
+  const nouns = quantities.map((quantity) => QUANTITIES.find(({ name }) => name === quantity)?.noun ?? quantity);
   return `your ${nouns.join(' and ')} ${nouns.length > 1 ? 'are' : 'is'} clearly ${direction}`;
 }
 

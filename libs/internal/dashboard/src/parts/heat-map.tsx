@@ -1,6 +1,13 @@
 /** A table of one measure by model and task. Each cell shows its value, so colour is never the only cue. */
 import { type PublishedSignal, type TrendMeasure } from '@secagg/coordinator-api';
-import { CAP_NOTE, capsLatency, COST_NOTE, LIMITED_NOTE, LOWER_BOUND_NOTE, RANGE_NOTE } from '@secagg/schema/internal';
+import {
+  CAP_NOTE,
+  capsLatency,
+  LIMITED_NOTE,
+  LOWER_BOUND_NOTE,
+  QUANTITY_BY_NAME,
+  RANGE_NOTE,
+} from '@secagg/schema/internal';
 import { type Estimate, formatCount, formatEstimate, isKnown } from './format';
 import { getBounds, isRate, MEASURE_LABELS } from './measures';
 import { Empty } from './panel';
@@ -81,7 +88,7 @@ export function HeatMap({ measure, cells, result }: Props) {
       <p class="note">
         Within each task, a stronger colour is better. Margins are 95% intervals.
         {ownPairs.size > 0 ? ' "Yours" indicates a value from only your requests, which contradict the fleet\'s.' : ''}
-        {measure === 'cost_efficiency' ? ` ${COST_NOTE}` : ''}
+        {QUANTITY_BY_NAME[measure].note ? ` ${QUANTITY_BY_NAME[measure].note}` : ''}
         {cells.some(({ estimate }) => estimate.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
         {measure === 'avg_latency' && result && capsLatency(result) ? ` ${CAP_NOTE}` : ''}
         {cells.some(({ estimate }) => estimate.isLimited) ? ` ${LIMITED_NOTE}` : ''}

@@ -1,6 +1,12 @@
 /** Converts published measures to the estimates that tables, charts and heat maps show. */
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
-import { type DisplayedValue, rateError, readDisplayedValue, splitKey } from '@secagg/schema/internal';
+import {
+  type DisplayedValue,
+  QUANTITY_BY_NAME,
+  rateError,
+  readDisplayedValue,
+  splitKey,
+} from '@secagg/schema/internal';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 type Quantity = TrendMeasure | 'total_samples';
@@ -13,21 +19,20 @@ export const MEASURE_LABELS: Readonly<Record<TrendMeasure, string>> = {
 };
 
 /** Returns whether a measure has a maximum. For these measures, a higher value is better. */
-export const isRate = (measure: Quantity): boolean => measure === 'success_rate' || measure === 'quality_score';
-
-/** The pages show a success rate in percent. */
-export const SUCCESS_BOUNDS = { max: 100, limit: 100 * RATE_LIMIT };
+export const isRate = (measure: Quantity): boolean => QUANTITY_BY_NAME[measure].isRate;
 
 /**
  * Returns the largest possible value, and the widest margin that is displayed. For an unbounded quantity, that margin
  * is the largest value that is at least twice its own standard error.
  */
 export function getBounds(measure: Quantity, estimates: readonly (Estimate | null | undefined)[]) {
-  if (measure === 'success_rate') return SUCCESS_BOUNDS;
-  if (measure === 'quality_score') return { max: 1, limit: RATE_LIMIT };
+  const { factor } = QUANTITY_BY_NAME[measure];
+  if (isRate(measure)) return { max: factor, limit: factor * RATE_LIMIT };
   const known = estimates.map((item) => (item && isKnown(item, item.value) ? item.value : 0));
   return { max: Infinity, limit: Math.max(0, ...known) };
 }
+
+export const SUCCESS_BOUNDS = getBounds('success_rate', []);
 
 /** Lists each model–task pair with its estimate in every round, or null if the round has none. */
 export const listSeries = ({ measure, keys, requests, limited, ranges }: Trends) =>
@@ -54,8 +59,8 @@ export function toEstimate(
   requests: number | null = null,
 ): Estimate {
   const total = isRate(measure) && requests !== null ? rateError(value, error, requests) : error;
-  if (measure === 'success_rate') return { value: 100 * value, error: 100 * total };
-  return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * total } : { value, error: total };
+  const { factor } = QUANTITY_BY_NAME[measure];
+  return { value: factor * value, error: factor * total };
 }
 
 const getLimitFlag = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimited'> =>

@@ -10,7 +10,7 @@ import {
   type RoundConfig,
   type Withheld,
 } from '@secagg/schema';
-import { EntryBuilder, getDenominator, MEASURES, normalQuantile } from '@secagg/schema/internal';
+import { EntryBuilder, getDenominator, SIGNAL_MEASURES, normalQuantile } from '@secagg/schema/internal';
 import { type ExaminedGroups } from './examine';
 import { type Fit, fitAll, normalDensity } from './fit';
 import { type GroupStatistic } from './group-statistics';
@@ -105,7 +105,7 @@ export function combineGroups(
   const byKey = new Map<string, Map<Measure, number>>(config.layout.keys.map((key) => [key, new Map()]));
   examined.statistics.forEach(({ key, measure }, i) => byKey.get(key)?.set(measure, i));
   const { fields } = config.layout;
-  const collected = MEASURES.flatMap(({ name, mean }) => {
+  const collected = SIGNAL_MEASURES.flatMap(({ name, mean }) => {
     const field = fields.find((candidate) => candidate.name === name);
     return field ? [{ mean, field, isRequired: getDenominator(name, fields) === 'samples' }] : [];
   });

@@ -1,6 +1,6 @@
 /** Computes the statistics that are compared between groups: means, and counts per participant. */
 import { type Measure, type RoundConfig } from '@secagg/schema';
-import { decodeSums, isPlaceholder, MEASURES } from '@secagg/schema/internal';
+import { decodeSums, isPlaceholder, SIGNAL_MEASURES } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
 import { type GroupSums } from '../../accountability/plausibility';
 
@@ -51,7 +51,7 @@ export function groupStatistics(config: RoundConfig, groups: readonly GroupSums[
       const value = values[k * width + samples] / perParticipant;
       return { position, value, noise: Math.sqrt(noiseVariance(config, size)) / perParticipant, size };
     });
-    const means = MEASURES.map(({ mean: measure }): GroupStatistic => {
+    const means = SIGNAL_MEASURES.map(({ mean: measure }): GroupStatistic => {
       const entries = decoded.flatMap(({ details }, position) => {
         const value = details[key]?.unclamped[measure];
         if (value === undefined || isPlaceholder(details[key], measure)) return [];

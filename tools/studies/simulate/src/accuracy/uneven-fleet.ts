@@ -8,7 +8,7 @@ import {
   type DisplayedQuantity,
   type DisplayedValue,
   findScoreLimit,
-  readMeasure,
+  computeSpeed,
 } from '@secagg/schema/internal';
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { table } from '../publish';
@@ -88,7 +88,7 @@ function computeStatistics(rows: Rows, quality: number): Statistics {
   const latencies = successes.map(([{ latency_s }, count]) => [latency_s, count] as const);
   const speeds = rows
     .flatMap(([row, count]) => {
-      const speed = readMeasure('speed', row);
+      const speed = computeSpeed(row);
       return speed === undefined ? [] : [[speed, count] as const];
     })
     .sort(([a], [b]) => a - b);
