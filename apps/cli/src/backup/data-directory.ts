@@ -7,9 +7,9 @@
  */
 import { chmodSync, copyFileSync, existsSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { nextIdentityFile, shellQuote } from '@secagg/host';
+import { fillAtomically, nextIdentityFile, shellQuote } from '@secagg/host';
 import { openSqlite } from '@secagg/journal/sqlite';
-import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../base/files';
+import { copyOwner, makeDirectory, checkFilePath } from '../base/files';
 import { addWarnings, CommandError, UsageError } from '../base/output';
 import { appendDigest, type BackupFormat, readRange, verifyDigest } from './digest';
 
@@ -77,7 +77,7 @@ export function makeBackup(dataDir: string, file: string) {
   const [{ service, file: name, assumption }] = found;
   const madeAtMs = Date.now();
   const warnings: string[] = [];
-  makeDurably(file, (draft) => {
+  fillAtomically(file, (draft) => {
     // Never write or checkpoint here: before SQLite 3.51.3, a second connection that does so can corrupt the database.
     withDatabase(join(dataDir, name), (source) => {
       source.prepare('VACUUM INTO ?').run([draft]);
@@ -143,7 +143,7 @@ export function restoreBackup(backup: string, dataDir: string, assumed: RestoreA
   const { service, file: name } = identifyBackup(backup);
   checkAssumed(service, assumed);
   const file = join(dataDir, name);
-  makeDurably(file, (draft) => {
+  fillAtomically(file, (draft) => {
     copyFileSync(backup, draft);
     // The copy has the backup's mode, which may be read-only or too permissive for the service.
     chmodSync(draft, 0o600);

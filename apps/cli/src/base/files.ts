@@ -1,28 +1,17 @@
-import {
-  chmodSync,
-  chownSync,
-  closeSync,
-  existsSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, chownSync, closeSync, existsSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pause } from '@secagg/coordinator-api';
 import {
   createDirectories,
   exitCodes,
+  findOwnerToCopy,
   toHostFault,
   HostFault,
   parseJsonFile,
   InvalidValueError,
   readKeyFile,
-  renameFile,
-  syncPath,
   decodeTextFile,
+  writeAtomically,
 } from '@secagg/host';
 import { openSqlite } from '@secagg/journal/sqlite';
 import { decodeHexKey } from '@secagg/schema/internal';
@@ -78,56 +67,8 @@ export const replaceSecret = (path: string, bytes: Uint8Array): void => replaceF
 /** Atomically replaces a file: a crash leaves either the old or the new content. */
 export function replaceFile(path: string, bytes: Uint8Array, mode = 0o644): void {
   makeDirectory(dirname(path));
-  makeDurably(path, (draft) => {
-    writeFileSync(draft, bytes);
-    chmodSync(draft, mode);
-    copyOwner(draft, existsSync(path) ? path : dirname(path));
-  });
-}
-
-/**
- * Creates a file with mode 0600 under a temporary name, syncs it and renames it. A crash leaves either the complete
- * file or the previous one.
- */
-export function makeDurably(path: string, make: (draft: string) => void): void {
-  const draft = createDraft(path);
-  try {
-    make(draft);
-    commitDraft(draft, path);
-  } catch (error) {
-    removeDraft(draft);
-    throw error;
-  }
-}
-
-/** Works like {@link makeDurably}, for a file that another process writes. */
-export async function makeDurablyAsync(path: string, make: (draft: string) => Promise<void>): Promise<void> {
-  const draft = createDraft(path);
-  try {
-    await make(draft);
-    commitDraft(draft, path);
-  } catch (error) {
-    removeDraft(draft);
-    throw error;
-  }
-}
-
-function createDraft(path: string): string {
-  const draft = `${checkOutputFile(path)}.new`;
-  removeDraft(draft);
-  closeSync(openSync(draft, 'wx', 0o600));
-  return draft;
-}
-
-function commitDraft(draft: string, path: string): void {
-  syncPath(draft);
-  renameFile(draft, path);
-  syncPath(dirname(path));
-}
-
-/** Also removes SQLite's journals, which it could otherwise replay into the next draft. */
-function removeDraft(draft: string): void {
-  for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true });
+  const owner = findOwnerToCopy(existsSync(path) ? path : dirname(path));
+  writeAtomically(checkOutputFile(path), bytes, { mode, owner });
 }
 
 /** Creates a directory and any missing parents. */
@@ -137,9 +78,8 @@ export function makeDirectory(path: string, mode?: number): void {
 
 /** When running as root, copies the owner from `like`, so that the service can open the new file. */
 export function copyOwner(path: string, like: string): void {
-  if (process.getuid?.() !== 0) return;
-  const { uid, gid } = statSync(like);
-  chownSync(path, uid, gid);
+  const owner = findOwnerToCopy(like);
+  if (owner) chownSync(path, owner.uid, owner.gid);
 }
 
 const UNTRACKED = ['# Private keys and service data', '*.key', '*.key.*', '*.new', '.lock', 'data/'];

@@ -7,21 +7,18 @@ import {
   constants,
   existsSync,
   fchmodSync,
-  fchownSync,
   fstatSync,
-  fsyncSync,
   mkdirSync,
   mkdtempSync,
   openSync,
   readdirSync,
   readSync,
-  renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isSystemdCredential, syncPath } from '@secagg/host';
+import { isSystemdCredential, writeAtomically } from '@secagg/host';
 import { checkOutputFile, isStreamPath } from '../base/files';
 import { type Account } from '../system/machine';
 import { CommandError } from '../base/output';
@@ -68,11 +65,9 @@ export class FileTransfer {
     if (stats.isDirectory())
       for (const name of this.asController(path, (found) => readdirSync(found))) this.addInput(join(path, name));
     else
-      copyContent(
+      withDescriptor(
         this.asController(path, (found) => openSync(found, flags)),
-        () => this.asUser(() => openSync(copy, 'w', 0o600)),
-        // The command rejects a secret that other users can read.
-        (file) => fchmodSync(file, mode),
+        (source) => this.createCopy(source, copy, mode),
       );
     return copy;
   }
@@ -121,31 +116,26 @@ export class FileTransfer {
     if (scratch !== undefined) this.asUser(() => rmSync(scratch, { recursive: true, force: true }));
   }
 
+  private createCopy(source: number, copy: string, mode: number): void {
+    const opened = this.asUser(() => openSync(copy, 'w', 0o600));
+    withDescriptor(opened, (target) => {
+      copyContent(source, target);
+      // The command rejects a secret that other users can read.
+      fchmodSync(target, mode);
+    });
+  }
+
   private deliverFile(path: string): void {
-    const source = this.asUser(() => openSync(this.locateCopy(path), READ_WITHOUT_WAITING));
-    const stats = fstatSync(source);
-    if (!stats.isFile()) throw new CommandError(`the command did not write a regular file for ${path}`);
-    this.asController(path, (target) => {
-      const draft = `${target}.new`;
-      const previous = statSync(target, { throwIfNoEntry: false });
-      mkdirSync(dirname(target), { recursive: true });
-      rmSync(draft, { force: true });
-      try {
-        copyContent(
-          source,
-          () => openSync(draft, 'wx', 0o600),
-          (file) => {
-            // A service must still be able to read its settings. A new file is never executable.
-            if (previous && process.geteuid?.() === 0) fchownSync(file, previous.uid, previous.gid);
-            fchmodSync(file, stats.mode & 0o644);
-            fsyncSync(file);
-          },
-        );
-        renameSync(draft, target);
-        syncPath(dirname(target));
-      } finally {
-        rmSync(draft, { force: true });
-      }
+    const opened = this.asUser(() => openSync(this.locateCopy(path), READ_WITHOUT_WAITING));
+    withDescriptor(opened, (source) => {
+      const stats = fstatSync(source);
+      if (!stats.isFile()) throw new CommandError(`the command did not write a regular file for ${path}`);
+      this.asController(path, (target) => {
+        // A service must still be able to read its settings. A new file is never executable.
+        const owner = process.geteuid?.() === 0 ? statSync(target, { throwIfNoEntry: false }) : undefined;
+        mkdirSync(dirname(target), { recursive: true });
+        writeAtomically(target, (file) => copyContent(source, file), { mode: stats.mode & 0o644, owner });
+      });
     });
   }
 
@@ -174,17 +164,17 @@ export class FileTransfer {
   }
 }
 
-/** Copies from one descriptor to another, and closes both. */
-function copyContent(source: number, openTarget: () => number, finish: (target: number) => void): void {
-  let target: number | undefined;
+/** Passes an open descriptor to `use`, and then closes it. */
+function withDescriptor(file: number, use: (file: number) => void): void {
   try {
-    target = openTarget();
-    const chunk = Buffer.alloc(CHUNK_BYTES);
-    for (let count = readSync(source, chunk); count > 0; count = readSync(source, chunk))
-      writeFileSync(target, chunk.subarray(0, count));
-    finish(target);
+    use(file);
   } finally {
-    closeSync(source);
-    if (target !== undefined) closeSync(target);
+    closeSync(file);
   }
+}
+
+function copyContent(source: number, target: number): void {
+  const chunk = Buffer.alloc(CHUNK_BYTES);
+  for (let count = readSync(source, chunk); count > 0; count = readSync(source, chunk))
+    writeFileSync(target, chunk.subarray(0, count));
 }

@@ -23,7 +23,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
 import { identityPublicKey } from '@secagg/crypto/internal';
-import { renameFile, systemRandom } from '@secagg/host';
+import { renameDurably, systemRandom } from '@secagg/host';
 import { decodeAuthorityKey } from '@secagg/protocol';
 import { type Authority, type FleetDocuments, handOver, hex, signDocument } from '@secagg/protocol/internal';
 import { type Certificate, type FleetPolicy, type FreshnessProof, SecaggError, type Signed } from '@secagg/schema';
@@ -156,7 +156,7 @@ export class FleetDirectory {
     const number = new Set([...before, link]).size;
     replaceFile(this.at(`authority-${number}.pub`), authorityKeyText(from.publicKey));
     this.writeAuthorityKey(to.publicKey);
-    renameFile(nextFile, keyFile);
+    renameDurably(nextFile, keyFile);
   }
 
   /** Whether {@link handOver} was interrupted. */

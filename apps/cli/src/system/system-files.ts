@@ -1,18 +1,8 @@
 /** Writes files with an exact mode and owner, whatever root's umask is. */
-import {
-  chmodSync,
-  closeSync,
-  constants,
-  fchmodSync,
-  fchownSync,
-  mkdtempSync,
-  openSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { createDirectories } from '@secagg/host';
-import { makeDurably } from '../base/files';
+import { createDirectories, writeAtomically } from '@secagg/host';
+import { checkOutputFile } from '../base/files';
 import { type Account } from './machine';
 
 /** Creates a directory and its missing parents so that every user can enter them. */
@@ -23,16 +13,7 @@ export function makePublicDirectory(path: string): void {
 /** Replaces a file atomically. */
 export function writeSystemFile(path: string, content: string | Uint8Array, mode: number, owner?: Account): void {
   makePublicDirectory(dirname(path));
-  makeDurably(path, (draft) => {
-    const file = openSync(draft, constants.O_WRONLY | constants.O_NOFOLLOW);
-    try {
-      writeFileSync(file, content);
-      if (owner) fchownSync(file, owner.uid, owner.gid);
-      fchmodSync(file, mode);
-    } finally {
-      closeSync(file);
-    }
-  });
+  writeAtomically(checkOutputFile(path), content, { mode, owner });
 }
 
 /**

@@ -2,8 +2,9 @@
  * Lets the daily backup find the database that the running coordinator has opened. The configuration file cannot
  * answer that: a drop-in or a wrapper script can override it, and the operator may have edited it since the start.
  */
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { writeAtomically } from './disk';
 import { type Environment } from './settings/read-settings';
 
 /** The `RuntimeDirectory` of secagg-coordinator.service. It is in memory, and systemd deletes it when the service stops. */
@@ -41,9 +42,7 @@ export function recordDatabase(
   const database =
     databaseUrl === undefined ? { dataDir, variables: {} } : { variables: { ...inherited, DATABASE_URL: databaseUrl } };
   const record: DatabaseRecord = { ...database, workingDirectory: process.cwd() };
-  const file = join(directory, FILE);
-  writeFileSync(`${file}.new`, JSON.stringify(record), { mode: 0o600 });
-  renameSync(`${file}.new`, file);
+  writeAtomically(join(directory, FILE), JSON.stringify(record));
 }
 
 /** Returns undefined unless the coordinator has finished starting. */

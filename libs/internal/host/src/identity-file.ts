@@ -1,23 +1,12 @@
 /** A party's signing key, as loaded from its identity file. */
-import {
-  closeSync,
-  existsSync,
-  fchmodSync,
-  fchownSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { randomFillSync } from 'node:crypto';
 import { type AtRest, atRest, wipe } from '@secagg/crypto';
 import { openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal';
 import { type PartyId } from '@secagg/schema';
 import { decodeHexKey, unlessRefused } from '@secagg/schema/internal';
+import { findOwnerToCopy, renameDurably, writeAtomically } from './disk';
 import { exitCodes, HostFault } from './faults';
-import { renameFile, syncPath } from './disk';
 import { fileFault, parseKey, readKeyFile } from './key-file';
 import { settingName } from './settings/setting';
 
@@ -75,26 +64,13 @@ export const writeNextIdentity = (path: string, content: Uint8Array): void =>
  * @param like the file whose owner and mode to copy, so that a service can read a file written by root
  */
 export function replaceKeyFile(path: string, content: Uint8Array, like = path): void {
-  const { mode, uid, gid } = statSync(like);
-  const draft = `${path}.new`;
-  const file = openSync(draft, 'w', 0o600);
-  try {
-    writeSync(file, content);
-    if (process.getuid?.() === 0) fchownSync(file, uid, gid);
-    fchmodSync(file, mode & 0o777);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
-  renameFile(draft, path);
-  syncPath(dirname(path));
+  writeAtomically(path, content, { mode: statSync(like).mode & 0o777, owner: findOwnerToCopy(like) });
 }
 
 /** Replaces the current signing key with the next key. The old key is lost. */
 export function promoteNextIdentity(path: string): void {
-  renameFile(nextIdentityFile(path), path);
   // The rename must be durable before a new `.next` file is, or a power loss could leave that file next to the old key.
-  syncPath(dirname(path));
+  renameDurably(nextIdentityFile(path), path);
 }
 
 const tryOpenIdentity = (storeKey: AtRest, content: Uint8Array, id: PartyId): Uint8Array | undefined =>

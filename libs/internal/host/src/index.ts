@@ -76,7 +76,17 @@ export {
   isBackupTimerEnabled,
   readBackupTimer,
 } from './backups/backup-timer';
-export { createDirectories, renameFile, syncPath } from './disk';
+export {
+  createDirectories,
+  fillAtomically,
+  fillAtomicallyAsync,
+  findOwnerToCopy,
+  renameDurably,
+  renameFile,
+  replaceAtomically,
+  syncPath,
+  writeAtomically,
+} from './disk';
 export {
   createTermsRecord,
   getTerms,

@@ -3,10 +3,9 @@
  * an empty data directory does not renew the budget. The file is empty, unless the operator or the authority has stated
  * how much a lost ledger had spent.
  */
-import { existsSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync } from 'node:fs';
 import { type Predecessor, predecessorSchema } from '@secagg/schema/internal';
-import { renameFile, syncPath } from './disk';
+import { writeAtomically } from './disk';
 import { fileFault } from './key-file';
 import { readPublicFile } from './public-files';
 import { decodeTextFile } from './settings/text-file';
@@ -26,12 +25,7 @@ export const getLedgerMarkerPath = (identityKeyFile: string): string => `${ident
 export function writeLedgerMarker(identityKeyFile: string, bound?: number | Predecessor): void {
   const value = typeof bound === 'number' ? Math.min(bound, MAX_RHO) : bound;
   const text = value === undefined ? '' : `${JSON.stringify(value)}\n`;
-  const path = getLedgerMarkerPath(identityKeyFile);
-  const draft = `${path}.new`;
-  writeFileSync(draft, text, { mode: 0o600 });
-  syncPath(draft);
-  renameFile(draft, path);
-  syncPath(dirname(path));
+  writeAtomically(getLedgerMarkerPath(identityKeyFile), text);
 }
 
 /**

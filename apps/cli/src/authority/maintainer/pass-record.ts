@@ -1,7 +1,7 @@
 /** Lets `status` and the installer see how the maintainer's latest pass ended, because the process survives failures. */
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type Environment } from '@secagg/host';
+import { type Environment, writeAtomically } from '@secagg/host';
 
 /** The `RuntimeDirectory` of secagg-maintainer.service. It is in memory, and systemd deletes it when the service stops. */
 export const RUNTIME_DIRECTORY = '/run/secagg-maintainer';
@@ -19,10 +19,8 @@ export function recordPass(environment: Environment, error: string | undefined):
     (path) => basename(path) === basename(RUNTIME_DIRECTORY),
   );
   if (directory === undefined) return;
-  const file = join(directory, FILE);
   try {
-    writeFileSync(`${file}.new`, JSON.stringify({ endedAtMs: Date.now(), error } satisfies PassRecord));
-    renameSync(`${file}.new`, file);
+    writeAtomically(join(directory, FILE), JSON.stringify({ endedAtMs: Date.now(), error } satisfies PassRecord));
   } catch {
     // The status reports a record that is no longer updated.
   }

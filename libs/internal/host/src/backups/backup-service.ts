@@ -1,7 +1,7 @@
 /** The file through which the Compose service `backup` reports to the coordinator, which mounts the same volume. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { renameFile } from '../disk';
+import { writeAtomically } from '../disk';
 
 export interface BackupServiceState {
   /** The directory that the service backs up. */
@@ -22,6 +22,5 @@ export function writeServiceState(backupDirectory: string, state: BackupServiceS
   const file = locateServiceState(backupDirectory);
   const text = JSON.stringify(state);
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
-  writeFileSync(`${file}.new`, text, { mode: 0o600, flush: true });
-  renameFile(`${file}.new`, file);
+  writeAtomically(file, text);
 }
