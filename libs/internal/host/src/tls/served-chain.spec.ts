@@ -1,5 +1,31 @@
+import { createServer, type Server } from 'node:tls';
 import * as fc from 'fast-check';
-import { findSiteAddress } from './served-chain';
+import { issueCertificate } from '@secagg/test-support/certificates';
+import { getPort, listen } from '@secagg/test-support/ports';
+import { fetchServedChain, findSiteAddress } from './served-chain';
+
+describe('fetchServedChain, when two sites share a port', () => {
+  let server: Server;
+
+  beforeAll(async () => {
+    const [other, fleet] = ['other.test', 'fleet.test'].map((name) => issueCertificate(name));
+    server = createServer({ cert: other.cert, key: other.key }, (socket) => socket.on('error', () => undefined));
+    server.addContext('fleet.test', { cert: fleet.cert, key: fleet.key });
+    await listen(server);
+  });
+  afterAll(() => void server.close());
+
+  const fetchSubjects = async (name: string | undefined): Promise<string[]> =>
+    (await fetchServedChain({ address: '127.0.0.1', port: getPort(server), name })).map(({ subject }) => subject);
+
+  it("returns the named site's certificate", async () => {
+    expect(await fetchSubjects('fleet.test')).toEqual(['CN=fleet.test']);
+  });
+
+  it("returns the default site's certificate without a name", async () => {
+    expect(await fetchSubjects(undefined)).toEqual(['CN=other.test']);
+  });
+});
 
 describe('findSiteAddress', () => {
   it.each([
