@@ -1,9 +1,10 @@
 /**
- * Opens connections in up to five stages: the lookup, TCP, TLS with a proxy, the proxy's tunnel, and TLS with the
- * service. Unlike undici's own connector, it can be cancelled in every stage.
+ * The `connect` function for undici's pool. It has up to five stages: the lookup, TCP, TLS with a proxy, the proxy's
+ * tunnel, and TLS with the service. Unlike undici's `ProxyAgent`, it can be cancelled in every stage (ADR 318).
  */
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { connect, Socket } from 'node:net';
+import { addAbortSignal } from 'node:stream';
 import { type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
 import { buildConnector } from 'undici';
 import { type ServiceUrl } from '../http/service-url';
@@ -27,16 +28,6 @@ export interface Route extends Pick<ServiceUrl, 'origin' | 'socketPath'> {
   readonly onCertificates?: ((chain: readonly Uint8Array[], ca: string | undefined) => void) | undefined;
 }
 
-/** The request that needs a connection. */
-export interface Demand {
-  /** Cancels the request. If its connection is not open yet, the sockets are closed too. */
-  readonly signal: AbortSignal;
-  /** Limits the time to connect, including the lookup. */
-  readonly connectTimeoutMs?: number | undefined;
-  /** Receives the current stage, such as "looking up HOST", and undefined once the connection is open. */
-  readonly onStage?: ((stage: string | undefined) => void) | undefined;
-}
-
 /** Only TLS traffic is tunnelled, because proxies commonly reject CONNECT requests to other ports. */
 export const isForwarded = ({ origin, proxy }: Route): boolean =>
   proxy !== undefined && origin.startsWith('http:') && proxy.uri.startsWith('http:');
@@ -51,26 +42,36 @@ export class Connector {
     private readonly lookup: HostLookup,
   ) {
     // undici adds the server name, checks the certificate, and resumes TLS sessions.
-    this.serviceTls = buildConnector({ timeout: 0, keepAlive: false, ca: route.ca });
-    this.proxyTls = buildConnector({ timeout: 0, keepAlive: false });
+    this.serviceTls = buildConnector({ timeout: 0, keepAlive: false, allowH2: false, ca: route.ca });
+    this.proxyTls = buildConnector({ timeout: 0, keepAlive: false, allowH2: false });
   }
 
-  /** @throws ConnectionError, the error of the resolver or of TLS, or the reason of the demand's signal */
-  async open(demand: Demand): Promise<Socket> {
-    demand.signal.throwIfAborted();
-    const attempt = new Attempt(demand);
+  /** The stage of the oldest attempt in progress. */
+  get stage(): string | undefined {
+    return this.attempts.values().next().value?.stage;
+  }
+
+  /**
+   * Opens a connection.
+   * @param callback receives the socket, a ConnectionError, or the error of the resolver or of TLS
+   * @returns a placeholder for the attempt's sockets, which undici destroys once no request waits for the connection
+   */
+  connect(callback: buildConnector.Callback): Socket {
+    const attempt = new Attempt();
     this.attempts.add(attempt);
-    try {
-      const socket = await untilAborted(this.runStages(attempt), attempt.signal);
-      demand.onStage?.(undefined);
-      return socket;
-    } catch (error) {
-      attempt.cancel(error);
-      throw error;
-    } finally {
-      attempt.finish();
-      this.attempts.delete(attempt);
-    }
+    untilAborted(this.runStages(attempt), attempt.signal)
+      .finally(() => {
+        attempt.stopTimer();
+        this.attempts.delete(attempt);
+      })
+      .then(
+        (socket) => callback(null, socket),
+        (error: Error) => {
+          attempt.cancel(error);
+          callback(error, null);
+        },
+      );
+    return new Socket().once('error', (error) => attempt.cancel(error));
   }
 
   /** Closes the connections that are not open yet. */
@@ -86,7 +87,7 @@ export class Connector {
     let socket = await this.connectTcp(via ?? service, attempt);
     if (via) socket = await this.secureProxy(socket, via, attempt);
     if (via && !isForwarded(this.route)) {
-      attempt.enter(`waiting for the proxy ${via.host} to respond to CONNECT`);
+      attempt.stage = `waiting for the proxy ${via.host} to respond to CONNECT`;
       await openTunnel(socket, proxy, `${service.hostname}:${getPort(service)}`);
     }
     const { ca, onCertificates } = this.route;
@@ -97,70 +98,53 @@ export class Connector {
     try {
       return await secure(socket, proxy, this.proxyTls, attempt);
     } catch (error) {
-      attempt.signal.throwIfAborted();
       throw toProxyHandshakeError(error as NodeJS.ErrnoException, proxy.host);
     }
   }
 
   private async connectLocally(path: string, attempt: Attempt): Promise<Socket> {
-    attempt.enter(`connecting to ${path}`);
-    attempt.limit(HANDSHAKE_TIMEOUT_MS);
+    attempt.stage = `connecting to ${path}`;
+    attempt.startTimer();
     const socket = attempt.own(connect(path));
     await once(socket, 'connect');
     return socket;
   }
 
   private async connectTcp(url: URL, attempt: Attempt): Promise<Socket> {
-    attempt.enter(`looking up ${url.hostname}`);
+    attempt.stage = `looking up ${url.hostname}`;
     const resolution = await this.lookup.resolve(getHost(url));
-    attempt.limit(HANDSHAKE_TIMEOUT_MS);
-    const report = (attempts: string): void => attempt.enter(`connecting to ${attempts}`);
+    attempt.startTimer();
+    const report = (attempts: string): void => void (attempt.stage = `connecting to ${attempts}`);
     return attempt.own(await raceAddresses(resolution, getPort(url), attempt.signal, report));
   }
 }
 
-/** One attempt to open a connection, with its timers and the sockets that a cancellation closes. */
+/** One attempt to open a connection. */
 class Attempt {
   private readonly controller = new AbortController();
   readonly signal = this.controller.signal;
-  private readonly timers: ReturnType<typeof setTimeout>[] = [];
-  private readonly sockets: Socket[] = [];
-  private stage = '';
-  private readonly onAbort = (): void => this.cancel(this.demand.signal.reason);
+  stage = '';
+  private timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(private readonly demand: Demand) {
-    demand.signal.addEventListener('abort', this.onAbort, { once: true });
-    if (demand.connectTimeoutMs !== undefined) this.limit(demand.connectTimeoutMs);
-  }
-
-  enter(stage: string): void {
-    if (this.signal.aborted) return;
-    this.stage = stage;
-    this.demand.onStage?.(stage);
-  }
-
-  /** Cancels the attempt unless it finishes within this time from now. */
-  limit(ms: number): void {
+  /** @throws the reason for the cancellation, if the attempt was cancelled during the lookup */
+  startTimer(): void {
     this.signal.throwIfAborted();
-    this.timers.push(setTimeout(() => this.cancel(createConnectTimeout(ms, this.stage)), ms));
+    const expire = (): void => this.cancel(createConnectTimeout(HANDSHAKE_TIMEOUT_MS, this.stage));
+    this.timer = setTimeout(expire, HANDSHAKE_TIMEOUT_MS);
   }
 
+  stopTimer(): void {
+    clearTimeout(this.timer);
+  }
+
+  /** Closes the socket if the attempt is cancelled. */
   own(socket: Socket): Socket {
     // Between two stages, no other listener would handle an error.
-    this.sockets.push(socket.on('error', () => undefined));
-    if (this.signal.aborted) socket.destroy();
-    this.signal.throwIfAborted();
-    return socket;
+    return addAbortSignal(this.signal, socket).on('error', () => undefined);
   }
 
-  cancel(reason: unknown): void {
+  cancel(reason: Error): void {
     this.controller.abort(reason);
-    for (const socket of this.sockets) socket.destroy();
-  }
-
-  finish(): void {
-    this.demand.signal.removeEventListener('abort', this.onAbort);
-    for (const timer of this.timers) clearTimeout(timer);
   }
 }
 
@@ -178,7 +162,7 @@ async function secure(
   const { host, protocol } = url;
   if (protocol !== 'https:') return socket;
   attempt.signal.throwIfAborted();
-  attempt.enter(`waiting for the TLS handshake with ${host}`);
+  attempt.stage = `waiting for the TLS handshake with ${host}`;
   const options = { hostname: getHost(url), host, protocol, port: String(getPort(url)), httpSocket: socket };
   let chain: DetailedPeerCertificate[] = [];
   const secured = await new Promise<Socket>((resolve, reject) => {

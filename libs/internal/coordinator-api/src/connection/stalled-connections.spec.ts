@@ -156,6 +156,29 @@ it("does not blame a hedged copy's connection if the original was sent", async (
   expect([(await failure).message, stalls]).toEqual(['cannot reach the coordinator: no response within 1500 ms', 2]);
 });
 
+describe('when a request has been sent, and another is still connecting', () => {
+  async function sendBoth(call: CallOptions, request: Request): Promise<{ failure: Promise<SecaggError> }> {
+    create({ url: `http://${await stallAfter()}` });
+    const sent = await sendUntilStalled(call, request);
+    dropHandshakes();
+    await sendUntilStalled({});
+    await eventually('the second connection', () => stalls === 2);
+    return sent;
+  }
+
+  it("does not blame the other request's connection", async () => {
+    const { failure } = await sendBoth({ timeoutMs: 200 }, GET);
+    jest.advanceTimersByTime(200);
+    expect((await failure).message).toContain('no response within 200 ms');
+  });
+
+  it('no longer applies the limit for connecting', async () => {
+    const { failure } = await sendBoth({ timeoutMs: 200 }, { ...GET, connectTimeoutMs: 100 });
+    jest.advanceTimersByTime(200);
+    expect((await failure).message).toContain('no response within 200 ms');
+  });
+});
+
 it('fails once if the proxy closes the connection after CONNECT', async () => {
   create(viaProxy(await stallAfter()));
   const { failure } = await sendUntilStalled({});

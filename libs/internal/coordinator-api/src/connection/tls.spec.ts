@@ -3,12 +3,14 @@ import { execFileSync } from 'node:child_process';
 import dns from 'node:dns';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
+import { createSecureServer } from 'node:http2';
 import { createServer as createTlsServer, type Server } from 'node:https';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Duplex } from 'node:stream';
 import { type TLSSocket } from 'node:tls';
+import { issueCertificate } from '@secagg/test-support/certificates';
 import { needsPosix } from '@secagg/test-support/platform';
 import { getPort, listen } from '@secagg/test-support/ports';
 import { Transport } from '../http/transport';
@@ -25,6 +27,22 @@ function createCertificate(): { cert: string; key: string } {
   rmSync(directory, { recursive: true });
   return pair;
 }
+
+it('uses HTTP/1.1 although the server prefers HTTP/2', async () => {
+  const { cert, key } = issueCertificate('server');
+  const server = createSecureServer({ cert, key, allowHTTP1: true }, ({ httpVersion }, response) =>
+    response.end(httpVersion),
+  );
+  await listen(server);
+  const transport = new Transport({ url: `https://127.0.0.1:${getPort(server)}`, name: 'service', ca: cert });
+  try {
+    const { body } = await transport.send({ method: 'GET', path: '/', maxBytes: 1000, idempotent: false });
+    expect(Buffer.from(body).toString()).toBe('1.1');
+  } finally {
+    await transport.close();
+    server.close();
+  }
+});
 
 needsPosix(describe, 'openssl')('TLS', () => {
   let service: Server;

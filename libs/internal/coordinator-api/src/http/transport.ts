@@ -7,7 +7,7 @@ import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Dispatcher } from 'undici';
 import { version } from '../../package.json';
 import { createConnectTimeout } from '../connection/connection-error';
-import { ConnectionPool, type PoolRequest } from '../connection/connection-pool';
+import { ConnectionPool } from '../connection/connection-pool';
 import { HostLookup } from '../connection/host-lookup';
 import {
   backoffDelay,
@@ -52,7 +52,11 @@ export interface Reply {
   readonly etag?: string;
 }
 
-type Control = Pick<PoolRequest, 'signal' | 'onStage'>;
+interface Control {
+  readonly signal: AbortSignal;
+  /** Receives the pool in which the request waits for a connection, and undefined once the wait has ended. */
+  readonly onWait?: ((pool: ConnectionPool | undefined) => void) | undefined;
+}
 
 /**
  * Connections are replaced after this time even if they are busy, because the host name may now resolve to a different
@@ -198,11 +202,18 @@ export class Transport {
     const limitMs = timeouts.totalMs;
     const limit = new AbortController();
     const cancel = () => limit.abort();
-    let stage: string | undefined;
-    const timer = setTimeout(
-      () => limit.abort(stage ? createConnectTimeout(limitMs, stage) : new Error(`no response within ${limitMs} ms`)),
-      Math.min(limitMs, MAX_TIMER_MS),
-    );
+    let waitingIn: ConnectionPool | undefined;
+    const abortIfConnecting = (afterMs: number): void => {
+      const stage = waitingIn?.stage;
+      if (stage !== undefined) limit.abort(createConnectTimeout(afterMs, stage));
+    };
+    const expire = (): void => {
+      abortIfConnecting(limitMs);
+      if (!limit.signal.aborted) limit.abort(new Error(`no response within ${limitMs} ms`));
+    };
+    const timer = setTimeout(expire, Math.min(limitMs, MAX_TIMER_MS));
+    const { connectTimeoutMs } = request;
+    const connectTimer = connectTimeoutMs && setTimeout(() => abortIfConnecting(connectTimeoutMs), connectTimeoutMs);
     // Connections are dead after a system sleep, so abort the request instead of waiting for its full timeout.
     const aheadMs = Date.now() - performance.now();
     const sleepCheck = setInterval(() => {
@@ -213,7 +224,7 @@ export class Transport {
     try {
       const maxBytes = Math.min(request.maxBytes, call.maxBytes ?? Infinity);
       const onProgress = fixedMs === undefined ? () => void timer.refresh() : undefined;
-      const control: Control = { signal: limit.signal, onStage: (current) => (stage = current) };
+      const control: Control = { signal: limit.signal, onWait: (pool) => (waitingIn = pool) };
       return await this.exchange({ ...request, maxBytes }, timeouts, control, onProgress);
     } catch (error) {
       call.signal?.throwIfAborted();
@@ -224,15 +235,21 @@ export class Transport {
       throw failure;
     } finally {
       clearTimeout(timer);
+      clearTimeout(connectTimer);
       clearInterval(sleepCheck);
       call.signal?.removeEventListener('abort', cancel);
     }
   }
 
-  private dispatch(request: Request, timeouts: Timeouts, control: Control): Promise<Dispatcher.ResponseData<unknown>> {
-    const { method, path, query, body, headers, connectTimeoutMs } = request;
+  private dispatch(
+    request: Request,
+    timeouts: Timeouts,
+    { signal, onWait }: Control,
+  ): Promise<Dispatcher.ResponseData<unknown>> {
+    const { method, path, query, body, headers } = request;
     const { authorization } = this;
     this.replaceStalePool();
+    onWait?.(this.pool);
     return this.pool.request({
       method,
       path: path + formatQuery(query),
@@ -245,23 +262,23 @@ export class Transport {
       body,
       headersTimeout: timeouts.headersMs,
       bodyTimeout: timeouts.bodyMs,
-      connectTimeoutMs,
-      ...control,
+      signal,
+      onStart: () => onWait?.(undefined),
     });
   }
 
   private async exchange(
     request: Request,
     timeouts: Timeouts,
-    { signal, onStage }: Control,
+    { signal, onWait }: Control,
     onProgress?: () => void,
   ): Promise<Reply> {
     const send = (cancelled: AbortSignal, isCopy = false) => {
       if (isCopy) this.expirePool();
-      return this.dispatch(request, timeouts, { signal: cancelled, onStage: isCopy ? undefined : onStage });
+      return this.dispatch(request, timeouts, { signal: cancelled, onWait: isCopy ? undefined : onWait });
     };
     const response = await (timeouts.hedgeMs === undefined ? send(signal) : sendHedged(send, timeouts.hedgeMs, signal));
-    onStage?.(undefined);
+    onWait?.(undefined);
     const dateMs = Date.parse(String(response.headers.date));
     if (Number.isFinite(dateMs)) this.options.onDate?.(dateMs);
     const type = String(response.headers['content-type'] ?? '');

@@ -20,7 +20,29 @@ export function clientModule(scheduler: Scheduler, network: Network): unknown {
       this.host = new URL(origin).host;
     }
 
-    async request(options: Options): Promise<unknown> {
+    /** The clients' only interceptor observes the opening of connections, which is not simulated. */
+    compose(): this {
+      return this;
+    }
+
+    /** Like undici, rejects as soon as the signal aborts, even if the request is still queued. */
+    request(options: Options): Promise<unknown> {
+      const { signal } = options;
+      return new Promise((resolve, reject) => {
+        const abort = (): void => reject(signal?.reason);
+        if (signal?.aborted) abort();
+        signal?.addEventListener('abort', abort, { once: true });
+        void this.send(options)
+          .then(resolve, reject)
+          .finally(() => signal?.removeEventListener('abort', abort));
+      });
+    }
+
+    async close(): Promise<void> {}
+
+    async destroy(): Promise<void> {}
+
+    private async send(options: Options): Promise<unknown> {
       if (this.open >= this.options.connections) await new Promise<void>((resolve) => this.waiting.push(resolve));
       this.open += 1;
       try {
@@ -30,10 +52,6 @@ export function clientModule(scheduler: Scheduler, network: Network): unknown {
         this.waiting.shift()?.();
       }
     }
-
-    async close(): Promise<void> {}
-
-    async destroy(): Promise<void> {}
 
     private exchange({ method, path, headers, body, signal, headersTimeout }: Options): Promise<NetworkReply> {
       if (signal?.aborted) throw failure('UND_ERR_ABORTED');
@@ -61,8 +79,8 @@ export function clientModule(scheduler: Scheduler, network: Network): unknown {
       });
     }
   }
-  // The simulated pool opens no connections, so it uses neither a client nor a connector.
-  return { Pool, Client: class {}, buildConnector: () => undefined };
+  // The simulated pool opens no connections, so it never calls a connector.
+  return { Pool, buildConnector: () => undefined };
 }
 
 /** Builds an undici-style response, whose body may be truncated. */
