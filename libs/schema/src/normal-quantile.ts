@@ -1,4 +1,9 @@
-/** Critical values of the standard normal distribution. The pages bundle this module, so it must not depend on zod. */
+/**
+ * The density and the critical values of the standard normal distribution. The pages bundle this module, so it must not
+ * depend on zod.
+ */
+
+export const normalDensity = (x: number): number => Math.exp(-0.5 * x * x) / Math.sqrt(2 * Math.PI);
 
 const horner = (coefficients: readonly number[], x: number): number => coefficients.reduce((sum, c) => sum * x + c, 0);
 

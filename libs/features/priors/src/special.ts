@@ -1,8 +1,7 @@
 /** Numerical helpers: the normal, beta and gamma distribution functions, log Gamma, and the moments of a density. */
+import { normalDensity } from '@secagg/schema/internal';
 
 const SQRT_2PI = Math.sqrt(2 * Math.PI);
-
-export const normalDensity = (x: number): number => Math.exp(-0.5 * x * x) / SQRT_2PI;
 
 const ERFC = [
   -0.82215223, 1.48851587, -1.13520398, 0.27886807, -0.18628806, 0.09678418, 0.37409196, 1.00002368, -1.26551223,

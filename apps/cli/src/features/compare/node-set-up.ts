@@ -10,7 +10,7 @@ import type * as z from 'zod';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { replaceSecret } from '../../base/files';
 import { UsageError } from '../../base/output';
-import { list, rejectValue } from '../../base/parse';
+import { list, rejectValue, toFlag } from '../../base/parse';
 import { readSecretVariables } from '../../base/secret-variables';
 import { getServiceUrl, locateToken, readOwnToken, setUpSchema } from '../../node/local-set-up';
 import { createToken, TOKEN_FILE } from '../../node/node-token';
@@ -72,7 +72,7 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
 
   for (const [option, setting] of given) {
     const problem = comparisonSettings[setting].safeParse(values[option]).error?.issues[0].message;
-    if (problem) throw new UsageError(`--${option.replace(/[A-Z]/g, '-$&').toLowerCase()} is invalid: ${problem}`);
+    if (problem) throw new UsageError(`${toFlag(option)} is invalid: ${problem}`);
   }
   if (options.prices) readPriceFile(options.prices, []);
 

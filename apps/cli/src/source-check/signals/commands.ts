@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatWithVariable, shellQuote } from '@secagg/host';
 import { recommendQuorum } from '@secagg/protocol/internal';
+import { toFlag } from '../../base/parse';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { INVITATION_FILE, locateOwnInvitation } from '../../invitation-format/invitation-file';
 import { locateExample } from '../../base/executables';
@@ -90,7 +91,7 @@ function formatCommand(executable: string, words: readonly string[], options: ob
   const flags = Object.entries(options)
     .filter(([, value]) => value !== undefined)
     .flatMap(([name, value]: [string, unknown]) => {
-      const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
+      const flag = toFlag(name);
       return value === true ? [flag] : [flag, String(value)];
     });
   return [executable, ...[...words, ...flags].map(shellQuote)].join(' ');

@@ -10,9 +10,9 @@ import {
   type RoundConfig,
   type Withheld,
 } from '@secagg/schema';
-import { EntryBuilder, getDenominator, SIGNAL_MEASURES, normalQuantile } from '@secagg/schema/internal';
+import { EntryBuilder, getDenominator, normalDensity, SIGNAL_MEASURES, normalQuantile } from '@secagg/schema/internal';
 import { type ExaminedGroups } from './examine';
-import { type Fit, fitAll, normalDensity } from './fit';
+import { type Fit, fitAll } from './fit';
 import { type GroupStatistic } from './group-statistics';
 
 export type RobustCombination = Exclude<Combination, 'sum'>;

@@ -158,9 +158,6 @@ export function spread(values: readonly number[]): Spread {
 
 // Approximations of the normal, chi-squared and Student distributions for the group tests.
 
-/** Returns the standard normal density at x. */
-export const normalDensity = (x: number): number => Math.exp(-0.5 * x * x) / Math.sqrt(2 * Math.PI);
-
 /**
  * Returns the chi-squared quantile for p in (0, 1) and at least 1 degree of freedom (Wilson and Hilferty 1931). For p
  * from 0.99 to 0.999 the error is within 1%, or within 3.5% for 1 or 2 degrees of freedom.

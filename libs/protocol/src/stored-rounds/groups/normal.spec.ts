@@ -1,5 +1,5 @@
-import { normalQuantile } from '@secagg/schema/internal';
-import { chiSquaredQuantile, normalDensity, normalEquivalent } from './fit';
+import { normalDensity, normalQuantile } from '@secagg/schema/internal';
+import { chiSquaredQuantile, normalEquivalent } from './fit';
 
 /** Integrates with Simpson's rule. */
 function integral(f: (x: number) => number, from: number, to: number, steps = 20000): number {
