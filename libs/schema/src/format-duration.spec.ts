@@ -35,15 +35,17 @@ describe('formatDuration', () => {
     expect(formatDuration(ms, rounding)).toBe(text);
   });
 
-  it('does not round by default', () => {
-    fc.assert(fc.property(durations, (ms) => parseDuration(formatDuration(ms)) === ms));
+  it('does not round by default', async () => {
+    await fc.assert(fc.property(durations, (ms) => parseDuration(formatDuration(ms)) === ms));
   });
 
-  it('changes an estimate by at most five percent', () => {
-    fc.assert(fc.property(durations, (ms) => Math.abs(parseDuration(formatDuration(ms, 'nearest')) - ms) <= ms / 20));
+  it('changes an estimate by at most five percent', async () => {
+    await fc.assert(
+      fc.property(durations, (ms) => Math.abs(parseDuration(formatDuration(ms, 'nearest')) - ms) <= ms / 20),
+    );
   });
 
-  it('never shortens a duration that it rounds up', () => {
-    fc.assert(fc.property(durations, (ms) => parseDuration(formatDuration(ms, 'up')) >= ms));
+  it('never shortens a duration that it rounds up', async () => {
+    await fc.assert(fc.property(durations, (ms) => parseDuration(formatDuration(ms, 'up')) >= ms));
   });
 });
