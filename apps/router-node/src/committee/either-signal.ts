@@ -1,6 +1,6 @@
 /**
- * Runs `work` with a signal that aborts as soon as either signal does. When `work` ends, nothing remains
- * attached to a signal that lasts as long as the process.
+ * Runs `work` with a signal that aborts as soon as either signal does. When `work` finishes, nothing remains attached
+ * to a signal that lasts as long as the process. `AbortSignal.any` would retain its result if `work` left a listener.
  */
 export async function withEitherSignal<T>(
   first: AbortSignal,
