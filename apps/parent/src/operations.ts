@@ -25,6 +25,7 @@ import { type ParentMetrics } from '@secagg/metrics/internal';
 import { type Identity, signTotal } from '@secagg/protocol/internal';
 import { SecaggError, type Signed } from '@secagg/schema';
 import { cohortRoundMessage, fleetId, type NotReady, signedMessage, totalMessage } from '@secagg/schema/internal';
+import { LRUCache } from 'lru-cache';
 import { type Cohort } from './cohort';
 import { cohortLeftOut, storeUnwritable, toNotReady } from './conditions';
 import { type ParentStore } from './store';
@@ -133,27 +134,19 @@ const MAX_CACHE_BYTES = 128 * 1024 * 1024;
  * size, because any client can request any combination of total and excluded fleet.
  */
 export class SignedTotals {
-  /** Ordered from least to most recently used. */
-  private readonly held = new Map<string, Signed>();
-  private bytes = 0;
+  private readonly cache: LRUCache<string, Signed>;
 
   constructor(
     private readonly sign: (totalMs: number, without: string) => Signed,
-    private readonly maxBytes = MAX_CACHE_BYTES,
-  ) {}
+    maxBytes = MAX_CACHE_BYTES,
+  ) {
+    this.cache = new LRUCache({ maxSize: maxBytes, sizeCalculation: ({ body }) => body.length });
+  }
 
   get(totalMs: number, without: string): Signed {
     const key = `${totalMs}/${without}`;
-    const known = this.held.get(key);
-    const total = known ?? this.sign(totalMs, without);
-    if (!known) this.bytes += total.body.length;
-    this.held.delete(key);
-    this.held.set(key, total);
-    for (const [oldest, { body }] of this.held) {
-      if (this.bytes <= this.maxBytes) break;
-      this.held.delete(oldest);
-      this.bytes -= body.length;
-    }
+    const total = this.cache.get(key) ?? this.sign(totalMs, without);
+    this.cache.set(key, total);
     return total;
   }
 }

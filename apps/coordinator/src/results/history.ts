@@ -2,6 +2,7 @@
 import { buildPairHistory, type HistorySource, type PairHistory, type PublishedSignal } from '@secagg/coordinator-api';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { type MemberChange, type PoolableRound } from '@secagg/schema/internal';
+import { LRUCache } from 'lru-cache';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
 import { NO_SUMMARY, type SummaryStore } from '../store/summary-store';
 import { readMemberChanges } from './member-changes';
@@ -27,8 +28,7 @@ interface Cache {
   members?: MemberChange[];
   /** The keys of an earlier release's latest rounds, whose summaries the regression report may still recover. */
   readonly unsummarised: Set<string>;
-  /** The most recently used pair comes last. */
-  readonly histories: Map<string, PairHistory>;
+  readonly histories: LRUCache<string, PairHistory>;
 }
 
 const countBytes = ({ source }: PoolableRound): number => Float64Array.BYTES_PER_ELEMENT * source.sums.length;
@@ -54,9 +54,7 @@ export class PairHistories {
     const cache = this.selectCache(cluster, records);
     await this.dropOutdatedHistories(cache);
     const history = cache.histories.get(pair) ?? (await buildPairHistory(pair, this.read(cache, records), signal));
-    cache.histories.delete(pair);
     cache.histories.set(pair, history);
-    if (cache.histories.size > MAX_CACHED_PAIRS) cache.histories.delete(cache.histories.keys().next().value as string);
     cache.members ??= await readMemberChanges(this.store, cluster, records.map(({ round }) => round).reverse(), signal);
     return { ...history, members: { changes: cache.members, unknown: [] } };
   }
@@ -70,7 +68,7 @@ export class PairHistories {
       sums: new Map(),
       sumBytes: 0,
       unsummarised: new Set(),
-      histories: new Map(),
+      histories: new LRUCache({ max: MAX_CACHED_PAIRS }),
     };
     for (const { key } of records) {
       const round = this.cache?.sums.get(key);

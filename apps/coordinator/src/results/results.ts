@@ -9,6 +9,7 @@ import {
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type CoordinatorState, roundKey } from '@secagg/protocol/internal';
 import { decisionMessage, isFinalPhase, voteBodyMessage } from '@secagg/schema/internal';
+import { LRUCache } from 'lru-cache';
 import { type RuntimeState } from '../state/runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
@@ -22,7 +23,7 @@ const MAX_CACHED_RESULTS = 2000;
 
 /** Lists rounds, reading those in progress from memory and finished ones from the store. */
 export class RoundLister {
-  private readonly results = new Map<string, Result>();
+  private readonly results = new LRUCache<string, NonNullable<Result>>({ max: MAX_CACHED_RESULTS });
 
   constructor(private readonly runtime: Pick<RuntimeState, 'journal' | 'contributionStore' | 'store'>) {}
 
@@ -72,11 +73,10 @@ export class RoundLister {
   }
 
   private async getResult({ key }: FinishedRound): Promise<Result> {
-    const known = this.results.get(key);
+    const known = this.results.peek(key);
     if (known !== undefined) return known;
     const result = await summariseSignal(this.runtime.store, key);
-    this.results.set(key, result);
-    if (this.results.size > MAX_CACHED_RESULTS) this.results.delete(this.results.keys().next().value as string);
+    if (result) this.results.set(key, result);
     return result;
   }
 }

@@ -10,6 +10,7 @@
  * - The same per router. Ids are counted per address, so that a client cannot exhaust another router's limit.
  */
 import { SecaggError } from '@secagg/schema';
+import { LRUCache } from 'lru-cache';
 import { type Limits } from './limits';
 import { PIECE_BYTES } from './send-reply';
 
@@ -217,10 +218,12 @@ interface RateLimitOptions {
 
 /** A per-client rate limiter, implemented as token buckets in a table of bounded size. */
 export class RateLimit {
-  /** Ordered from least to most recently used. */
-  private readonly buckets = new Map<string, { tokens: number; atMs: number }>();
+  private readonly buckets: LRUCache<string, { tokens: number; atMs: number }>;
 
-  constructor(private readonly limits: RateLimitOptions) {}
+  constructor(private readonly limits: RateLimitOptions) {
+    // The option `max` would allocate the whole table immediately.
+    this.buckets = new LRUCache({ maxSize: limits.callers, sizeCalculation: () => 1 });
+  }
 
   get size(): number {
     return this.buckets.size;
@@ -234,13 +237,11 @@ export class RateLimit {
 
   /** Consumes a token and returns 0. If the bucket is empty, returns the milliseconds until a token is available. */
   take(caller: string, nowMs: number): number {
-    const { perSecond, burst, callers } = this.limits;
+    const { perSecond, burst } = this.limits;
     const known = this.buckets.get(caller);
     // If the clock moves backwards, the bucket neither gains nor loses tokens.
     const tokens = known ? Math.min(burst, known.tokens + (Math.max(0, nowMs - known.atMs) / 1000) * perSecond) : burst;
-    this.buckets.delete(caller);
     this.buckets.set(caller, { tokens: tokens >= 1 ? tokens - 1 : tokens, atMs: nowMs });
-    if (this.buckets.size > callers) this.buckets.delete(this.buckets.keys().next().value as string);
     return tokens >= 1 ? 0 : ((1 - tokens) / perSecond) * 1000;
   }
 }

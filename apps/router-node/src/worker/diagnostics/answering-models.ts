@@ -2,6 +2,7 @@
 import { parseModelId } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { DAY_MS, modelSchema } from '@secagg/schema/internal';
+import { LRUCache } from 'lru-cache';
 
 const MAX_NAMES = 1000;
 
@@ -14,11 +15,10 @@ interface Answers {
 const isModel = (name: string): boolean => modelSchema.safeParse(name).success;
 
 export class AnsweringModels {
-  /** The name that was used longest ago is first. */
-  private readonly byName = new Map<string, Answers>();
+  private readonly byName = new LRUCache<string, Answers>({ max: MAX_NAMES });
 
   add(name: string, model: string, matcher: PairMatcher, atMs: number): void {
-    let answers = this.byName.get(name);
+    let answers = this.byName.peek(name);
     if (answers?.latest !== model) {
       // A gateway that repeats its own label does not reveal the model.
       if (!isModel(name) || !isModel(model) || (model === name && matcher.matchModel(name) === undefined)) return;
@@ -26,12 +26,13 @@ export class AnsweringModels {
       const hasChanged = answers !== undefined && identify(answers.latest) !== identify(model);
       answers = { latest: model, changedAtMs: hasChanged ? atMs : (answers?.changedAtMs ?? -Infinity) };
     }
-    this.byName.delete(name);
     this.byName.set(name, answers);
-    if (this.byName.size > MAX_NAMES) this.byName.delete(this.byName.keys().next().value as string);
   }
 
   listMixedNames(nowMs: number): string[] {
-    return [...this.byName].filter(([, { changedAtMs }]) => nowMs - changedAtMs < DAY_MS).map(([name]) => name);
+    return [...this.byName]
+      .reverse()
+      .filter(([, { changedAtMs }]) => nowMs - changedAtMs < DAY_MS)
+      .map(([name]) => name);
   }
 }

@@ -23,6 +23,7 @@ import {
   rosterMessage,
   unlessRefused,
 } from '@secagg/schema/internal';
+import { LRUCache } from 'lru-cache';
 import { ensure } from '../checks/check';
 import { hex, type Identity, openDocument, sameBytes } from '../wire/documents';
 import { findPosition } from '../collections';
@@ -64,19 +65,17 @@ export function verifyFleet(trustedKey: Bytes, documents: FleetDocuments): Fleet
   const { policy, roster } = documents;
   const parts = [trustedKey, policy.body, policy.signature, roster.body, roster.signature];
   const name = hex(domainHash('fleet-view', ...parts));
-  const known = verified.get(name);
+  const known = verified.peek(name);
   if (known) return known;
   // Copy the inputs, because they may be slices of a large transcript or may be modified later.
   const view = verifyUncached(new Uint8Array(trustedKey), { policy: copySigned(policy), roster: copySigned(roster) });
-  const [oldest] = verified.keys();
-  if (verified.size >= KNOWN_VIEWS) verified.delete(oldest);
   verified.set(name, view);
   return view;
 }
 
-/** Caches verified views, because journals, updates and transcripts repeat the same documents for many rounds. */
-const verified = new Map<string, FleetView>();
 const KNOWN_VIEWS = 3;
+/** Caches verified views, because journals, updates and transcripts repeat the same documents for many rounds. */
+const verified = new LRUCache<string, FleetView>({ max: KNOWN_VIEWS });
 
 const copySigned = ({ body, signature }: Signed): Signed => ({
   body: new Uint8Array(body),

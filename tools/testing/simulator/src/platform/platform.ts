@@ -82,6 +82,7 @@ const REAL: ReadonlySet<string> = new Set([
   'commander',
   'express',
   'kysely',
+  'lru-cache',
   'pino',
   'protobufjs',
   'zod',
