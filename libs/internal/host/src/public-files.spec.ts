@@ -81,6 +81,16 @@ needsPosix(describe, 'openssl')('CA files', () => {
       expect(readCertificates('SETTING', file(text))).toBe(text);
   });
 
+  it('lose the byte order mark that would hide a certificate from OpenSSL', () => {
+    const pem = certificate();
+    expect(readCertificates('SETTING', file(`\uFEFF${pem}\uFEFF${pem}`))).toBe(pem + pem);
+  });
+
+  it('are rejected in UTF-16, with the expected encoding', () => {
+    writeFileSync(join(folder, 'utf-16.pem'), `\uFEFF${certificate()}`, 'utf16le');
+    expect(() => readCertificates('SETTING', join(folder, 'utf-16.pem'))).toThrow('save it as PEM in UTF-8');
+  });
+
   it('are reloaded on change, unless the new content is invalid', () => {
     const [first, second] = [certificate(), certificate()];
     const path = file(first);

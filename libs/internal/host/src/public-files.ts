@@ -21,11 +21,13 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/g;
  * accept a file without certificates and then trust no server.
  */
 export function readCertificates(setting: string, path: string): string {
-  const text = Buffer.from(readPublicFile(setting, path)).toString('latin1');
+  // PEM is ASCII, so other bytes are harmless. However, OpenSSL would skip a certificate after a byte order mark.
+  const text = Buffer.from(readPublicFile(setting, path)).toString().replaceAll('\uFEFF', '');
   const blocks = [...text.matchAll(BLOCK)].filter(
     ([, kind]) => kind === 'CERTIFICATE' || kind === 'TRUSTED CERTIFICATE',
   );
-  if (blocks.length === 0) throw fileFault(setting, path, 'holds no certificate in PEM');
+  const advice = text.includes('\0') ? '; save it as PEM in UTF-8' : '';
+  if (blocks.length === 0) throw fileFault(setting, path, `holds no certificate in PEM${advice}`);
   for (const [block] of blocks) {
     try {
       new X509Certificate(block);
