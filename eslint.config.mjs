@@ -45,6 +45,7 @@ const boundaries = [
   { sourceTag: 'lib:ai-sdk', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
+  { sourceTag: 'lib:row-files', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
   { sourceTag: 'lib:postgres', onlyDependOnLibsWithTags: ['lib:host'] },
   { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:host'] },
   // Only types come from the client and the metrics.

@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, TextDecoder } from 'node:util';
 import { gunzipSync } from 'node:zlib';
+import { JSONParser } from '@streamparser/json';
 
 const STARTUP_WAIT_S = 120;
 /** A node accepts RFC 3339, and the forms of Python's `str(datetime)` and Java's `ZonedDateTime`. */
@@ -15,25 +16,25 @@ const MAX_TIME_LENGTH = 40;
 /** These errors concern a single signal, which the check's prediction also omits. */
 const SIGNAL_ERROR = /"code":"(invalid|malformed|policy|too_large)"/;
 
-/** Reads UTF-8 or UTF-16, with or without gzip. The name `-` selects standard input. */
-async function readText(file) {
+const nameFile = (file) => (file === '-' ? 'standard input' : file);
+
+/** Reads JSON Lines, arrays or joined files, in UTF-8, with or without gzip. The name `-` selects standard input. */
+async function readSignals(file) {
   const stored = await buffer(file === '-' ? process.stdin : createReadStream(file));
   const bytes = stored[0] === 0x1f ? gunzipSync(stored) : stored;
-  if (bytes[0] === 0xff || bytes[1] === 0) return new TextDecoder('utf-16le').decode(bytes);
-  return new TextDecoder(bytes[0] === 0xfe || bytes[0] === 0 ? 'utf-16be' : 'utf-8').decode(bytes);
-}
-
-/** Yields the outermost objects of JSON lines, arrays or joined files. */
-function* parseObjects(text) {
-  // Python writes NaN and Infinity without quotes, which is not valid JSON.
-  const json = text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|NaN|-?Infinity/g, (word, string) => string ?? `"${word}"`);
-  const starts = [];
-  for (const { 0: token, index } of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}]/g)) {
-    if (token === '{') starts.push(index);
-    if (token !== '}') continue;
-    const start = starts.pop();
-    if (starts.length === 0) yield JSON.parse(json.slice(start, index + 1));
+  const values = [];
+  const parser = new JSONParser({ paths: ['$'], separator: '' });
+  parser.onValue = ({ value }) => values.push(value);
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes).replaceAll('\uFEFF', '');
+    // Python writes NaN and Infinity without quotes, which is not valid JSON.
+    parser.write(text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|NaN|-?Infinity/g, (word, string) => string ?? `"${word}"`));
+    parser.end();
+  } catch {
+    throw new Error(`${nameFile(file)} is not JSON in UTF-8; save it as UTF-8, and run secagg check-source again`);
   }
+  // A node rejects any other value, such as the null that jq prints for a missing field.
+  return values.flat().filter((value) => typeof value === 'object' && value !== null);
 }
 
 /** Returns a time in milliseconds, and throws if a node would reject it. */
@@ -56,8 +57,8 @@ function parseTime(value, name) {
 async function readPeriod(files, from, to) {
   const signals = new Map();
   for (const file of files)
-    for (const [index, signal] of [...parseObjects(await readText(file))].entries()) {
-      const position = `signal ${index + 1} of ${file === '-' ? 'standard input' : file}`;
+    for (const [index, signal] of (await readSignals(file)).entries()) {
+      const position = `signal ${index + 1} of ${nameFile(file)}`;
       const timeMs = parseTime(signal.timestamp, `timestamp in ${position}`);
       parseTime(signal.period_start ?? signal.timestamp, `period_start in ${position}`);
       if (timeMs >= Date.parse(from) && timeMs <= Date.parse(to)) signals.set(JSON.stringify(signal), signal);

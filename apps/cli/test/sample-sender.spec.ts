@@ -90,7 +90,7 @@ it('sends the period that the check reads, without retries', () => {
   const samples = fc
     .array(timestamps, { minLength: 20, maxLength: 20 })
     .map((times) => [FROM, TO, ...times].map(createSignal))
-    .chain((signals) => savedSample([signals[0], ...signals]));
+    .chain((signals) => savedSample([signals[0], ...signals], 'utf-8'));
   const property = fc.property(samples, async (contents) => {
     const paths = saveFiles(contents);
     const sample = await readSample(paths);
@@ -118,6 +118,12 @@ it.each<[string, unknown]>([
   const paths = saveFiles([JSON.stringify([createSignal(FROM, 0), { ...createSignal(TO, 1), [field]: value }])]);
   expect((await readSample(paths)).filter(({ signal }) => !signal)).toHaveLength(1);
   const err: unknown = expect.stringContaining(`invalid ${field} in signal 2 of ${paths[0]}`);
+  expect(await send(paths)).toEqual({ status: 1, err, pairs: [] });
+});
+
+it.each(['', '\uFEFF'])('rejects UTF-16 that starts with %j, and sends nothing', async (mark) => {
+  const paths = saveFiles([Buffer.from(mark + JSON.stringify(createSignal(FROM, 0)), 'utf16le')]);
+  const err: unknown = expect.stringContaining(`${paths[0]} is not JSON in UTF-8`);
   expect(await send(paths)).toEqual({ status: 1, err, pairs: [] });
 });
 

@@ -8,7 +8,7 @@ import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/test-support/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
-import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
+import { OBSERVATION_COLUMNS, parseRow, readTable } from '@secagg/sandbox/rows-file';
 import { splitKey } from '@secagg/schema/internal';
 import { DemoFleet } from './demo-fleet';
 import { generateTraffic } from './input/generate-traffic';
@@ -34,9 +34,12 @@ export interface ToolContext {
 type Timings = Record<string, number>;
 
 /** Reads the input file, or generates traffic if there is none. */
-export function loadRows({ input, routers }: DemoOptions, print: ToolContext['print']): RewardObservation[] {
+export async function loadRows(
+  { input, routers }: DemoOptions,
+  print: ToolContext['print'],
+): Promise<RewardObservation[]> {
   if (input === undefined) return generateTraffic(GENERATED_ROWS, routers);
-  const rows = readRows(input, () => OBSERVATION_COLUMNS, parseRow, { tell: print });
+  const rows = await readTable(input, () => OBSERVATION_COLUMNS, parseRow, { tell: print });
   if (rows.length === 0) throw new Error(`${input} contains no rows`);
   return rows;
 }
@@ -45,7 +48,7 @@ export function loadRows({ input, routers }: DemoOptions, print: ToolContext['pr
 export async function runDemo(options: DemoOptions, { scripts, print }: ToolContext): Promise<number> {
   const startedAt = Date.now();
   if (options.transcript !== undefined) checkTranscriptDirectory(options.transcript);
-  const rows = loadRows(options, print);
+  const rows = await loadRows(options, print);
   const isFullTour = options.input === undefined;
   const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
   const logProgress = createProgressPrinter(print, startedAt);

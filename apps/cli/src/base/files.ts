@@ -57,7 +57,7 @@ export function readSecret(path: string): Uint8Array {
   const key = bytes.length === 32 ? bytes : decodeHexKey(bytes);
   if (key) return key;
   throw new CommandError(
-    `${path} is not a private key: expected 32 bytes or 64 hexadecimal digits, got ${bytes.length} bytes`,
+    `${path} is not a private key: expected 32 bytes or 64 hexadecimal digits in UTF-8, got ${bytes.length} bytes`,
   );
 }
 
@@ -165,16 +165,19 @@ function tryLock(lock: Libsql.Database): boolean {
 export const jsonText = (value: object): Uint8Array => Buffer.from(`${JSON.stringify(value, null, 2)}\n`);
 
 /** @throws CommandError if the file is not strict JSON in UTF-8 */
-export const readJson = (path: string): unknown => readWith(parseJsonFile, path);
+export const readJson = (path: string): unknown => parseContent(parseJsonFile, readBytes(path), path);
 
 /** @throws CommandError if the file is not UTF-8 */
-export const readText = (path: string): string => readWith(decodeTextFile, path);
+export const readText = (path: string): string => decodeContent(readBytes(path), path);
 
-function readWith<T>(parse: (bytes: Uint8Array) => T, path: string): T {
+/** @throws CommandError that starts with `name` if the content is not UTF-8 */
+export const decodeContent = (bytes: Uint8Array, name: string): string => parseContent(decodeTextFile, bytes, name);
+
+function parseContent<T>(parse: (bytes: Uint8Array) => T, bytes: Uint8Array, name: string): T {
   try {
-    return parse(readBytes(path));
+    return parse(bytes);
   } catch (error) {
-    throw error instanceof InvalidValueError ? new CommandError(`${path} ${error.message}`) : error;
+    throw error instanceof InvalidValueError ? new CommandError(`${name} ${error.message}`) : error;
   }
 }
 

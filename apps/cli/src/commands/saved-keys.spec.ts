@@ -56,6 +56,18 @@ describe.each<[string, (text: string) => string | Uint8Array]>([
   });
 });
 
+describe('a file in UTF-16 without a byte order mark', () => {
+  it.each(Object.keys(SECRET_READERS))('is rejected as %s, with the expected encoding', (name) => {
+    expect(() => SECRET_READERS[name](save(Buffer.from(HEX, 'utf16le')))).toThrow(/saved\.key .* in UTF-8/);
+  });
+
+  it.each([readToken, readProxyKey])('is rejected as a token, without its content (case %#)', (read) => {
+    expect(() => read(save(Buffer.from('Token-0123456789', 'utf16le')))).toThrow(
+      /saved\.key is not saved as UTF-8 \(zero byte at line 1\); save it as UTF-8 text$/,
+    );
+  });
+});
+
 it('accepts a key with a carriage return in an option or a variable', () => {
   expect(publicKey(`${HEX}\r`)).toEqual(KEY);
   expect(takeStoreKey({ SECAGG_STORE_KEY: `${HEX}\r` }, 'key', undefined, false, jest.fn())?.bytes).toEqual(KEY);

@@ -2,8 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { type Condition } from '@secagg/conditions';
 import { ConnectionPool, parseServiceUrl } from '@secagg/coordinator-api';
-import { readKeyFile } from '@secagg/host';
-import { decodeKeyText } from '@secagg/schema/internal';
+import { readKeyText } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { UsageError } from '../base/output';
 import { serviceUrl } from '../base/parse';
@@ -33,7 +32,7 @@ export function parseProxyUrl(text: string): string {
 /** Reads the key from the file, or else from LITELLM_KEY. A proxy without a master key needs none. */
 export function readProxyKey(file: string | undefined): string | undefined {
   const source = file === undefined ? 'LITELLM_KEY' : '--litellm-key-file';
-  const text = file === undefined ? process.env.LITELLM_KEY : decodeKeyText(readKeyFile(source, file));
+  const text = file === undefined ? process.env.LITELLM_KEY : readKeyText(source, file);
   const key = text?.trim().replace(/^Bearer +/, '') ?? '';
   if (key === '' && file === undefined) return undefined;
   if (!/^[\x21-\x7e]+$/.test(key)) throw new UsageError(`${source} must contain one key, without white space`);

@@ -3,8 +3,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { INSTALLED_CA, listDefaultAuthorities, parseCertificates, readAuthorities } from '@secagg/host';
-import { decodeKeyText } from '@secagg/schema/internal';
-import { readBytes } from '../base/files';
+import { decodeContent, readBytes } from '../base/files';
 import { CommandError } from '../base/output';
 import { type Machine } from '../system/machine';
 
@@ -18,11 +17,15 @@ function readLimited(file: string): Uint8Array {
   return readBytes(file);
 }
 
+/** A certificate in DER is a sequence with a length of one or two bytes. No text in UTF-8 starts that way. */
+const isDer = ([tag, length]: Uint8Array): boolean => tag === 0x30 && (length === 0x81 || length === 0x82);
+
 /** Reads PEM or DER, and ignores anything else in a PEM file, such as a private key. */
 export function readCertificateChain(file: string): X509Certificate[] {
   const bytes = readLimited(file);
+  const blocks = isDer(bytes) ? null : decodeContent(bytes, file).match(CERTIFICATE);
   try {
-    return (decodeKeyText(bytes).match(CERTIFICATE) ?? [bytes]).map((block) => new X509Certificate(block));
+    return (blocks ?? [bytes]).map((block) => new X509Certificate(block));
   } catch {
     throw new CommandError(`${file} is not a certificate in the PEM or DER format, or is incomplete`);
   }
@@ -67,7 +70,9 @@ export function readServerIdentity(host: string, certificateFile: string, keyFil
 }
 
 function readPrivateKey(file: string): KeyObject {
-  const text = decodeKeyText(readLimited(file));
+  const bytes = readLimited(file);
+  if (isDer(bytes)) throw new CommandError(`${file} is not a private key in the PEM format; convert it from DER`);
+  const text = decodeContent(bytes, file).trim();
   try {
     return createPrivateKey(text);
   } catch {

@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { invitationText } from '@secagg/protocol/internal';
 import { invitationMessage, type InvitationToken, unlessRefused } from '@secagg/schema/internal';
-import { readBytes, replaceSecret } from '../base/files';
+import { decodeContent, readBytes, replaceSecret } from '../base/files';
 import { CommandError } from '../base/output';
 import { parseAnyInvitation } from './short-invitation';
 
@@ -45,7 +45,7 @@ export function readInvitationFile(path: string): Map<string, InvitationToken> {
  * @throws CommandError with the number of an invalid line, but never its text
  */
 export function parseInvitations(bytes: Uint8Array, source: string): Map<string, InvitationToken> {
-  const lines = decodeText(bytes).split(/\r\n|[\r\n]/);
+  const lines = decodeContent(bytes, source).split(/\r\n|[\r\n]/);
   const tokens = new Map<string, InvitationToken>();
   const fail = (index: number, problem: string) => new CommandError(`${source}, line ${index + 1}: ${problem}`);
   let firstOtherLine: number | undefined;
@@ -87,14 +87,6 @@ function readWrapped(lines: readonly string[]): { token: InvitationToken; extraL
     }
   }
   return undefined;
-}
-
-/** PowerShell and Notepad can save UTF-16. Invitations are ASCII, so invalid bytes in the surrounding text are harmless. */
-function decodeText(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  const isLittleEndian = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const isBigEndian = (first === 0xfe && second === 0xff) || first === 0;
-  return new TextDecoder(isLittleEndian ? 'utf-16le' : isBigEndian ? 'utf-16be' : 'utf-8').decode(bytes);
 }
 
 /** Adds the invitations, and removes any earlier ones for the same names. */

@@ -20,7 +20,7 @@ describe('the aliases file', () => {
   });
 
   it('rejects Windows-1252', () => {
-    expect(() => read(accented, 'latin1')).toThrow('is not saved as UTF-8 (invalid byte at line 1, column 16)');
+    expect(() => read(accented, 'latin1')).toThrow('is not saved as UTF-8 (invalid byte at line 1)');
   });
 
   it('rejects a section that occurs twice', () => {

@@ -1,13 +1,12 @@
 /** Connects to the gateway that the node's settings name. */
 import { GatewayClient, type GatewayOptions, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
-import { readKeyFile, settingName } from '@secagg/host';
-import { decodeKeyText } from '@secagg/schema/internal';
+import { readKeyText, settingName } from '@secagg/host';
 import { type ComparisonSettings, type EnabledSettings, type SharingSettings } from './settings';
 
 /** @throws HostFault if the file is unusable */
 export function readGatewayKey(config: ComparisonSettings, name: 'compareKeyFile' | 'shareKeyFile'): string {
   const setting = settingName(name);
-  return parseGatewayKey(decodeKeyText(readKeyFile(setting, config[name]!, config.groupAccess)), setting);
+  return parseGatewayKey(readKeyText(setting, config[name]!, config.groupAccess), setting);
 }
 
 /** @throws HostFault if the price file is unusable */

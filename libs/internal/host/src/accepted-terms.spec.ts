@@ -59,6 +59,7 @@ it.each([11, 13])('prefers a guarantee for another version of the policy (%i)', 
 
 it.each([
   ['was saved on Windows', toWindowsText(RECORD)],
+  ['was saved as UTF-16', toUtf16(RECORD)],
   ['has a field of a later release', RECORD.replace('{', '{ "readers": "members",')],
 ])('reads a record that %s', (_, record) => expect(read(record)).toEqual({ terms: RECORDED }));
 
@@ -67,7 +68,7 @@ it.each([
   ['truncated', RECORD.slice(0, 50), 'cannot be read as JSON'],
   ['null', 'null', 'has no valid JSON object'],
   ['out of range', RECORD.replace(': 4', ': 0'), 'has no valid min_routers_per_pair'],
-  ['in UTF-16', toUtf16(RECORD), 'is not saved as UTF-8'],
+  ['in UTF-16 without a byte order mark', Buffer.from(RECORD, 'utf16le'), 'is not saved as UTF-8'],
 ])('reports a record that is %s, and uses the guarantee', (_, record, reason) => {
   const { terms, problem } = read(record, formatGuarantee(12));
   expect(terms).toMatchObject(STATED);

@@ -53,6 +53,7 @@ export {
   ensurePrivateDatabase,
   isSystemdCredential,
   readKeyFile,
+  readKeyText,
   readTokenFile,
   tokenText,
 } from './key-file';
@@ -122,7 +123,7 @@ export { isLoopbackHost } from './loopback';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
 export { commonVariables, ConfigError, type Environment, readSettings, settingRows } from './settings/read-settings';
 export { describeRemovedUsage, findRemovedOption } from './settings/retired';
-export { decodeTextFile, parseJsonFile, parseStrictJson, requireUtf8 } from './settings/text-file';
+export { decodeTextFile, MAX_FILE_DEPTH, parseJsonFile, parseStrictJson, quoteJsonKey } from './settings/text-file';
 export {
   expandHome,
   formatSuggestion,

@@ -1,7 +1,7 @@
 /** Decodes and parses the JSON of a request body. */
-import { findSyntaxError } from './settings/text-file';
 import { SecaggError } from '@secagg/schema';
 import { checkJsonStructure, describeFirstIssue, missingFieldMessage, withoutNulls } from '@secagg/schema/internal';
+import { JSONParser } from '@streamparser/json';
 import type * as z from 'zod';
 
 /** The maximum size of an object or list that is validated entry by entry. */
@@ -46,6 +46,24 @@ function locateError(text: string, { message }: Error): number | undefined {
   if (text.length <= MAX_RESCANNED_LENGTH) return findSyntaxError(text);
   const position = /in JSON at position (\d+)/.exec(message)?.[1];
   return position === undefined ? undefined : Number(position);
+}
+
+/** Returns the index of the first syntax error, which `JSON.parse` does not always report. */
+function findSyntaxError(text: string): number | undefined {
+  const bytes = Buffer.from(text);
+  const parser = new JSONParser({ paths: ['$.-'], keepStack: false });
+  let offset = 0;
+  parser.onValue = () => undefined;
+  parser.onToken = (token) => (offset = token.offset);
+  try {
+    parser.write(bytes);
+    offset = bytes.length;
+    parser.end();
+    return undefined;
+  } catch (error) {
+    const position = /absolute position "(\d+)"/.exec(error instanceof Error ? error.message : '')?.[1];
+    return bytes.subarray(0, Number(position ?? offset)).toString().length;
+  }
 }
 
 /**

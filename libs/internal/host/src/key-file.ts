@@ -1,6 +1,7 @@
 /** Helpers for files and directories that only their owner may access: keys, tokens and databases. */
 import { chmodSync, closeSync, fstatSync, openSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { SecaggError } from '@secagg/schema';
 import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal';
 import * as z from 'zod';
 import { createDirectories, isWindows, syncPath } from './disk';
@@ -33,6 +34,19 @@ export function readKeyFile(setting: string, path: string, groupAccess = false):
     throw fileFault(setting, path, `cannot be read: ${describeFileError(error)}`);
   } finally {
     if (file !== undefined) closeSync(file);
+  }
+}
+
+/**
+ * Like {@link readKeyFile}, but returns the file's text without any surrounding white space.
+ * @throws HostFault naming the setting and the file, but never the content
+ */
+export function readKeyText(setting: string, path: string, groupAccess = false): string {
+  const content = readKeyFile(setting, path, groupAccess);
+  try {
+    return decodeKeyText(content);
+  } catch (error) {
+    throw error instanceof SecaggError ? fileFault(setting, path, error.message) : error;
   }
 }
 
@@ -79,7 +93,7 @@ function warnAboutOwner(path: string, owner: number): string {
 export function parseKey(setting: string, path: string, content: Uint8Array, also = ''): Uint8Array {
   const key = content.length === 32 ? content : decodeHexKey(content);
   if (key) return key;
-  throw fileFault(setting, path, `must hold 32 bytes, or 64 hexadecimal digits${also}`);
+  throw fileFault(setting, path, `must hold 32 bytes, or 64 hexadecimal digits in UTF-8${also}`);
 }
 
 /** A bearer token that is given as a setting. */
@@ -93,7 +107,7 @@ export const tokenText = z
  * @throws HostFault if the file is unreadable or invalid
  */
 export function readTokenFile(setting: string, file: string, groupAccess = false): string {
-  const text = decodeKeyText(readKeyFile(setting, file, groupAccess));
+  const text = readKeyText(setting, file, groupAccess);
   if (!tokenText.safeParse(text).success)
     throw fileFault(setting, file, 'must hold a token of at least 16 printable characters without white space');
   return text;

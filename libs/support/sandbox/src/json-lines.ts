@@ -1,7 +1,7 @@
 /** Reads the studies' data files, which may be compressed with gzip and may start with a byte order mark. */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { getErrorMessage } from '@secagg/host';
+import { decodeTextFile, getErrorMessage } from '@secagg/host';
 import type * as z from 'zod';
 
 /** @throws Error that names the file and the cause */
@@ -16,7 +16,7 @@ export const readJsonLines = <T>(path: string, schema: z.ZodType<T>): T[] =>
 function readText(path: string): string {
   try {
     const bytes = readFileSync(path);
-    return new TextDecoder().decode(bytes[0] === 0x1f && bytes[1] === 0x8b ? gunzipSync(bytes) : bytes);
+    return decodeTextFile(bytes[0] === 0x1f && bytes[1] === 0x8b ? gunzipSync(bytes) : bytes);
   } catch (error) {
     throw new Error(`cannot read ${path}: ${getErrorMessage(error)}`, { cause: error });
   }

@@ -1,26 +1,15 @@
 /**
- * Reads tabular files as people, programs and spreadsheets save them: CSV with commas, semicolons or tabs, a JSON
- * array, or one JSON object per line. Columns are matched by name, in any order. Ambiguous input is rejected with its
- * location.
+ * Reads the tables of observations that the demo and the studies accept. Columns are matched by name, in any order.
+ * Ambiguous input is rejected with its location.
  */
-import { readFileSync, statSync } from 'node:fs';
-import {
-  decodeTextFile,
-  getErrorMessage,
-  InvalidValueError,
-  parseJsonFile,
-  parseStrictJson,
-  requireUtf8,
-} from '@secagg/host';
+import { createReadStream, type ReadStream, statSync } from 'node:fs';
+import { getErrorMessage, InvalidValueError } from '@secagg/host';
+import { type CsvHeader, type HeaderCandidate, normaliseName, readRows } from '@secagg/row-files';
 import { parseObservation, type RewardObservation } from '@secagg/schema';
-import { parse } from 'csv-parse/sync';
 
 const MAX_MEBIBYTES = 256;
-const DELIMITERS = [',', ';', '\t'];
-/** The header may be preceded by other lines, such as a title. */
-const MAX_HEADER_LINE = 20;
-const MAX_HEADER_BYTES = 65_536;
-const BYTE_ORDER_MARK = Buffer.from('\uFEFF');
+/** The reader names a CSV column by its position if its name is blank or repeated. */
+const UNNAMED_COLUMN = /^column_\d+$/;
 
 export interface Columns {
   /** Columns that every CSV file must have. */
@@ -50,58 +39,81 @@ export interface RowsOptions {
  * @param columnsOf selects the expected columns, given the column names in the file
  * @throws Error with a one-line message that names the file and the location
  */
-export function readRows<T>(
+export async function readTable<T>(
   path: string,
   columnsOf: (names: readonly string[]) => Columns,
   read: (row: Row) => T,
   { limit, tell = (line) => console.error(line) }: RowsOptions = {},
-): T[] {
+): Promise<T[]> {
   const rows: T[] = [];
   const numbers = new Numbers();
   const unused = new Set<string>();
-  let last: { names: readonly string[]; at: ReadonlyMap<string, number> } | undefined;
-  const take: TakeRow = (place, names, values) => {
-    try {
-      if (limit && rows.length >= limit.rows)
-        throw new Error(`the file has more than ${limit.rows} rows: ${limit.why}`);
-      // Spreadsheets pad rows with empty cells.
-      if (values.length < names.length || values.slice(names.length).some((cell) => cell !== ''))
-        throw new Error(`expected ${names.length} columns, got ${values.length}`);
-      if (last?.names !== names && last?.names.join() !== names.join())
-        last = { names, at: findColumns(names, columnsOf(names), unused) };
-      const { at } = last;
-      const value = (column: string): unknown => {
-        const found = values[at.get(column) ?? -1];
-        const plain = typeof found === 'string' ? found.trim() : found;
-        return plain === '' || plain === null ? undefined : plain;
-      };
-      rows.push(read({ place, value, number: (column) => numbers.read(column, value(column), place) }));
-    } catch (error) {
-      throw new Error(`${place}: ${getErrorMessage(error)}`, { cause: error });
+  let last: { joinedNames: string; at: ReadonlyMap<string, number> } | undefined;
+  const addRow = (place: string, fields: unknown): void => {
+    if (limit && rows.length >= limit.rows) throw new Error(`the file has more than ${limit.rows} rows: ${limit.why}`);
+    if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
+      throw new Error('must be an object of at most 4 MiB');
+    const joinedNames = Object.keys(fields).join();
+    if (last?.joinedNames !== joinedNames) {
+      const names = Object.keys(fields).map(normaliseName);
+      last = { joinedNames, at: findColumns(names, columnsOf(names), unused) };
     }
+    const { at } = last;
+    const values: unknown[] = Object.values(fields);
+    const value = (column: string): unknown => {
+      const found = values[at.get(column) ?? -1];
+      const plain = typeof found === 'string' ? found.trim() : found;
+      return plain === '' || plain === null ? undefined : plain;
+    };
+    rows.push(read({ place, value, number: (column) => numbers.read(column, value(column), place) }));
   };
+  let file: ReadStream | undefined;
   try {
-    const bytes = readBytes(path);
-    if (/\.(json|jsonl|ndjson)$/i.test(path)) readJson(bytes, take);
-    else readCsv(bytes, columnsOf, take);
+    checkSize(statSync(path).size);
+    file = createReadStream(path);
+    const selectHeader = (candidates: readonly HeaderCandidate[]): CsvHeader => findHeader(candidates, columnsOf);
+    for await (const { place, value } of readRows(file, { checkSize, selectHeader })) {
+      try {
+        addRow(place, value);
+      } catch (error) {
+        throw new Error(`${place}: ${getErrorMessage(error)}`, { cause: error });
+      }
+    }
     numbers.check();
   } catch (error) {
-    throw new Error(`${path}: ${getErrorMessage(error)}`, { cause: error });
+    throw new Error(describeProblem(path, error), { cause: error });
+  } finally {
+    file?.destroy();
   }
   if (unused.size > 0) tell(`${path}: ignoring unused columns: ${[...unused].join(', ')}`);
   return rows;
 }
 
-/** @param names column names normalised by {@link columnName} */
-type TakeRow = (place: string, names: readonly string[], values: readonly unknown[]) => void;
+function checkSize(bytes: number): void {
+  if (bytes > MAX_MEBIBYTES * 2 ** 20)
+    throw new InvalidValueError(`is larger than ${MAX_MEBIBYTES} MiB; split it into smaller files`);
+}
 
-const columnName = (text: string): string =>
-  text
-    .trim()
-    .replace(/^"(.*)"$/, '$1')
-    .trim()
-    .toLowerCase()
-    .replace(/[\s-]+/g, '_');
+function describeProblem(path: string, error: unknown): string {
+  if (error instanceof InvalidValueError) return `${path} ${error.message}`;
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  if (syscall === undefined) return `${path}: ${getErrorMessage(error)}`;
+  return `${path}: ${code === 'ENOENT' ? 'no such file' : `cannot read the file (${code})`}`;
+}
+
+/** Finds the header, which is the first line that contains the columns `model` and `task`. */
+function findHeader(
+  candidates: readonly HeaderCandidate[],
+  columnsOf: (names: readonly string[]) => Columns,
+): CsvHeader {
+  const header = candidates.find(({ names }) => names.includes('model') && names.includes('task'));
+  if (!header)
+    throw new Error('found no header with the columns model and task, separated by commas, semicolons, tabs or bars');
+  const { needed, optional = [] } = columnsOf(header.names);
+  const missing = needed.find((name) => !header.names.includes(name));
+  if (missing !== undefined) throw new Error(`line ${header.line}: missing column ${missing}`);
+  return { ...header, usedColumns: [...needed, ...optional] };
+}
 
 function findColumns(names: readonly string[], columns: Columns, unused: Set<string>): ReadonlyMap<string, number> {
   const known = new Set([...columns.needed, ...(columns.optional ?? [])]);
@@ -109,102 +121,9 @@ function findColumns(names: readonly string[], columns: Columns, unused: Set<str
   names.forEach((name, i) => {
     if (at.has(name)) throw new Error(`duplicate column ${name}`);
     if (known.has(name)) at.set(name, i);
-    else if (name !== '') unused.add(name);
+    else if (name !== '' && !UNNAMED_COLUMN.test(name)) unused.add(name);
   });
   return at;
-}
-
-function readBytes(path: string): Buffer {
-  const refuse = (): never => {
-    throw new Error(`the file is larger than ${MAX_MEBIBYTES} MiB; split it into smaller files`);
-  };
-  try {
-    if (statSync(path).size > MAX_MEBIBYTES * 2 ** 20) refuse();
-    const bytes = readFileSync(path);
-    return bytes.length > MAX_MEBIBYTES * 2 ** 20 ? refuse() : bytes;
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw code === undefined ? error : new Error(code === 'ENOENT' ? 'no such file' : `cannot read the file (${code})`);
-  }
-}
-
-function readCsv(file: Buffer, columnsOf: (names: readonly string[]) => Columns, take: TakeRow): void {
-  requireUtf8(file);
-  const bytes = file.subarray(0, 3).equals(BYTE_ORDER_MARK) ? file.subarray(3) : file;
-  const header = findHeader(bytes);
-  let names: readonly string[] | undefined;
-  let line = header.line - 1;
-  const options = {
-    delimiter: header.delimiter,
-    record_delimiter: ['\r\n', '\n', '\r'],
-    trim: true,
-    relax_quotes: true,
-    relax_column_count: true,
-    on_record: (cells: string[], { lines }: { lines: number }): null => {
-      line = header.line - 1 + lines;
-      if (!names) {
-        const found = (names = cells.map(columnName));
-        const missing = columnsOf(found).needed.find((name) => !found.includes(name));
-        if (missing !== undefined) throw new Error(`line ${line}: missing column ${missing}`);
-      } else if (cells.some((cell) => cell.trim() !== '')) take(`line ${line}`, names, cells);
-      return null;
-    },
-  };
-  try {
-    parse(bytes.subarray(header.offset), options);
-  } catch (error) {
-    if ((error as { code?: string }).code !== 'CSV_QUOTE_NOT_CLOSED') throw error;
-    throw new Error(`line ${line + 1}: the row contains an unclosed quote`, { cause: error });
-  }
-}
-
-/** Finds the header, which is the first line that contains the columns `model` and `task`. */
-function findHeader(bytes: Buffer): { line: number; offset: number; delimiter: string } {
-  const beginning = bytes.subarray(0, MAX_HEADER_BYTES).toString('latin1');
-  if (beginning.trim() === '') throw new Error('the file is empty');
-  let offset = 0;
-  for (const [i, text] of beginning.split(/(?<=\r\n|\n|\r(?!\n))/, MAX_HEADER_LINE).entries()) {
-    const delimiter = DELIMITERS.find((each) => {
-      const names = text.split(each).map(columnName);
-      return names.includes('model') && names.includes('task');
-    });
-    if (delimiter !== undefined) return { line: i + 1, offset, delimiter };
-    offset += text.length;
-  }
-  throw new Error('found no header with the columns model and task, separated by commas, semicolons or tabs');
-}
-
-/** Reads either a single JSON document or one value per line, regardless of the file extension. */
-function readJson(bytes: Buffer, take: TakeRow): void {
-  const takeValue = (place: string, value: unknown): void => {
-    if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw new Error(`${place}: must be an object`);
-    take(place, Object.keys(value).map(columnName), Object.values(value));
-  };
-  const lines = () => decodeTextFile(bytes).split('\n');
-  let document: unknown;
-  try {
-    document = parseJsonFile(bytes);
-  } catch (error) {
-    if (!(error instanceof InvalidValueError) || !isObject(lines().find((line) => line.trim() !== '') ?? ''))
-      throw error;
-  }
-  if (document !== undefined) {
-    (Array.isArray(document) ? document : [document]).forEach((row, i) => takeValue(`row ${i + 1}`, row));
-    return;
-  }
-  for (const [i, line] of lines().entries()) {
-    if (line.trim() === '') continue;
-    takeValue(`line ${i + 1}`, parseStrictJson(line, i + 1));
-  }
-}
-
-function isObject(text: string): boolean {
-  try {
-    return typeof JSON.parse(text) === 'object';
-  } catch {
-    return false;
-  }
 }
 
 /** Parses numeric cells. If a comma could be a decimal or a thousands separator, the file's other numbers decide. */

@@ -13,21 +13,24 @@ const layouts = fc.constantFrom<(signals: object[]) => string>(
   (signals) => JSON.stringify(signals, null, '\t'),
 );
 
-const encodings = fc.constantFrom<(text: string) => Buffer>(
-  (text) => Buffer.from(text),
-  (text) => Buffer.from(text, 'utf16le'),
-  (text) => Buffer.from(text, 'utf16le').swap16(),
-);
+type Encoder = (text: string) => Buffer;
 
-const writers = fc
-  .tuple(layouts, fc.constantFrom('', '\uFEFF', '\n'), fc.constantFrom('\n', '\r\n', '\r'), encodings, fc.boolean())
-  .map(([format, prefix, newline, encode, isCompressed]) => (signals: object[]): Buffer => {
-    const bytes = encode((prefix + format(signals)).replaceAll('\n', newline));
-    return isCompressed ? gzipSync(bytes) : bytes;
-  });
+const encodeUtf16: Encoder = (text) => Buffer.from(`\uFEFF${text}`, 'utf16le');
+const ENCODERS: Readonly<Record<'utf-8' | 'any', Encoder[]>> = {
+  'utf-8': [(text) => Buffer.from(text)],
+  any: [(text) => Buffer.from(text), encodeUtf16, (text) => encodeUtf16(text).swap16()],
+};
 
 /** Generates the contents of two files, which together have the signals in any order. */
-export const savedSample = (signals: object[]): fc.Arbitrary<Buffer[]> =>
-  fc
+export function savedSample(signals: object[], encoding: keyof typeof ENCODERS = 'any'): fc.Arbitrary<Buffer[]> {
+  const encoders = fc.constantFrom(...ENCODERS[encoding]);
+  const writers = fc
+    .tuple(layouts, fc.constantFrom('', '\uFEFF', '\n'), fc.constantFrom('\n', '\r\n', '\r'), encoders, fc.boolean())
+    .map(([format, prefix, newline, encode, isCompressed]) => (part: object[]): Buffer => {
+      const bytes = encode((prefix + format(part)).replaceAll('\n', newline));
+      return isCompressed ? gzipSync(bytes) : bytes;
+    });
+  return fc
     .tuple(fc.shuffledSubarray(signals, { minLength: signals.length }), writers, writers)
     .map(([[first, ...others], writeFirst, writeOthers]) => [writeFirst([first]), writeOthers(others)]);
+}

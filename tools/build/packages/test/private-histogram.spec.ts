@@ -25,8 +25,8 @@ describe('readColumn', () => {
   it.each([
     ['a byte order mark and quoted line breaks', '\uFEFFDurée,Note\r\n"1,250.5","a,""b""\nc"\r\n7,\r\n', 'en-US'],
     ['quotes around every cell', '"Id","durée "\n"1","$1,250.50 "\n"2","7"', 'en-US'],
-    ['Windows-1252 with semicolons', Buffer.from('Id;Durée\r\n1;1.250,50 \x80\r\n2;7\r\n', 'latin1'), 'de-DE'],
-    ['UTF-16 with tabs', Buffer.from('\uFEFFId\tDurée\r\n1\t1\u202F250,5\r\n2\t7\r\n', 'utf16le'), 'fr-FR'],
+    ['semicolons', 'Id;Durée\r\n1;1.250,50 €\r\n2;7\r\n', 'de-DE'],
+    ['tabs', 'Id\tDurée\r\n1\t1\u202F250,5\r\n2\t7\r\n', 'fr-FR'],
     ['a single column with decimal commas', 'Durée\r1250,5\r7\r', 'de-DE'],
     ['a declared separator and exponents', 'sep=|\nId|Durée\n1|1.2505E+03\n2|7\n', 'en-GB'],
   ])('reads %s', (_, contents, locale) => expect(read(contents, locale)).toEqual({ values: [1250.5, 7], empty: 0 }));
@@ -41,6 +41,9 @@ describe('readColumn', () => {
     ['a formula error', 'Durée\n1\n#N/A\n', 'line 3: expected a number'],
     ["another locale's number", 'Durée\n1,5\n', 'line 2: expected a number such as -1,234.5 for the locale en-US'],
     ['a row with too many cells', 'Id,Durée\n1,1,250\n', 'line 2'],
+    ['Windows-1252', Buffer.from('Durée\n1\n', 'latin1'), 'is not saved as UTF-8'],
+    ['UTF-16', Buffer.from('\uFEFFDurée\n1\n', 'utf16le'), 'is not saved as UTF-8'],
+    ['a row of totals', 'Id,Durée\n1,2\n2,3\nTotal,5\n', 'line 4: remove the row of totals'],
     ['a missing column', 'Id,Time\n1,2\n', 'no column "Durée"'],
   ])('rejects %s', (_, contents, message) => expect(() => read(contents, 'en-US')).toThrow(message));
 });

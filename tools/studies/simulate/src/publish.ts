@@ -50,18 +50,18 @@ interface Outputs {
  * Runs a study, prints its tables and writes the requested files.
  * @returns the exit status, which is 2 for invalid input
  */
-export function publish<Report extends object>(
+export async function publish<Report extends object>(
   name: string,
   { json, markdown, svg, seed }: Outputs,
-  make: () => Report,
+  make: () => Report | Promise<Report>,
   formatTables: (report: Report, forDocument: boolean) => string,
   drawPlot?: (report: Report) => string,
-): 0 | 2 {
+): Promise<0 | 2> {
   try {
     // Check the markers first, so that a long run is not wasted.
     if (markdown !== undefined) betweenMarkers(name, documentAt(markdown), '');
     const started = performance.now();
-    const report = make();
+    const report = await make();
     const text = formatTables(report, false);
     const about = { seeded: seed !== undefined, wall_s: (performance.now() - started) / 1000, machine: machine() };
     writeJson(json, { ...report, ...about });

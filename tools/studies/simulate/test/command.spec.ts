@@ -115,14 +115,14 @@ describe('replaying real outcomes', () => {
   });
 
   it.each([
-    ['a bad row', [header, ...rows, 'p99,t0,m1,NaN,1,1,1'], 'line 42: score'],
-    ['no rows', [header], 'the file has no data rows'],
-    ['nothing', [''], 'the file is empty'],
+    ['a bad row', [header, ...rows, 'p99,t0,m1,NaN,1,1,1'], 'bad.csv: line 42: score'],
+    ['no rows', [header], 'bad.csv: the file has no data rows'],
+    ['nothing', [''], 'bad.csv is empty'],
   ])('exits with status 2 and an explanation for %s', (_, lines, message) => {
     expect(replay(file('bad.csv', lines))).toMatchObject({
       status: 2,
       stdout: '',
-      stderr: expect.stringContaining(`bad.csv: ${message}`),
+      stderr: expect.stringContaining(message),
     });
   });
 

@@ -3,8 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
-import { commonVariables, readKeyFile, readSettings, shellQuote } from '@secagg/host';
-import { decodeKeyText } from '@secagg/schema/internal';
+import { commonVariables, readKeyText, readSettings, shellQuote } from '@secagg/host';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import type * as z from 'zod';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
@@ -132,7 +131,7 @@ export const readComparisonSetUp = (configFile: string | undefined): ComparisonS
   }).config;
 
 export const readGatewayKey = (file: string, { groupAccess }: ComparisonSetUp): string =>
-  parseGatewayKey(decodeKeyText(readKeyFile('the gateway key', file, groupAccess)), file);
+  parseGatewayKey(readKeyText('the gateway key', file, groupAccess), file);
 
 const formatUnwatch = (directory: string): string => `secagg unwatch --dir ${shellQuote(directory)}`;
 

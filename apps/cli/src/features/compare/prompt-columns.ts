@@ -1,5 +1,6 @@
 /** Tracks which columns reach the models, so that no part of a prompt is dropped silently. */
 import { toFields } from '@secagg/comparison';
+import { normaliseName } from '@secagg/row-files';
 
 /** In order of preference. */
 export const PROMPT_COLUMNS = ['prompt', 'prompts', 'user_prompt', 'question', 'input', 'query', 'text'];
@@ -14,13 +15,6 @@ export interface Columns {
   readonly ignored: string[];
   readonly ignored_text: string[];
 }
-
-export const normaliseName = (name: string): string =>
-  name
-    .replace(/["\p{Cf}]/gu, '')
-    .trim()
-    .toLowerCase()
-    .replace(/[\s-]+/g, '_');
 
 /** Splits the values of `--column` at commas, unless the file has a column with the whole name. */
 export const splitNames = (names: readonly string[], exists: (name: string) => boolean): string[] =>

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { InvalidValueError } from '@secagg/host';
+import { MAX_ROW_BYTES } from '@secagg/row-files';
 import { createPayload } from '@secagg/test-support/mock-gateway';
 import * as fc from 'fast-check';
 import { parsePrompts } from './prompt-file';
-import { MAX_ROW_LENGTH } from './prompt-row';
 import { PromptSample } from './prompt-sample';
 
 const RUNS = { numRuns: 300 };
@@ -139,10 +139,10 @@ describe('a prompt file', () => {
   it.each([
     ['id,prompt\n1,a\n2,b, c', 'instead of 2 in line 3'],
     ['id,prompt\n1,"a\n2,b', 'starts in line 2'],
-    ['["a",{"prompt":x}]', 'line 1, column 16'],
-    ['["a" "b"]', 'column 6'],
-    ['["a",]', 'column 6'],
-    ['["a"', 'column 5'],
+    ['["a",{"prompt":x}]', 'at line 1 (row 2)'],
+    ['["a" "b"]', 'at line 1 (row 2)'],
+    ['["a",]', 'at line 1 (row 2)'],
+    ['["a"', 'ends in the middle of the array that starts in line 1'],
     ['id,name\n1,a', '--column'],
     ['id,type,message\n1,question,Why?\n2,complaint,Too slow', '--column'],
     ['{"prompt":"a"}\n{"prompt":', 'line 2'],
@@ -202,7 +202,7 @@ describe('a large file', () => {
   );
 
   it('skips an oversized JSON row', async () => {
-    const { prompts, skipped } = await parse(JSON.stringify([{ image: 'x'.repeat(MAX_ROW_LENGTH) }, 'Hi']));
+    const { prompts, skipped } = await parse(JSON.stringify([{ image: 'x'.repeat(MAX_ROW_BYTES) }, 'Hi']));
     expect([prompts.length, skipped]).toEqual([1, { too_large: 1 }]);
   });
 

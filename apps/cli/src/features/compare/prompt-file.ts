@@ -3,28 +3,19 @@ import { createHash } from 'node:crypto';
 import { createReadStream, statSync } from 'node:fs';
 import { addToMix, createMix, readBill, type SkipReason, toFields, type TrafficMix } from '@secagg/comparison';
 import { InvalidValueError } from '@secagg/host';
+import { type FileRow, readRows } from '@secagg/row-files';
 import { CommandError } from '../../base/output';
 import { type Columns, splitNames } from './prompt-columns';
-import { readCsvRows } from './prompt-csv';
-import { readJsonRows } from './prompt-json';
-import { type FileRow, readRow } from './prompt-row';
+import { selectPromptHeader } from './prompt-header';
+import { readRow } from './prompt-row';
 import { type Prompt, PromptSample } from './prompt-sample';
 import { checkFilePath } from '../../base/files';
-import { peek, streamText, type TextRules } from '../../base/text-stream';
 
-/** The format and the header of a CSV file are detected within this many characters. */
-const HEAD_LENGTH = 256 * 1024;
 const MAX_FILE_BYTES = 256 * 1024 * 1024;
 
 function checkFileSize(bytes: number): void {
   if (bytes > MAX_FILE_BYTES) throw new InvalidValueError('is larger than 256 MiB; a few thousand prompts are enough');
 }
-
-const TEXT_RULES: TextRules = {
-  checkSize: checkFileSize,
-  archiveAdvice: 'save it as CSV',
-  encodingAdvice: 'in Excel, save it as "CSV UTF-8"',
-};
 
 export interface PromptFile {
   /** Sorted by id, so that any prefix is a random sample even if the file is sorted by topic. */
@@ -77,10 +68,12 @@ export async function parsePrompts(
     else retained.add({ ...sample, id });
   };
 
-  const [chunks, text] = await peek(streamText(bytes, TEXT_RULES), HEAD_LENGTH);
-  const head = chunks.join('');
-  if (head.length < HEAD_LENGTH && head.trim() === '') throw new InvalidValueError('is empty');
-  await (/^\s*([[{]|$)/.test(head) ? readJsonRows(text, addRow) : readCsvRows(head, text, named, addRow));
+  const rows = readRows(bytes, {
+    checkSize: checkFileSize,
+    selectHeader: (candidates) => selectPromptHeader(candidates, named),
+    isFreeText: true,
+  });
+  for await (const row of rows) addRow(row);
 
   const names = splitNames(named, (name) => columns.used.includes(name));
   const missing = names.filter((name) => !columns.used.includes(name));

@@ -1,17 +1,8 @@
 /** Converts one row of a file of prompts to a request. */
 import { readRequest, readSample, type Sample, type SkipReason, toFields } from '@secagg/comparison';
 import { InvalidValueError } from '@secagg/host';
-import { type Columns, normaliseName, PROMPT_COLUMNS, recordColumns, splitNames } from './prompt-columns';
-
-/** Far above the limit on a request, because a row can also contain answers and metadata. */
-export const MAX_ROW_LENGTH = 4 * 1024 * 1024;
-
-export interface FileRow {
-  /** The row's location, such as `line 3`. */
-  readonly place: string;
-  /** Undefined if the row is too large to read. */
-  readonly value: unknown;
-}
+import { type FileRow, normaliseName } from '@secagg/row-files';
+import { type Columns, PROMPT_COLUMNS, recordColumns, splitNames } from './prompt-columns';
 
 type Fields = Readonly<Record<string, unknown>>;
 

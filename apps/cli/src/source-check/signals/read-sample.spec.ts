@@ -33,7 +33,8 @@ it('reads the same signals however the files were saved', () =>
   ));
 
 it("reads Python's NaN in UTF-16", async () => {
-  const [{ signal }] = await read(Buffer.from(LINES[0].replace('"total', '"quality_score":NaN,"total'), 'utf16le'));
+  const line = LINES[0].replace('"total', '"quality_score":NaN,"total');
+  const [{ signal }] = await read(Buffer.from(`\uFEFF${line}`, 'utf16le'));
   expect(signal).toEqual(SIGNALS[0]);
 });
 
@@ -48,18 +49,18 @@ it('names the file of a signal if there are several', async () =>
 it.each([
   [' \n', 'has no signals'],
   ['[]', 'has no signals'],
-  [`${LINES[0]}\n${LINES[1].slice(0, 20)}`, 'truncated signal, which starts at line 2'],
-  [`${LINES[0].slice(0, 9)}\n${LINES[1]}`, 'truncated signal, which starts at line 1'],
-  [`[${LINES.join()}`, 'is truncated'],
-  [`2026-01-01 INFO ${LINES[0]}`, 'line 1, such as a log prefix'],
-  [`${LINES[0]}\n[2026-01-01 10:00] ${LINES[1]}`, 'line 2, such as a log prefix'],
+  [`${LINES[0]}\n${LINES[1].slice(0, 20)}`, 'ends in the middle of row 2, which starts in line 2'],
+  [`${LINES[0].slice(0, 9)}\n${LINES[1]}`, 'cannot be read as JSON at line 1 (row 1)'],
+  [`[${LINES.join()}`, 'ends in the middle of the array that starts in line 1'],
+  [`2026-01-01 INFO ${LINES[0]}`, /JSON at line 1 .* or other text/],
+  [`${LINES[0]}\n[2026-01-01 10:00] ${LINES[1]}`, /JSON at line 2 .* or other text/],
   [`[${'0,'.repeat(50_000)}0]`, 'limit: 50000'],
-  [`[${LINES[0].slice(0, -1)},\n${LINES[1]}]`, 'cannot be read as JSON, line 2'],
-  [Buffer.concat([Buffer.from('{}\n'), Buffer.from('{}', 'utf16le')]), 'mixes encodings'],
-  [Buffer.from('fd377a585a00', 'hex'), 'decompress it first'],
+  [`[${LINES[0].slice(0, -1)},\n${LINES[1]}]`, 'cannot be read as JSON at line 2'],
+  [Buffer.concat([Buffer.from('{}\n'), Buffer.from('{}', 'utf16le')]), 'not saved as UTF-8 (zero byte at line 2)'],
+  [Buffer.from('fd377a585a00', 'hex'), 'save it as UTF-8 text'],
   [LINES[0].replace('samples":1', 'samples":{"toString":1}'), 'has no valid signal'],
-  [LINES.join(',\n'), 'comma outside a signal at line 1'],
-  [`${LINES[0]}\n{"a":}`, 'cannot be read as JSON, line 2'],
+  [LINES.join(',\n'), /JSON at line 1 .* trailing commas/],
+  [`${LINES[0]}\n{"a":}`, 'cannot be read as JSON at line 2'],
   [gzipSync(LINES[0]).subarray(0, 40), 'damaged gzip'],
   [Buffer.from(LINES[0], 'latin1'), 'not saved as UTF-8'],
   [LINES[0].replace('Z', ''), 'line 1: signal timestamp: has no time zone'],

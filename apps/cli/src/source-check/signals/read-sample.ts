@@ -1,16 +1,21 @@
 /** Reads the files of one router's signals. */
 import { createReadStream, statSync } from 'node:fs';
-import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
+import { BareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { InvalidValueError } from '@secagg/host';
+import { readJsonRows, streamText } from '@secagg/row-files';
 import { type RequestSignal, SecaggError } from '@secagg/schema';
 import { MAX_LAYOUT_KEYS, parseLocalSignal } from '@secagg/schema/internal';
 import { checkFilePath } from '../../base/files';
 import { CommandError } from '../../base/output';
-import { streamText } from '../../base/text-stream';
-import { type Entry, splitSignals } from './split-signals';
 
 export const STANDARD_INPUT = '-';
 const MAX_SAMPLE_MB = 50;
+const MAX_SIGNALS = 50_000;
+
+interface Entry {
+  readonly position: string;
+  readonly value: unknown;
+}
 
 export interface SampledSignal {
   /** Locates the signal in the file, as in `line 3`. */
@@ -44,14 +49,23 @@ export const nameSample = (paths: readonly string[]): string =>
  */
 export async function readSample(paths: readonly string[]): Promise<SampledSignal[]> {
   const entries: Entry[] = [];
-  let remainingBytes = MAX_SAMPLE_MB * 1e6;
+  let totalBytes = 0;
   for (const path of paths) {
+    const earlierBytes = totalBytes;
+    const checkSize = (bytes: number): void => {
+      totalBytes = earlierBytes + bytes;
+      if (totalBytes > MAX_SAMPLE_MB * 1e6)
+        throw new InvalidValueError(
+          `is too large (limit: ${MAX_SAMPLE_MB} MB in all files, after decompression); pass a shorter sample`,
+        );
+    };
     try {
-      const { text, bytes } = await readJsonText(path, remainingBytes);
-      remainingBytes -= bytes;
       const suffix = paths.length > 1 ? ` of ${nameFile(path)}` : '';
-      for (const { position, value } of splitSignals(text, entries.length))
-        entries.push({ position: position + suffix, value });
+      for await (const { place, value } of readJsonRows(readJsonText(path, checkSize), Infinity))
+        if (entries.push({ position: place + suffix, value }) > MAX_SIGNALS)
+          throw new InvalidValueError(
+            `has too many signals (limit: ${MAX_SIGNALS} in all files); pass a shorter sample`,
+          );
     } catch (error) {
       throw error instanceof InvalidValueError ? new CommandError(`${nameFile(path)} ${error.message}`) : error;
     }
@@ -59,26 +73,13 @@ export async function readSample(paths: readonly string[]): Promise<SampledSigna
   return parseEntries(entries, nameSample(paths));
 }
 
-/** Returns a file's text, and its size after decompression. */
-async function readJsonText(path: string, maxBytes: number): Promise<{ text: string; bytes: number }> {
-  let bytes = 0;
-  const checkSize = (size: number): void => {
-    bytes = size;
-    if (size > maxBytes)
-      throw new InvalidValueError(
-        `is too large (limit: ${MAX_SAMPLE_MB} MB in all files, after decompression); pass a shorter sample`,
-      );
-  };
-  const rules = { checkSize, archiveAdvice: 'pass its signals as JSON files', encodingAdvice: 'convert it to UTF-8' };
+/** Yields a file's text, with quotes around Python's `NaN` and `Infinity`, which a node also accepts. */
+async function* readJsonText(path: string, checkSize: (bytes: number) => void): AsyncGenerator<string> {
   const stream = path === STANDARD_INPUT ? process.stdin : createReadStream(checkFilePath(path));
+  const numbers = new BareNumbers();
   try {
-    let text = '';
-    for await (const chunk of streamText(stream, rules)) text += chunk;
-    if (text.includes('\0'))
-      throw new InvalidValueError(
-        'has zero bytes, so it is a tar archive or mixes encodings; pass each original file instead',
-      );
-    return { text: quoteBareNumbers(Buffer.from(text)).toString(), bytes };
+    for await (const chunk of streamText(stream, { checkSize })) yield numbers.write(Buffer.from(chunk)).toString();
+    yield numbers.end().toString();
   } finally {
     stream.destroy();
   }

@@ -11,12 +11,16 @@ describe('encodings', () => {
     expect(parse('\uFEFF{"task": "Rédaction"}')).toEqual({ task: 'Rédaction' });
   });
 
-  it.each(['é', 'ï'])('reports the position of %s in Windows-1252', (letter) => {
-    expect(() => parse(`{\r\n "R${letter}": 1}`, 'latin1')).toThrow('UTF-8 (invalid byte at line 2, column 4)');
+  it.each(['é', 'ï'])('reports the line of %s in Windows-1252', (letter) => {
+    expect(() => parse(`{\r\n "R${letter}": 1}`, 'latin1')).toThrow('UTF-8 (invalid byte at line 2)');
   });
 
-  it('rejects UTF-16', () => {
-    expect(() => parse('\uFEFF{}', 'utf16le')).toThrow('is not saved as UTF-8');
+  it('accepts UTF-16 with a byte order mark', () => {
+    expect(parse('\uFEFF{"task": "Rédaction"}', 'utf16le')).toEqual({ task: 'Rédaction' });
+  });
+
+  it('rejects UTF-16 without a byte order mark', () => {
+    expect(() => parse('{}', 'utf16le')).toThrow('is not saved as UTF-8');
   });
 });
 

@@ -6,7 +6,7 @@ import {
   parsePricedRow,
   parseRow,
   type PricedObservation,
-  readRows,
+  readTable,
 } from '@secagg/sandbox/rows-file';
 import { publish } from '../publish';
 import { generateTraffic } from './heavy-tails';
@@ -21,15 +21,21 @@ import { MEANS, type Spread } from './figures';
 import { RULES } from './routing';
 import { drawPanels, type Panel, type Series } from '../plot';
 
-export function runAccuracy(options: AccuracyOptions): 0 | 2 {
+export function runAccuracy(options: AccuracyOptions): Promise<0 | 2> {
   const { input, sweep, routers } = options;
   if (options.uneven) return publish('accuracy', options, () => studyUnevenFleet(options), formatUnevenFleet);
   return sweep && input !== undefined
-    ? publish('accuracy', options, () => accuracyReport(readSweepInput(input, routers), options), tables, accuracyPlot)
+    ? publish(
+        'accuracy',
+        options,
+        async () => accuracyReport(await readSweepInput(input, routers), options),
+        tables,
+        accuracyPlot,
+      )
     : publish('accuracy', options, () => studyNewFleet(options), formatNewFleet);
 }
 
-function studyUnevenFleet({
+async function studyUnevenFleet({
   recorded,
   owners,
   traffic = 1,
@@ -37,8 +43,9 @@ function studyUnevenFleet({
   scoresPerPair = SCORES_PER_PAIR,
   seed = randomUUID(),
   ...options
-}: AccuracyOptions): ReturnType<typeof measureUnevenFleet> {
-  const source = recorded === undefined ? generateTrafficSource(uniform(hashSeed(seed))) : readTrafficSource(recorded);
+}: AccuracyOptions): Promise<ReturnType<typeof measureUnevenFleet>> {
+  const source =
+    recorded === undefined ? generateTrafficSource(uniform(hashSeed(seed))) : await readTrafficSource(recorded);
   return measureUnevenFleet(source, {
     ...options,
     owners: owners === 'one' ? owners : 'several',
@@ -49,19 +56,19 @@ function studyUnevenFleet({
   });
 }
 
-function studyNewFleet({ input, seed = randomUUID(), ...options }: AccuracyOptions) {
+async function studyNewFleet({ input, seed = randomUUID(), ...options }: AccuracyOptions) {
   const rows =
     input === undefined
       ? generateTraffic(uniform(hashSeed(seed)))
-      : readRows(input, () => OBSERVATION_COLUMNS, parseRow);
+      : await readTable(input, () => OBSERVATION_COLUMNS, parseRow);
   if (rows.length === 0) throw new Error(`${input}: the file has no data rows`);
   return measureNewFleet(rows, { ...options, seed });
 }
 
-function readSweepInput(input: string, routers: number): PricedObservation[] {
+async function readSweepInput(input: string, routers: number): Promise<PricedObservation[]> {
   const why = `${routers} routers can submit ${MAX_REQUESTS} requests each (raise --routers)`;
   const limit = { rows: routers * MAX_REQUESTS, why };
-  const rows = readRows(input, () => OBSERVATION_COLUMNS, parsePricedRow, { limit });
+  const rows = await readTable(input, () => OBSERVATION_COLUMNS, parsePricedRow, { limit });
   if (rows.length === 0) throw new Error(`${input}: the file has no data rows`);
   return rows;
 }

@@ -11,12 +11,12 @@ beforeEach(() => void jest.spyOn(console, 'log').mockImplementation());
 afterEach(() => jest.restoreAllMocks());
 afterAll(() => rmSync(directory, { recursive: true }));
 
-function measure(...args: string[]): Record<string, number> {
-  expect(runAccuracy(parseAccuracyOptions(['--uneven', '--seed', 'spec', '--json', output, ...args]))).toBe(0);
+async function measure(...args: string[]): Promise<Record<string, number>> {
+  expect(await runAccuracy(parseAccuracyOptions(['--uneven', '--seed', 'spec', '--json', output, ...args]))).toBe(0);
   return JSON.parse(readFileSync(output, 'utf8'));
 }
 
-function measureRecorded(volume: number, ...args: string[]): Record<string, number> {
+function measureRecorded(volume: number, ...args: string[]): Promise<Record<string, number>> {
   writeFileSync(
     join(directory, 'clients.csv'),
     `model,client,round,requests,mean_output_tokens,sd_output_tokens\nm,0,0,${volume},1,1`,
@@ -28,8 +28,8 @@ function measureRecorded(volume: number, ...args: string[]): Record<string, numb
   return measure('--recorded', directory, '--repetitions', '1', ...args);
 }
 
-it('publishes accurate values for generated traffic', () => {
-  const result = measure('--repetitions', '20');
+it('publishes accurate values for generated traffic', async () => {
+  const result = await measure('--repetitions', '20');
   expect(result.pairs_published).toBeGreaterThan(0.75);
   expect(result.pairs_dominated).toBe(0);
   expect(result.published_speed_error).toBeLessThan(0.06);
@@ -40,8 +40,8 @@ it('publishes accurate values for generated traffic', () => {
   expect(result.latency_interval_coverage).toBeGreaterThan(result.plain_latency_interval_coverage);
 });
 
-it('publishes more and better quality values with scores beyond the limit', () => {
-  const [extra, plain] = ['250', '0'].map((target) =>
+it('publishes more and better quality values with scores beyond the limit', async () => {
+  const [extra, plain] = await Array.fromAsync(['250', '0'], (target) =>
     measureRecorded(200_000, '--scores-per-pair', target, '--repetitions', '3'),
   );
   const omitQuality = (result: object) =>
@@ -52,16 +52,16 @@ it('publishes more and better quality values with scores beyond the limit', () =
   expect(omitQuality(extra)).toEqual(omitQuality(plain));
 });
 
-it('uses only the scores within the quota of each pair', () => {
+it('uses only the scores within the quota of each pair', async () => {
   // Each router retains 12,500 requests per pair, which have 25 scores, so further traffic adds none.
-  const [busy, busier] = [1e8, 1e9].map((volume) => measureRecorded(volume, '--scored', '0.002'));
+  const [busy, busier] = await Array.fromAsync([1e8, 1e9], (volume) => measureRecorded(volume, '--scored', '0.002'));
   expect(busy.quota).toBe(12_500);
   expect(busier.published_quality_error_points / busy.published_quality_error_points).toBeCloseTo(1, 0.3);
   expect(busier.published_quality_error_points).toBeGreaterThan(10);
 });
 
-it('covers the true quality if the sampling error is as large as the noise', () => {
-  const result = measureRecorded(20_000, '--routers', '40', '--scored', '0.2', '--repetitions', '4');
+it('covers the true quality if the sampling error is as large as the noise', async () => {
+  const result = await measureRecorded(20_000, '--routers', '40', '--scored', '0.2', '--repetitions', '4');
   expect(result.quality_interval_coverage).toBeGreaterThan(0.9);
 });
 
@@ -69,8 +69,8 @@ describe('when every router reaches every limit', () => {
   it.each([
     [6, 115],
     [40, 35],
-  ])('matches the formulas for %i routers', (routers, allowance) => {
-    const result = measureRecorded(1e9, '--routers', String(routers));
+  ])('matches the formulas for %i routers', async (routers, allowance) => {
+    const result = await measureRecorded(1e9, '--routers', String(routers));
     // With quotas, a count has 1.6 times the scale of the centred successes, so their noise is that much higher.
     const [requests, forged] = [2500 * routers, 2500 + allowance * (0.8 + 0.29 / 2)];
     expect(result.median_pair_requests).toBe(requests);
@@ -81,23 +81,23 @@ describe('when every router reaches every limit', () => {
   });
 });
 
-it('publishes pairs that one router dominates only without a minimum', () => {
-  const [several, one] = ['several', 'one'].map((owners) =>
+it('publishes pairs that one router dominates only without a minimum', async () => {
+  const [several, one] = await Array.fromAsync(['several', 'one'], (owners) =>
     measure('--repetitions', '2', '--traffic', '0.2', '--owners', owners),
   );
   expect(several).toMatchObject({ min_routers_per_pair: 3, pairs_dominated: 0 });
   expect(one.pairs_dominated).toBeGreaterThan(0);
 });
 
-it("states a member's own error by its number of requests", () => {
-  const { own_errors: own, fleet_success_error_points: fleet } = measureRecorded(1e9);
+it("states a member's own error by its number of requests", async () => {
+  const { own_errors: own, fleet_success_error_points: fleet } = await measureRecorded(1e9);
   // A rate of 97% has a standard deviation of 17.06 points, and the only recorded latency has none.
   expect(own).toContainEqual({ requests: 100, success_error_points: expect.closeTo(1.706, 3), latency_error: 0 });
   expect(fleet).toBeLessThan(0.5);
 });
 
-it('counts a withheld latency as an error of 100%', () => {
-  expect(measureRecorded(1000, '--traffic', '0.001')).toMatchObject({ pairs_published: 0, latency_error: 1 });
+it('counts a withheld latency as an error of 100%', async () => {
+  expect(await measureRecorded(1000, '--traffic', '0.001')).toMatchObject({ pairs_published: 0, latency_error: 1 });
 });
 
 it.each(['--recorded data', '--uneven --requests 10', '--uneven --routers 5', '--uneven --owners two'])(

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { type Rows } from '@secagg/fixtures/noisy-round';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
-import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
+import { OBSERVATION_COLUMNS, parseRow, readTable } from '@secagg/sandbox/rows-file';
 import { sum } from '@secagg/sandbox/statistics';
 import { type RewardObservation, splitSignalKey } from '@secagg/schema';
 import { type DrawnRow, getPairLimit, joinKey, ROWS_PER_NODE, selectRows, shareRows } from '@secagg/schema/internal';
@@ -36,11 +36,11 @@ function groupProfiles(rows: readonly RewardObservation[]): TrafficSource['profi
   return [...pairs.values()].map((profile) => profile.sort((a, b) => a.latency_s - b.latency_s));
 }
 
-export function readTrafficSource(directory: string): TrafficSource {
+export async function readTrafficSource(directory: string): Promise<TrafficSource> {
   const volumes = readClientRounds(directory).flatMap(({ requests }) => (requests > 0 ? requests : []));
   if (volumes.length === 0) throw new Error(`${join(directory, 'clients.csv')}: no client has any requests`);
   const file = join(directory, 'latencies.csv');
-  const rows = readRows(file, () => OBSERVATION_COLUMNS, parseRow);
+  const rows = await readTable(file, () => OBSERVATION_COLUMNS, parseRow);
   if (rows.length === 0) throw new Error(`${file}: the file has no data rows`);
   return { volumes, profiles: groupProfiles(rows) };
 }

@@ -7,7 +7,7 @@ import { readWorkload } from './read-workload';
 import { checkReport } from './report-study';
 import { type QualityReport, runStudy } from './study';
 
-export const runQuality = (options: QualityOptions): number =>
+export const runQuality = (options: QualityOptions): Promise<number> =>
   options.checkReport
     ? publish('report', options, () => checkReport(readWorkload(options), options), formatAccuracy)
     : publish('quality', options, () => runStudy(readWorkload(options), options), formatTable, drawPlot);

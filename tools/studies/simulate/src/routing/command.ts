@@ -17,10 +17,15 @@ import { drawPanels, type Panel, type Series } from '../plot';
  * Replays the outcomes in the input files.
  * @returns the exit status, which is 2 for invalid input
  */
-export function runReplay(command: ReplayCommand): 0 | 2 {
-  const read = (files: readonly string[], coarse: boolean): ReplayInput[] =>
-    files.map((file) => ({ name: basename(file, extname(file)), coarse, ...readOutcomes(file, { coarse }) }));
-  const replay = () => replayReport([...read(command.input, false), ...read(command.coarse, true)], command);
+export function runReplay(command: ReplayCommand): Promise<0 | 2> {
+  const read = (files: readonly string[], coarse: boolean): Promise<ReplayInput[]> =>
+    Array.fromAsync(files, async (file) => ({
+      name: basename(file, extname(file)),
+      coarse,
+      ...(await readOutcomes(file, { coarse })),
+    }));
+  const replay = async () =>
+    replayReport([...(await read(command.input, false)), ...(await read(command.coarse, true))], command);
   return publish('value', command, replay, replayTables, replayPlot);
 }
 

@@ -7,7 +7,7 @@ import {
   type Columns,
   OBSERVATION_COLUMNS,
   parsePricedRow,
-  readRows,
+  readTable,
   type Row as FileRow,
 } from '@secagg/sandbox/rows-file';
 
@@ -45,13 +45,13 @@ interface Row {
  * `coarse` truncates task names at the first underscore, which gives fewer and broader tasks.
  * @throws Error naming the file and the invalid line, missing column or missing row
  */
-export function readOutcomes(path: string, { coarse = false } = {}): Outcomes {
+export async function readOutcomes(path: string, { coarse = false } = {}): Promise<Outcomes> {
   let isPaired = false;
   const selectColumns = (names: readonly string[]): Columns => {
     isPaired = names.includes('prompt');
     return isPaired ? PAIRED_COLUMNS : OBSERVATION_COLUMNS;
   };
-  const read = readRows(path, selectColumns, (row) => (isPaired ? pairedRow(row) : observedRow(row)));
+  const read = await readTable(path, selectColumns, (row) => (isPaired ? pairedRow(row) : observedRow(row)));
   try {
     if (read.length === 0) throw new Error('the file has no data rows');
     const rows = read.map((row) => (coarse ? { ...row, task: row.task.split('_', 1)[0] || row.task } : row));

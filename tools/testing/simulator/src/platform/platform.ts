@@ -81,6 +81,7 @@ const REAL: ReadonlySet<string> = new Set([
   '@streamparser/json',
   'commander',
   'express',
+  'jsonc-parser',
   'kysely',
   'lru-cache',
   'pino',

@@ -1,0 +1,7 @@
+/** Streams the rows of the CSV and JSON files that users save. Only the command and the tools import this library. */
+export { type CsvHeader, type HeaderCandidate, normaliseName } from './csv-header';
+export { type CsvOptions } from './csv-rows';
+export { readJsonRows } from './json-rows';
+export { readRows } from './read-rows';
+export { type FileRow, MAX_ROW_BYTES } from './row';
+export { streamText } from './text-stream';
