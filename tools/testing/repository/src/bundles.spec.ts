@@ -3,9 +3,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 
-/** Returns the matching files in a service's bundle or in its page, by default those of the workspace. */
-function listInputs(service: 'coordinator' | 'router-node', pattern = /^(apps|libs)\//): string[] {
-  const directory = dirname(findShippedProgram(service));
+/**
+ * Returns the matching files in a service's bundle or in its page, by default those of the workspace.
+ * @param part a subdirectory of the bundle
+ */
+function listInputs(service: 'coordinator' | 'router-node', pattern = /^(apps|libs)\//, part = '.'): string[] {
+  const directory = join(dirname(findShippedProgram(service)), part);
   const maps = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.map'));
   const sources = maps.flatMap((name): string[] => JSON.parse(readFileSync(join(directory, name), 'utf8')).sources);
   // Every bundle is built three directories below the workspace.
@@ -45,6 +48,14 @@ describe("the node's bundle", () => {
     expect(listInputs('router-node').filter((path) => /^apps\/(?!router-node\/)/.test(path))).toEqual([]);
   });
 });
+
+it.each(['coordinator', 'router-node'] as const)(
+  'bundles the measures, but not zod, into the page of %s',
+  (service) => {
+    const inputs = listInputs(service, /\/zod\/|\/signal\/measures\.ts$/, 'dashboard');
+    expect(inputs.map((path) => posix.basename(path))).toEqual(['measures.ts']);
+  },
+);
 
 // If a module imports `z` by name instead of as a namespace, esbuild retains zod's messages in 60 languages.
 it.each(['coordinator', 'router-node'] as const)('bundles only the English messages of zod into %s', (service) => {
