@@ -2,14 +2,8 @@
 import { type Rows } from '@secagg/fixtures/noisy-round';
 import { type Owners } from '@secagg/protocol/internal';
 import { getMean, sum } from '@secagg/sandbox/statistics';
-import { type RewardObservation } from '@secagg/schema';
-import {
-  costPerToken,
-  type DisplayedQuantity,
-  type DisplayedValue,
-  findScoreLimit,
-  computeSpeed,
-} from '@secagg/schema/internal';
+import { type RewardObservation, type RewardSignal } from '@secagg/schema';
+import { computeSpeed, costPerToken, type DisplayedValue, findScoreLimit } from '@secagg/schema/internal';
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { table } from '../publish';
 import { buildAttacks } from './attacks';
@@ -45,8 +39,9 @@ interface StudyOptions extends ScoreOptions {
   readonly maxScoresPerPair?: number | undefined;
 }
 
+type StudiedQuantity = keyof RewardSignal | 'latency_p50' | 'latency_p95' | 'speed_p50';
 /** A statistic is NaN if no request has such a value. */
-type Statistics = Record<DisplayedQuantity | 'limited_latency', number>;
+type Statistics = Record<StudiedQuantity | 'limited_latency', number>;
 type Figures = Record<string, number | null>;
 
 interface PairSample {
@@ -114,7 +109,7 @@ function findQuantile(values: readonly number[], rank = 0.5): number | null {
 }
 
 /** Returns each pair's RMS error, in points for a rate and otherwise as a fraction. A withheld value counts as 100%. */
-function listErrors(samples: readonly PairSample[], quantity: DisplayedQuantity): number[] {
+function listErrors(samples: readonly PairSample[], quantity: StudiedQuantity): number[] {
   const isRate = quantity === 'success_rate' || quantity === 'quality_score';
   return samples.map(({ truth: { [quantity]: truth }, displays }) => {
     // Some recordings have no costs.
@@ -130,7 +125,7 @@ function listErrors(samples: readonly PairSample[], quantity: DisplayedQuantity)
 /** Returns the share of all rounds and pairs in which a value is published and passes the test. */
 function getShare(
   samples: readonly PairSample[],
-  quantity: DisplayedQuantity,
+  quantity: StudiedQuantity,
   test: (shown: DisplayedValue, truth: Statistics) => boolean = () => true,
 ): number {
   const results = samples.flatMap(({ truth, displays }) =>
@@ -142,10 +137,10 @@ function getShare(
   return getMean(results);
 }
 
-const selectPublished = (samples: readonly PairSample[], quantity: DisplayedQuantity): PairSample[] =>
+const selectPublished = (samples: readonly PairSample[], quantity: StudiedQuantity): PairSample[] =>
   samples.map(({ truth, displays }) => ({ truth, displays: displays.filter((display) => display(quantity)) }));
 
-const getNamedTruth = (quantity: DisplayedQuantity): keyof Statistics =>
+const getNamedTruth = (quantity: StudiedQuantity): keyof Statistics =>
   quantity === 'avg_latency' ? 'limited_latency' : quantity;
 const covers = ({ low, high }: DisplayedValue, truth: number): boolean => low <= truth && truth <= high;
 /** Almost every request of this study succeeds, so a pair has an entry exactly if its latency has an upper bound. */
@@ -168,16 +163,16 @@ function measureRanges(all: readonly PairSample[]): { share: number | null; cove
 }
 
 function summariseHonest(samples: readonly HonestPairSample[]): Figures {
-  const getCoverage = (quantity: DisplayedQuantity, named = getNamedTruth(quantity)): number =>
+  const getCoverage = (quantity: StudiedQuantity, named = getNamedTruth(quantity)): number =>
     getShare(samples, quantity, (shown, truth) => covers(shown, truth[named])) / getShare(samples, quantity);
   const priced = samples.filter(({ truth }) => truth.cost_efficiency > 0);
   const weeks = samples.map(({ truth, week }) => ({ truth, displays: [week] }));
-  const countPublished = (some: readonly PairSample[], quantity: DisplayedQuantity): number =>
+  const countPublished = (some: readonly PairSample[], quantity: StudiedQuantity): number =>
     sum(selectPublished(some, quantity).map(({ displays }) => displays.length));
-  const getPublishedShare = (quantity: DisplayedQuantity, test: (sample: HonestPairSample) => boolean): number =>
+  const getPublishedShare = (quantity: StudiedQuantity, test: (sample: HonestPairSample) => boolean): number =>
     countPublished(samples.filter(test), quantity) / Math.max(1, countPublished(samples, quantity));
   const coveredQuality = getShare(samples, 'quality_score', ({ low, high }) => low <= GOOD_SHARE && GOOD_SHARE <= high);
-  const listPublishedErrors = (quantity: DisplayedQuantity): number[] =>
+  const listPublishedErrors = (quantity: StudiedQuantity): number[] =>
     listErrors(selectPublished(samples, quantity), quantity);
   return {
     median_pair_requests: findQuantile(samples.map(({ truth }) => truth.total_samples)),
