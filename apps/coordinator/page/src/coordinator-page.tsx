@@ -196,7 +196,7 @@ const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }
         cell: ({ result, contributions }) => result?.participants ?? contributions,
       },
       { title: 'Epsilon', kind: 'number', cell: formatEpsilon },
-      { title: 'Ended', kind: 'number', cell: ({ finished_at: at }) => (at ? formatRelativeTime(at, now) : '') },
+      { title: 'Ended', cell: ({ finished_at: at }) => (at ? formatRelativeTime(at, now) : '') },
     ]}
   />
 );
