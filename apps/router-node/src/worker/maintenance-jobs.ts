@@ -18,10 +18,9 @@ export class MaintenanceJobs {
 
   /** Deletes all data after a restore, because a backup cannot know which data has since been published. */
   clear(): Promise<void> {
-    const { jobs, tables, account, sample, now } = this.parts;
+    const { jobs, tables, sample, now } = this.parts;
     return jobs.once('maintenance', () => {
       deleteAllData(tables, now());
-      account.recordStartup();
       sample.reset();
     });
   }

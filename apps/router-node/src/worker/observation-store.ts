@@ -51,7 +51,7 @@ function combineMethods(services: readonly object[]): object {
   return methods;
 }
 
-async function finishOpening({ options, tables, jobs, sample, account }: StoreParts): Promise<void> {
+async function finishOpening({ options, tables, jobs, sample }: StoreParts): Promise<void> {
   const ignore = (): void => undefined;
   // A round must neither select rows by their old names nor wait for the renaming, so the store opens afterwards.
   const renaming = tables.renaming(options.aliases);
@@ -60,6 +60,4 @@ async function finishOpening({ options, tables, jobs, sample, account }: StorePa
   // A claim with quotas takes long to assign, and `cancelClaimsExcept` may be about to cancel it.
   if (!tables.sample.sampler.quota || !renaming.isComplete)
     await sample.changeInSteps(jobs, 'routine', step).catch(ignore);
-  // The account is only for display, so a failure must not prevent the start.
-  await jobs.once('routine', () => account.recordStartup()).catch(ignore);
 }

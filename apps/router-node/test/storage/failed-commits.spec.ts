@@ -82,8 +82,16 @@ it('counts a settlement once if the commit of its deletion fails', async () => {
   await runRound();
   await failCommit('DELETE ON account_settlement', () => expireAfter(30 * DAY_MS));
   await expireAfter(0);
-  const { sinceStartup } = await store.service.describeAccount();
-  expect(addOutcomes(...sinceStartup.map(({ outcomes }) => outcomes))).toEqual({ published: 10 });
+  const { accepted } = await store.service.forecast({});
+  expect(accepted.filter(([, reports]) => reports !== 0)).toEqual([['published', 10]]);
+});
+
+it("restores the reports' outcomes if a commit fails", async () => {
+  await report('a', 10);
+  await failCommit('INSERT ON observation', () => report('c', 5));
+  await failCommit('DELETE ON observation', () => expireAfter(30 * DAY_MS));
+  const { accepted } = await store.service.forecast({});
+  expect(accepted.filter(([, reports]) => reports !== 0)).toEqual([['waiting', 10]]);
 });
 
 it('retains the earlier pairs if the commit of a policy fails', async () => {

@@ -18,7 +18,6 @@ const status = () => ({
   rowCounts: {
     unverifiedTags: 0,
     laterAttempts: 0,
-    routed: 0,
     stale: 0,
     scores: 0,
     unmatchedScores: 0,
@@ -46,7 +45,7 @@ parentPort.on('message', ({ id, name, argument }) => {
   }
   if (name === 'runFeatureJob' && argument[0] === 'regressions') return answer(readJson('report.json'));
   if (name === 'setPeriodTerms') return answer({ createdAtMs: 0, isOlder: false });
-  if (name === 'forecast') return answer({ isPartial: false, counted: 0, omitted: {} });
+  if (name === 'forecast') return answer({ isPartial: false, counted: 0, omitted: {}, accepted: [] });
   if (name === 'settleClaim') released[`${argument.roundKey} ${argument.outcome}`] = 1;
   answer(name === 'status' ? status() : undefined);
   if (name === 'close') parentPort.close();

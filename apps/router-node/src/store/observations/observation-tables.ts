@@ -21,6 +21,7 @@ import { PeriodTable } from './claims/periods';
 import { PlaceTable } from './sample/place-table';
 import { type RankingIds } from './sample/ranking-ids';
 import { Renaming } from './rows/renaming';
+import { ReportTally } from './rows/report-tally';
 import { ReportedRequests } from './links/reported-requests';
 import { type RequesterHash } from './rows/requester-hash';
 import { openRowSeal, type RowSealOptions } from './rows/row-seal';
@@ -60,9 +61,10 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
   try {
     const sealed = openRowSeal(database, options.sealing);
     migrateNames(database, options.onProgress);
-    const observations = new ObservationTable(database, hash, sealed, options.draw);
-    const periods = new PeriodTable(database, options.now);
     const buckets = new PairBuckets(database);
+    const tally = new ReportTally(database, buckets);
+    const observations = new ObservationTable(database, hash, tally, sealed, options.draw);
+    const periods = new PeriodTable(database, options.now);
     const catalogue = new Catalogue(database, cluster);
     const account = new AccountTable(database, sealed, periods);
     const discards = new Discards(database, { observations, buckets, periods, account });
@@ -95,6 +97,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     );
     const contributed = new ContributedPairs(database, sealed);
     const onSettled = (roundKey: string, outcome: ClaimOutcome): void => {
+      tally.finishSettlement(roundKey);
       if (outcome === 'unused') {
         contributed.remove(roundKey);
         return periods.settleUnused(roundKey);
@@ -136,6 +139,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       pairDraws,
       contributed,
       account,
+      tally,
       claims,
       periods,
       catalogue,

@@ -14,6 +14,7 @@ import {
 import { type ClaimOutcome } from '../../store/observations/claims/claims';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { addOutcomes, moveOutcome, type Outcome, type Outcomes } from '../../store/observations/claims/outcomes';
+import { type PeriodRows, type ReportOutcome } from '../../store/observations/rows/report-tally';
 import { countEncrypted } from '../diagnostics/own-rounds';
 import { type VerifiedRounds } from '../rounds/verified-rounds';
 import { type WaitingNames } from '../diagnostics/waiting-names';
@@ -47,10 +48,6 @@ export interface AccountReport {
   readonly isNew: boolean;
   /** True if the previous store was lost, and no round has included the node since. */
   readonly wasStoreLost: boolean;
-  /** The periods that can contain reports since startup, latest first. */
-  readonly sinceStartup: readonly Pick<AccountPeriod, 'outcomes' | 'hasSignals'>[];
-  /** The unlisted requests that those periods already had at startup. */
-  readonly unlistedAtStartup: number;
 }
 
 interface AccountSources {
@@ -70,10 +67,15 @@ const relabel = (period: AccountPeriod, from: Outcome, to: Outcome, limit?: numb
   outcomes: moveOutcome(period.outcomes, from, to, limit),
 });
 
+/** Returns the latest period first. */
+const listRows = ({ skippedRows, ownRows }: PeriodGroup): PeriodRows[] => [ownRows, ...skippedRows.toReversed()];
+
+const relabelRows = (rows: PeriodRows, from: Outcome, to: Outcome): PeriodRows =>
+  rows.outcome === from ? { ...rows, outcome: to } : rows;
+
 export class Account {
   readonly stored: StoredRequests;
   private readonly open: OpenPeriods;
-  private unlistedAtStartup = 0;
   private readonly modelNames: Names = {
     isListed: (model) => this.isListedModel(model) || this.isListedModel(this.sources.aliases.model(model)),
     // Stored requests already have the name of their alias's target.
@@ -88,11 +90,6 @@ export class Account {
     this.open = new OpenPeriods(tables, this.stored, sources.verified);
   }
 
-  /** Call this before the first report, once the stored rows have their final names. */
-  recordStartup(): void {
-    this.unlistedAtStartup = sumPeriods(this.listOpenPeriods()).unlisted ?? 0;
-  }
-
   /** Counts the claimed rows now. After they are assigned, the status or the settlement would have to read them all. */
   countClaims(): void {
     for (const claim of this.tables.account.listOpenClaims()) this.open.describeClaim(claim);
@@ -100,12 +97,19 @@ export class Account {
 
   /** Records the end of a claim, in the transaction that settles its first rows. Later calls have no effect. */
   settle(roundKey: string, outcome: ClaimOutcome): void {
-    const { account } = this.tables;
+    const { account, tally } = this.tables;
     const claim = account.listOpenClaims().find((open) => open.roundKey === roundKey);
     if (!claim) return;
-    if (outcome === 'unused') account.count(describeDeletedRows(claim), claim.timeMs);
-    else {
-      const { skipped, own, countedSinceMs } = this.open.describeClaim(claim);
+    if (outcome === 'unused') {
+      account.count(describeDeletedRows(claim), claim.timeMs);
+      tally.beginSettlement(roundKey, [{ rows: tally.countDeleted(roundKey), limit: Infinity, outcome: 'expired' }]);
+    } else {
+      const group = this.open.describeClaim(claim);
+      const { skipped, own, countedSinceMs } = group;
+      tally.beginSettlement(
+        roundKey,
+        listRows(group).map((rows) => relabelRows(rows, 'in_round', outcome)),
+      );
       const result = { isPublished: outcome === 'published', encrypted: this.countEncrypted(roundKey) };
       account.put({ roundKey, skipped, own: relabel(own, 'in_round', outcome), ...result }, countedSinceMs);
     }
@@ -145,10 +149,7 @@ export class Account {
     const settlements = account.list().map((settlement) => this.applyResults(settlement));
     const open = this.listOpenPeriods();
     const current = open[open.length - 1];
-    const listFinished = (afterId: number): AccountPeriod[] =>
-      sortByEnd([...settlements.filter(({ id }) => id > afterId).flatMap(listPeriods), ...open.slice(0, -1)]);
-    const finished = listFinished(0);
-    const sinceStartup = [current, ...listFinished(account.lastIdAtStartup).reverse()].map(omitModels);
+    const finished = sortByEnd([...settlements.flatMap(listPeriods), ...open.slice(0, -1)]);
     return {
       current: omitModels(current),
       finished: finished.map(omitModels).reverse(),
@@ -162,9 +163,24 @@ export class Account {
       ),
       isNew: account.state.firstPeriodMs === null && account.listOpenClaims().length === 0,
       wasStoreLost: account.wasStoreLost,
-      sinceStartup: [...sinceStartup, { outcomes: account.deletedSinceStartup, hasSignals: false }],
-      unlistedAtStartup: this.unlistedAtStartup,
     };
+  }
+
+  /**
+   * Returns the outcomes of the requests since startup.
+   * @param expected how many waiting requests a round would count. Unlike the account, it applies `requestsPerRequester`.
+   */
+  describeSinceStartup(expected: number): [ReportOutcome, number][] {
+    const { account, tally } = this.tables;
+    const [current, ...skipped] = listRows(this.open.describeCurrent(this.sources.now()));
+    const claimed = account
+      .listOpenClaims()
+      .toReversed()
+      .flatMap((claim) => listRows(this.open.describeClaim(claim)))
+      // If the round aborts, the next one may still start earlier.
+      .map((rows) => relabelRows(rows, 'period_restarted', 'in_round'));
+    const periods = [{ ...current, limit: expected }, ...skipped, ...claimed];
+    return tally.describe(periods, (key) => this.sources.names.isListed(key));
   }
 
   /** Ends with the current period. */

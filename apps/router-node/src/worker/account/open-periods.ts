@@ -6,6 +6,7 @@ import { ofRoundKey } from '@secagg/protocol/internal';
 import { type AccountPeriod, type OpenClaim } from '../../store/observations/claims/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { addOutcomes, countOutcomes, moveOutcome, type Outcomes } from '../../store/observations/claims/outcomes';
+import { type PeriodRows } from '../../store/observations/rows/report-tally';
 import { type VerifiedRounds } from '../rounds/verified-rounds';
 import { getPeriodEnd, listSkippedSpans, type SkippedSpan, type Span } from './skipped-spans';
 import { type Arrivals, type StoredRequests } from './stored-requests';
@@ -17,6 +18,9 @@ export interface PeriodGroup {
   readonly own: AccountPeriod;
   /** The time of the earliest counts in `AccountTable` that these periods include. */
   readonly countedSinceMs: number;
+  /** The stored rows with listed names in `skipped` and in `own`, without any signals or discarded requests. */
+  readonly skippedRows: readonly PeriodRows[];
+  readonly ownRows: PeriodRows;
 }
 
 const sum = (counts: Iterable<number>): number => [...counts].reduce((total, count) => total + count, 0);
@@ -71,10 +75,13 @@ export class OpenPeriods {
       account.sumCounts(startMs),
     );
     const span = { round: null, sinceMs: Math.max(startMs, account.state.openedAtMs), untilMs: nowMs };
+    const skippedRows = this.describeSkippedRows(spans, arrivals);
     return {
-      skipped: this.describeSkipped(spans, arrivals, countedSinceMs, omitted.earlier),
+      skipped: this.describeSkipped(spans, arrivals, skippedRows, countedSinceMs, omitted.earlier),
       own: this.buildPeriod(span, outcomes, current, omitted.own > 0),
       countedSinceMs,
+      skippedRows,
+      ownRows: { rows: rows.listed, limit: allowed, outcome: signals.listed > 0 ? 'displaced' : 'waiting' },
     };
   }
 
@@ -98,11 +105,22 @@ export class OpenPeriods {
     );
     const sinceMs = period?.startMs ?? Math.max(this.findPreviousRound(timeMs), account.state.openedAtMs);
     const span = { round: ofRoundKey(roundKey).round, sinceMs: Math.min(sinceMs, timeMs), untilMs: timeMs };
+    const skippedRows = this.describeSkippedRows(spans, arrivals);
     return {
-      skipped: this.describeSkipped(spans, arrivals, countedSinceMs, omitted.earlier),
+      skipped: this.describeSkipped(spans, arrivals, skippedRows, countedSinceMs, omitted.earlier),
       own: this.buildPeriod(span, outcomes, own, omitted.own > 0),
       countedSinceMs,
+      skippedRows,
+      ownRows: this.describeClaimedRows(claim, own),
     };
+  }
+
+  private describeClaimedRows({ roundKey, observations, comparisons }: OpenClaim, own: Arrivals): PeriodRows {
+    const { localSignal, tally } = this.tables;
+    const rows = this.stored.summarise(own.rows).listed + tally.countDeleted(roundKey);
+    const hasUsedSignals = localSignal.records.getRound(roundKey) !== undefined;
+    if (hasUsedSignals) return { rows, limit: rows, outcome: 'displaced' };
+    return { rows, limit: observations - comparisons, outcome: 'in_round' };
   }
 
   private describeContribution(claim: OpenClaim, { rows, signals }: Arrivals): Outcomes {
@@ -131,10 +149,20 @@ export class OpenPeriods {
     return { earlier: sums.map((sumSoFar, i) => sumSoFar - (sums[i - 1] ?? 0)), own: total - (sums.at(-1) ?? 0) };
   }
 
+  private describeSkippedRows(spans: readonly SkippedSpan[], arrivals: readonly Arrivals[]): PeriodRows[] {
+    return spans.map(({ outcome }, index) => {
+      const { listed, listedKeys } = this.stored.summarise(arrivals[index].rows);
+      // A round would not have counted the rows beyond its limits, so they are not a loss.
+      const limit = outcome === 'before_first_period' ? listed : this.countWithinLimits(listedKeys);
+      return { rows: listed, limit, outcome };
+    });
+  }
+
   /** Omits the spans that have neither a round nor a request. */
   private describeSkipped(
     spans: readonly SkippedSpan[],
     arrivals: readonly Arrivals[],
+    listedRows: readonly PeriodRows[],
     countedSinceMs: number,
     omitted: readonly number[],
   ): AccountPeriod[] {
@@ -142,8 +170,7 @@ export class OpenPeriods {
       const rows = this.stored.summarise(arrivals[index].rows);
       const signals = this.stored.divide(arrivals[index].signals);
       const counts = this.tables.account.sumCounts(index === 0 ? countedSinceMs : span.sinceMs, span.untilMs);
-      // A round would not have counted the rows beyond its limits, so they are not a loss.
-      const allowed = outcome === 'before_first_period' ? rows.listed : this.countWithinLimits(rows.listedKeys);
+      const allowed = listedRows[index].limit;
       const outcomes = addOutcomes(
         { [outcome]: allowed + signals.listed, unlisted: rows.unlisted + signals.unlisted },
         { unsampled: rows.listed - allowed + omitted[index] },

@@ -1,11 +1,19 @@
 /** The store's service for the node's status. */
 import { checkStoreLimits } from '../../conditions/store-limits';
+import { type ReportOutcome } from '../../store/observations/rows/report-tally';
 import { type AccountReport } from '../account/account';
 import { type Forecast, RequestForecast } from '../account/request-forecast';
 import { type StoreStatus } from '../messages';
 import { type StoreParts } from '../store-parts';
 import { checkAliasPatterns } from './name-warnings';
 import { OwnRounds } from './own-rounds';
+
+/** The numbers of accepted reports since startup, by outcome. An outcome can occur more than once. */
+export type AcceptedReports = readonly (readonly [ReportOutcome | 'matched_score' | 'unmatched_score', number])[];
+
+interface ForecastWithReports extends Forecast {
+  readonly accepted: AcceptedReports;
+}
 
 export class StatusJobs {
   private readonly ownRounds: OwnRounds;
@@ -22,9 +30,19 @@ export class StatusJobs {
   }
 
   /** Takes the times that {@link RequestForecast.describe} explains. */
-  forecast({ markMs, announcedMs }: { readonly markMs?: number; readonly announcedMs?: number }): Promise<Forecast> {
+  forecast({
+    markMs,
+    announcedMs,
+  }: {
+    readonly markMs?: number;
+    readonly announcedMs?: number;
+  }): Promise<ForecastWithReports> {
     const { jobs, verified } = this.parts;
-    return jobs.once('routine', () => this.requests.describe(markMs, verified.rounds.at(0), announcedMs));
+    // One job reads every count, so that no batch can commit between two of them.
+    return jobs.once('routine', () => {
+      const forecast = this.requests.describe(markMs, verified.rounds.at(0), announcedMs);
+      return { ...forecast, accepted: describeAccepted(this.parts, forecast.counted) };
+    });
   }
 
   describeAccount(): Promise<AccountReport> {
@@ -52,6 +70,15 @@ export class StatusJobs {
       waitingNames.planned = new Set(keys);
     });
   }
+}
+
+function describeAccepted({ account, tables, writer }: StoreParts, expected: number): AcceptedReports {
+  const { unmatchedScores } = tables.requests;
+  return [
+    ['matched_score', writer.rows.counts.scores - unmatchedScores],
+    ['unmatched_score', unmatchedScores],
+    ...account.describeSinceStartup(expected),
+  ];
 }
 
 function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {

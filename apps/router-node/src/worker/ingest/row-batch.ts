@@ -25,7 +25,7 @@ export class RowBatch {
 
   /** Forgets the oldest requests to make space for the batch, and looks up the names of all its reports. */
   constructor(
-    private readonly tables: Pick<ObservationTables, 'features' | 'observations' | 'requests'>,
+    private readonly tables: Pick<ObservationTables, 'features' | 'observations' | 'requests' | 'tally'>,
     rows: readonly IncomingRow[],
     readonly nowMs: number,
   ) {
@@ -51,8 +51,14 @@ export class RowBatch {
         ids ? caller : null,
       );
       this.sampled.push(stored);
+      this.tables.tally.addStored(this.nextId, stored);
       this.queue(row, stored);
-    } else if (ids) {
+      return;
+    }
+
+    if (fate.kind === 'excluded') this.tables.tally.addDiscarded(fate.reason, key);
+    else this.tables.tally.addDiscarded('unsampled', fate.sampleKey);
+    if (ids) {
       // A later report or score must still find the request.
       this.queue(row, { key, quality: observation.quality, caller, isExcluded: staysExcluded(row, fate) });
     } else if (fate.kind === 'sampled_out') {

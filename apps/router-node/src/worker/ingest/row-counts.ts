@@ -4,8 +4,6 @@ export const NO_ROWS = {
   unverifiedTags: 0,
   /** The retries and fallbacks that stay out of rounds. */
   laterAttempts: 0,
-  /** The routed requests that are not in the trial. */
-  routed: 0,
   /** The reports that arrived more than a period late. */
   stale: 0,
   /** The accepted scores that were reported separately from their requests. */
@@ -13,6 +11,3 @@ export const NO_ROWS = {
 };
 
 export type RowCounts = typeof NO_ROWS;
-
-/** The reasons for which a request is excluded when it arrives. Each is the name of its count. */
-export type ExclusionReason = keyof Pick<RowCounts, 'routed' | 'stale' | 'unverifiedTags'>;

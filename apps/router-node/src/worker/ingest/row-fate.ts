@@ -5,10 +5,13 @@
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
+import { type Outcome } from '../../store/observations/claims/outcomes';
 import { type KnownNames } from '../../store/observations/links/known-names';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { readServedColumns, type ServedColumns } from '../../store/observations/rows/served-keys';
-import { type ExclusionReason } from './row-counts';
+
+/** The outcomes of the requests that are excluded when they arrive. */
+export type ExclusionReason = Extract<Outcome, 'routed' | 'stale' | 'unverified_mark'>;
 
 /** The report describes no new request, so the node only mentions it in the response. */
 interface Ignored {
@@ -71,7 +74,7 @@ export const isRouted = ({ observation }: ReportedRow): boolean => observation.r
 
 /** Returns why a ranking id keeps a request out of rounds. An unverified call tag acts as a ranking id. */
 export const explainRankingId = ({ hasUnverifiedTag }: ReportedRow): ExclusionReason =>
-  hasUnverifiedTag ? 'unverifiedTags' : 'routed';
+  hasUnverifiedTag ? 'unverified_mark' : 'routed';
 
 /** Uses up the ranking id of a routed request. Returns the row's draw, or undefined if it is not in the trial. */
 export function admitToTrial(

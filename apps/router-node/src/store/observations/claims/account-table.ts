@@ -6,7 +6,7 @@ import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { DAY_MS, MAX_ROUNDS } from '../../retention-limits';
-import { addOutcomes, type Outcomes } from './outcomes';
+import { type Outcomes } from './outcomes';
 import { type ClaimedPeriod, PERIOD_STEPS, type PeriodTable } from './periods';
 
 const RETENTION_DAYS = 28;
@@ -77,10 +77,6 @@ interface AccountState {
 
 /** All methods that write run in the caller's transaction. */
 export class AccountTable {
-  /** Settlements with a higher id were stored since startup. */
-  readonly lastIdAtStartup: number;
-  /** The outcomes of those settlements that retention has deleted. */
-  deletedSinceStartup: Outcomes = {};
   private readonly decoded = new Map<number, StoredSettlement>();
 
   constructor(
@@ -88,15 +84,8 @@ export class AccountTable {
     private readonly sealed: RowSeal,
     private readonly periods: Pick<PeriodTable, 'terms' | 'age' | 'stamp'>,
   ) {
-    this.lastIdAtStartup = nextId(database, 'account_settlement') - 1;
-    database.trackMemory(() => {
-      const { deletedSinceStartup } = this;
-      return () => {
-        this.deletedSinceStartup = deletedSinceStartup;
-        // The next settlement reuses the id of one that was rolled back.
-        this.decoded.clear();
-      };
-    });
+    // The next settlement reuses the id of one that was rolled back.
+    database.trackMemory(() => () => this.decoded.clear());
   }
 
   get state(): AccountState {
@@ -222,12 +211,6 @@ export class AccountTable {
     const sql = 'SELECT id FROM account_settlement WHERE until_ms < ? OR id < ?';
     const oldestId = nextId(this.database, 'account_settlement') - MAX_ROUNDS;
     for (const [id] of this.database.all(sql, beforeMs, oldestId) as [number][]) {
-      const settlement = id > this.lastIdAtStartup ? this.get(id) : undefined;
-      if (settlement) {
-        const { skipped, own } = settlement;
-        const deleted = [...skipped, own].map(({ outcomes }) => outcomes);
-        this.deletedSinceStartup = addOutcomes(this.deletedSinceStartup, ...deleted);
-      }
       this.database.run('DELETE FROM account_settlement WHERE id = ?', id);
       this.decoded.delete(id);
     }

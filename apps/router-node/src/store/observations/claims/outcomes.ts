@@ -33,13 +33,6 @@ export function addOutcomes(...parts: readonly Outcomes[]): Outcomes {
   return sum;
 }
 
-export function subtractOutcomes(after: Outcomes, before: Outcomes): Outcomes {
-  const difference = { ...after };
-  for (const outcome of Object.keys(before) as Outcome[])
-    difference[outcome] = (after[outcome] ?? 0) - (before[outcome] ?? 0);
-  return difference;
-}
-
 /** Counts the requests with the selected outcomes, or all requests. */
 export const countOutcomes = (
   outcomes: Outcomes,

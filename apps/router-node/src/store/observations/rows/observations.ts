@@ -5,6 +5,7 @@ import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows
 import { type Correction } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { createDraws, IS_TRIAL_OR_COMPARISON, isOrdinaryDraw } from '../sample/draws';
+import { type DeletedRow, type ReportOutcome, type ReportTally } from './report-tally';
 import { encodeBody, type HeldObservation } from './row-body';
 import { type RequesterHash } from './requester-hash';
 import { NO_SERVED_KEY, type ServedColumns, ServedKeys } from './served-keys';
@@ -74,6 +75,7 @@ export class ObservationTable {
   constructor(
     private readonly database: Database,
     readonly hash: RequesterHash,
+    private readonly tally: ReportTally,
     private readonly sealed: RowSeal = unsealed,
     readonly draw: () => number = createDraws(),
   ) {
@@ -256,8 +258,8 @@ export class ObservationTable {
 
   /** Deletes some of a round's observations. @returns whether none remain */
   deleteClaimedChunk(roundKey: string): boolean {
-    const sql = 'DELETE FROM observation WHERE id IN (SELECT id FROM observation WHERE taken_by = ? LIMIT ?)';
-    return this.database.run(sql, roundKey, CHUNK) < CHUNK;
+    const chunk = 'id IN (SELECT id FROM observation WHERE taken_by = ? LIMIT ?)';
+    return this.deleteWhere(chunk, [roundKey, CHUNK]) < CHUNK;
   }
 
   /** Returns some of a round's observations to the waiting state. @returns whether none remain */
@@ -268,7 +270,7 @@ export class ObservationTable {
   }
 
   /** Removes waiting rows from the sample. The requests that have an id can still receive a score. */
-  evict(ids: readonly number[]): void {
+  evict(ids: readonly number[], outcome?: ReportOutcome): void {
     for (const chunk of splitIds(ids)) {
       const [json] = this.database.get(
         `SELECT json_group_array(json_array(id, ${BODY_AS_JSON}, key, draw, caller, received_at_ms)) FROM observation
@@ -282,7 +284,7 @@ export class ObservationTable {
           return { id, receivedAtMs, request: { key, caller, quality, isExcluded: !isOrdinaryDraw(draw) } };
         }),
       );
-      this.delete(chunk);
+      this.delete(chunk, outcome);
     }
   }
 
@@ -309,7 +311,7 @@ export class ObservationTable {
       const byClaim = `SELECT taken_by, count(*) FROM observation NOT INDEXED WHERE id IN (${old}) GROUP BY taken_by`;
       for (const [roundKey, rows] of this.database.all(byClaim, beforeMs, CHUNK))
         if (roundKey !== null) onClaimed?.(roundKey as string, rows as number);
-      return this.database.run(`DELETE FROM observation WHERE id IN (${old})`, beforeMs, CHUNK);
+      return this.deleteWhere(`id IN (${old})`, [beforeMs, CHUNK], 'expired');
     });
     return deleted.every((count) => count < CHUNK);
   }
@@ -341,13 +343,23 @@ export class ObservationTable {
   }
 
   clear(): void {
-    this.database.run('DELETE FROM observation');
+    this.deleteWhere('TRUE', []);
     this.unsampled.clear();
   }
 
   /** Unlike {@link evict}, this retains nothing of the requests. */
-  delete(ids: readonly number[]): void {
-    this.database.run(`DELETE FROM observation WHERE ${HAS_ID}`, JSON.stringify(ids));
+  delete(ids: readonly number[], outcome?: ReportOutcome): void {
+    this.deleteWhere(HAS_ID, [JSON.stringify(ids)], outcome);
+  }
+
+  /** Every deletion must use this method, so that the tally learns of it. Returns the number of deleted rows. */
+  private deleteWhere(condition: string, values: readonly SqlValue[], outcome: ReportOutcome = 'other'): number {
+    const selectRows = `SELECT json_group_array(json_array(id, key, served_key, taken_by)) FROM observation WHERE ${condition}`;
+    // A restore deletes all rows before the first report, and must not read them into memory.
+    const json = this.tally.hasStoredAny ? (this.database.get(selectRows, ...values)?.[0] as string) : '[]';
+    const deleted = this.database.run(`DELETE FROM observation WHERE ${condition}`, ...values);
+    this.tally.recordDeletion(JSON.parse(json) as DeletedRow[], outcome);
+    return deleted;
   }
 
   private rewrite(id: number, observation: HeldObservation): void {

@@ -62,7 +62,7 @@ export class Discards {
   evict(ids: readonly number[], reason: Reason = 'unsampled', claim: string | null = null): number {
     const { observations, account } = this.tables;
     const arrivals = observations.countArrivals(ids, account.stepMs);
-    observations.evict(ids);
+    observations.evict(ids, reason);
     this.count(arrivals, reason, claim);
     return arrivals.reduce((sum, [, , rows]) => sum + rows, 0);
   }

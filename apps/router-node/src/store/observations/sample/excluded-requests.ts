@@ -4,9 +4,17 @@
  * statistics. It reaches a round only as a trial row or as the verdict of its comparison.
  */
 import { type Database } from '@secagg/journal/sqlite';
+import { type ReportOutcome } from '../rows/report-tally';
 import { IS_ORDINARY, IS_TRIAL_OR_COMPARISON } from './draws';
 import { type ObservationTable } from '../rows/observations';
 import { IS_UNCLAIMED } from '../rows/waiting-rows';
+
+interface Exclusion {
+  /** True if an ordinary row was removed. Otherwise, the request already has another outcome. */
+  readonly hadRow: boolean;
+  /** True if the request was drawn for a comparison, whose row is withdrawn if it still waits. */
+  readonly wasCompared: boolean;
+}
 
 export class ExcludedRequests {
   constructor(
@@ -26,15 +34,16 @@ export class ExcludedRequests {
 
   /**
    * Excludes a request, and removes its ordinary row if that row still waits. A trial row stays.
-   * @returns true if the request was drawn for a comparison, whose row is withdrawn if it still waits
+   * @param outcome what the status reports for the removed row
    */
-  add(id: number): boolean {
-    if (this.database.get(`SELECT 1 FROM observation WHERE id = ? AND ${IS_ORDINARY} AND ${IS_UNCLAIMED}`, id))
-      this.observations.evict([id]);
+  add(id: number, outcome: ReportOutcome): Exclusion {
+    const findRow = `SELECT 1 FROM observation WHERE id = ? AND ${IS_ORDINARY} AND ${IS_UNCLAIMED}`;
+    const hadRow = this.database.get(findRow, id) !== undefined;
+    if (hadRow) this.observations.evict([id], outcome);
     this.database.run('UPDATE unsampled_request SET is_routed = 1 WHERE id = ?', id);
     const comparison = this.findComparison(id);
     if (comparison !== undefined) this.observations.withdraw(comparison);
-    return comparison !== undefined;
+    return { hadRow, wasCompared: comparison !== undefined };
   }
 
   /**
@@ -43,7 +52,7 @@ export class ExcludedRequests {
    */
   replace(id: number, comparison: number): boolean {
     if (this.has(id) || this.precedesClaim(id)) return false;
-    this.add(id);
+    this.add(id, 'compared');
     return this.database.run('UPDATE unsampled_request SET comparison = ? WHERE id = ?', comparison, id) > 0;
   }
 
@@ -55,7 +64,7 @@ export class ExcludedRequests {
     const comparison = this.findComparison(id);
     if (comparison !== undefined && this.replace(kept, comparison)) return;
     if (comparison !== undefined) this.observations.withdraw(comparison);
-    if (this.precedesClaim(id) || this.has(id)) this.add(kept);
+    if (this.precedesClaim(id) || this.has(id)) this.add(kept, 'other');
   }
 
   /**
