@@ -39,20 +39,26 @@ export async function serveStore(
   open: (onProgress: (text: string) => void) => Promise<Store>,
 ): Promise<void> {
   const answer = async (id: number, act: () => Promise<unknown>): Promise<void> => {
-    let reply: Reply;
     try {
-      reply = { id, value: await act() };
+      port.postMessage({ id, value: await act() } satisfies Reply);
     } catch (error) {
-      reply = { id, error: serializeError(error) };
+      port.postMessage({ id, error: serializeError(error) } satisfies Reply);
     }
-    port.postMessage(reply);
   };
   await answer(OPEN, async () => {
     const store = await open((progress) => port.postMessage({ progress } satisfies Progress));
+    const inProgress = new Set<Promise<void>>();
+    const close = async (id: number): Promise<void> => {
+      // A call can take several steps, which would otherwise run on a closed database, or lose their reply.
+      await Promise.all(inProgress);
+      await answer(id, () => store.close());
+      port.close();
+    };
     port.on('message', ({ id, name, argument }: Call) => {
-      void answer(id, () => (store as unknown as Methods<Promise<unknown>>)[name](argument)).then(() => {
-        if (name === 'close') port.close();
-      });
+      if (name === 'close') return void close(id);
+      const answered = answer(id, () => (store as unknown as Methods<Promise<unknown>>)[name](argument));
+      inProgress.add(answered);
+      void answered.then(() => inProgress.delete(answered));
     });
     return Object.keys(store);
   });
@@ -71,8 +77,9 @@ function startWorker(script: URL | string, options: object, host: ThreadHost): W
 }
 
 /**
- * Starts the worker thread and returns a proxy for the store. Throws if the store cannot be opened. If the thread exits
- * unexpectedly, the service fails.
+ * Starts the worker thread and returns a proxy for the store. If the thread exits while the store is open, the service
+ * fails. The proxy's `close` rejects new calls, and waits for the calls in progress and for the thread's exit.
+ * @throws the error that prevented opening the store, after the thread has exited
  */
 export async function startStoreThread<S extends Store>(
   script: URL | string,
@@ -81,20 +88,22 @@ export async function startStoreThread<S extends Store>(
   transfers: Transfers<S>,
 ): Promise<S> {
   const worker = startWorker(script, options, host);
-  const exited = new Promise((resolve) => worker.once('exit', resolve));
+  const exitCode = new Promise<number>((resolve) => worker.once('exit', resolve));
   const waiting = new Map<number, { resolve: (value: unknown) => void; reject: (error: unknown) => void }>();
-  let calls = OPEN;
-  let isClosing = false;
-  let hasFailed = false;
+  /** Aborts with the thread's uncaught error, or else when the thread exits. */
+  const exit = new AbortController();
+  let lastId = OPEN;
+  /** False while the store opens or closes. The caller of that step then receives any failure of the thread. */
+  let isOpen = false;
+  let closing: Promise<void> | undefined;
 
-  const failed = (error: unknown): void => {
-    hasFailed = true;
+  const handleExit = (error: unknown): void => {
+    if (exit.signal.aborted) return;
+    exit.abort(error);
     for (const { reject } of waiting.values()) reject(error);
     waiting.clear();
-    if (!isClosing) host.onFailure(error);
+    if (isOpen) host.onFailure(error);
   };
-  const reply = (id: number): Promise<unknown> =>
-    new Promise((resolve, reject) => waiting.set(id, { resolve, reject }));
   worker.on('message', (message: Reply | Progress) => {
     if ('progress' in message) return host.logger.info(message.progress);
     const caller = waiting.get(message.id);
@@ -102,34 +111,48 @@ export async function startStoreThread<S extends Store>(
     if ('error' in message) caller?.reject(deserializeError(message.error));
     else caller?.resolve(message.value);
   });
-  worker.on('error', failed);
-  worker.on('exit', () => {
-    if (!isClosing || waiting.size > 0) failed(new Error("the store's thread has exited"));
-  });
+  // If the main thread is busy, Node.js emits the last reply and these events before any promise callback runs.
+  worker.on('error', handleExit);
+  worker.on('exit', (code) => handleExit(new Error(`the store's thread exited unexpectedly with code ${code}`)));
 
-  const call = async (name: string, argument?: unknown): Promise<unknown> => {
-    // After a fatal error, the journal's state is unknown, so the store must stay as it is.
-    if (name !== 'close' && (isClosing || host.failed.aborted))
-      throw new SecaggError('unavailable', 'the store has stopped');
-    calls += 1;
-    const answered = reply(calls);
+  const waitForReply = (id: number): Promise<unknown> =>
+    new Promise((resolve, reject) => waiting.set(id, { resolve, reject }));
+  const send = (name: string, argument?: unknown): Promise<unknown> => {
+    exit.signal.throwIfAborted();
     const listTransfers = (transfers as Partial<Methods<Uint8Array[]>>)[name];
-    const parts = listTransfers?.(argument).map(({ buffer }) => buffer as ArrayBuffer);
-    worker.postMessage({ id: calls, name, argument } satisfies Call, parts);
-    return answered;
+    const buffers = listTransfers?.(argument).map(({ buffer }) => buffer as ArrayBuffer);
+    lastId += 1;
+    // Post the call first, because no reply will arrive if its argument cannot be cloned.
+    worker.postMessage({ id: lastId, name, argument } satisfies Call, buffers);
+    return waitForReply(lastId);
+  };
+  const call = async (name: string, argument: unknown): Promise<unknown> => {
+    // After a fatal error, the journal's state is unknown, so the store must stay as it is.
+    if (!isOpen || host.failed.aborted) throw new SecaggError('unavailable', 'the store has stopped');
+    return send(name, argument);
+  };
+  const close = async (): Promise<void> => {
+    isOpen = false;
+    // The service has already received this failure.
+    if (exit.signal.aborted) return void (await exitCode);
+    try {
+      await send('close');
+    } finally {
+      await exitCode;
+    }
+    if ((await exitCode) !== 0) throw exit.signal.reason;
   };
 
-  const names = (await reply(OPEN).catch(async (error: unknown) => {
-    isClosing = true;
+  try {
+    const names = (await waitForReply(OPEN)) as string[];
+    exit.signal.throwIfAborted();
+    isOpen = true;
+    return {
+      ...Object.fromEntries(names.map((name) => [name, (argument: unknown) => call(name, argument)])),
+      close: () => (closing ??= close()),
+    } as S;
+  } catch (error) {
     await worker.terminate();
     throw error;
-  })) as string[];
-  return {
-    ...Object.fromEntries(names.map((name) => [name, (argument: unknown) => call(name, argument)])),
-    async close() {
-      isClosing = true;
-      if (!hasFailed) await call('close');
-      await exited;
-    },
-  } as S;
+  }
 }
