@@ -1,4 +1,4 @@
-/** Checks the lint rule that orders the modules of each app in layers. */
+/** Checks the lint rules that order the modules of each app in layers. */
 import { execFileSync } from 'node:child_process';
 import { readText, root, trackedFiles } from './tree';
 
@@ -17,7 +17,26 @@ const CASES = [
   ['apps/router-node/src/config.ts', 'import "./features/main";', UPWARDS],
   ['apps/cli/src/authority/init/a.ts', 'import "../../target/target";', UPWARDS],
   ['apps/cli/src/loose.ts', '', 'is in no layer'],
-  ['apps/cli/src/authority/signing/a.ts', 'import "../policy/committee";', UPWARDS],
+  ['apps/cli/src/authority/signing/a.ts', 'import "../membership/membership";', UPWARDS],
+  ['apps/cli/src/privacy/a.ts', 'import "../commands/command";', UPWARDS],
+] as const;
+
+const SIBLING_CASES = [
+  ['allows an import that forms no cycle', 'privacy/a.ts', 'import "../backup/daily-backup";', /^$/],
+  ['allows imports within a module', 'commands/a.ts', 'import "./command";', /^$/],
+  ['allows a cycle through a spec', 'terminal/a.spec.ts', 'import "../commands/command";', /^$/],
+  [
+    'rejects a cycle between directories, even for a type',
+    'terminal/a.ts',
+    'import { type A } from "../commands/a";',
+    /the cycle terminal -> commands -> terminal, because commands\/\S+\.ts imports terminal;/,
+  ],
+  [
+    'names every step of a longer cycle, including dynamic imports',
+    'run.ts',
+    'import "./main";',
+    /the cycle run -> main -> launch -> run, because main\.ts imports launch, and launch\.ts imports run;/,
+  ],
 ] as const;
 
 /** ESLint's configuration is an ES module, which Jest cannot load. */
@@ -35,7 +54,8 @@ const LINT_CASES = `
 
 let lint: { errors: string[]; LAYERS: Record<string, (string | string[])[]> };
 beforeAll(() => {
-  const args = ['--input-type=module', '--eval', LINT_CASES, JSON.stringify(CASES)];
+  const siblings = SIBLING_CASES.map(([, file, text]) => [`apps/cli/src/${file}`, text]);
+  const args = ['--input-type=module', '--eval', LINT_CASES, JSON.stringify([...CASES, ...siblings])];
   lint = JSON.parse(execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8' }));
 });
 
@@ -44,6 +64,12 @@ const listModules = () =>
 
 it('rejects upward imports, and files outside every layer', () => {
   expect(CASES.map(([file, text], index) => [file, text, lint.errors[index]])).toEqual(CASES);
+});
+
+describe('within a layer of the command', () => {
+  it.each(SIBLING_CASES.map(([name, , , error], index) => ({ name, error, index })))('$name', ({ error, index }) => {
+    expect(lint.errors[CASES.length + index]).toMatch(error);
+  });
 });
 
 it('lists only modules that exist', () => {
