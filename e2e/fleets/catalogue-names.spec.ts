@@ -1,5 +1,5 @@
 /** The commands that change a cluster's signed models and tasks. */
-import { applySignedTerms } from '../../apps/cli/src/authority/policy/signed-terms/apply-terms';
+import { planPolicy } from '@secagg/protocol/internal';
 import { changePolicy, refreshStatement } from '../../apps/cli/src/authority/signing/documents';
 import { Fleet } from '../support/fleet';
 import { deployCoordinator, initFleet } from '../support/membership';
@@ -39,7 +39,7 @@ it('retains the other tasks when it adds or removes one', async () => {
 it('removes a stored name with a semicolon', async () => {
   const { directory } = fleet;
   const policy = directory.policy();
-  const { clusters } = applySignedTerms(policy, policy.clusters[0].cluster, { models: ['m', 'b;c'] });
+  const { clusters } = planPolicy(policy, policy.clusters[0].cluster, { models: ['m', 'b;c'] }, { nowMs: 0 }).terms;
   changePolicy(directory, directory.authority(), { clusters });
   refreshStatement(directory);
   await fleet.json('fleet publish');

@@ -243,11 +243,12 @@ describe('with several owners', () => {
     await fleet.json('fleet policy --cluster default --verified-inputs off --min-routers-per-pair 1');
     const { changes } = await fleet.json('fleet policy --cluster default --requests-per-pair 900');
     expect(changes).toEqual([
-      'limit on requests: 900 per pair (was: 2500 per pair)',
       'quota: 4500 requests per pair (was: 12500 requests per pair)',
+      'limit on requests: 900 per pair (was: 2500 per pair)',
     ]);
     expect((await fleet.run('fleet show')).out).toContain(
-      '900 requests per pair in a round, including up to 250 scores, but no proof',
+      'no proof enforces the limits; each node retains a quota of up to 4500 requests per pair; a router may count up ' +
+        'to 900 requests per pair in a round; a router may count up to 250 scores per pair',
     );
   });
 });

@@ -43,7 +43,7 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   for (const text of [out, whole]) expect(text).not.toContain('dominate quality');
   for (const text of [out, whole])
     expect(text.replace(/\s+/g, ' ')).toMatch(
-      /has quotas, so these values hold at any traffic\..* Other cases.* higher/,
+      /has quotas, so these epsilons hold at any traffic\..* Other cases.* higher/,
     );
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));

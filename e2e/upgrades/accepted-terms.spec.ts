@@ -1,6 +1,7 @@
 /** Tests the accepted terms in directories that today's `join` and the releases have written. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { readAcceptedTerms } from '@secagg/host';
+import { reliedTermsSchema } from '@secagg/protocol/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 import { admit, deployCoordinator, initFleet, joinFleet } from '../support/membership';
@@ -8,7 +9,7 @@ import { StoredFleet } from '../support/stored-fleet';
 
 jest.setTimeout(120_000);
 
-const DEFAULT_TERMS = { hasSpeed: true, routers: 3 };
+const DEFAULT_TERMS = { measures_speed: true, min_routers_per_pair: 3 };
 const LOWERED = 'is now 1, but was 3';
 
 let fleet: Fleet;
@@ -25,17 +26,23 @@ async function join(id = 'a'): Promise<string> {
   return out;
 }
 
-const readTerms = (id = 'a') => readAcceptedTerms(fleet.at(id)).terms;
+const readTerms = (id = 'a') => readAcceptedTerms(fleet.at(id), reliedTermsSchema).terms;
 
 it('reads the guarantee of release 0.7.0, which had neither term', async () => {
   fleet = await StoredFleet.unpack('0.7.0');
   const policyVersion = fleet.directory.policy().version;
-  expect(readTerms('router-0')).toMatchObject({ hasSpeed: false, routers: 1, policyVersion });
+  expect(readTerms('router-0')).toMatchObject({
+    values: { measures_speed: false, min_routers_per_pair: 1 },
+    policyVersion,
+  });
 });
 
 it.each(['0.8.0', '0.9.0', '0.10.0', '0.11.0'])('reads the guarantee of release %s', async (release) => {
   fleet = await StoredFleet.unpack(release);
-  expect(readTerms('router-0')).toMatchObject({ ...DEFAULT_TERMS, policyVersion: fleet.directory.policy().version });
+  expect(readTerms('router-0')).toMatchObject({
+    values: DEFAULT_TERMS,
+    policyVersion: fleet.directory.policy().version,
+  });
   await fleet.startCoordinator();
   await removeMinimum();
   expect(await join('router-0')).toContain(LOWERED);
@@ -51,7 +58,7 @@ describe('in a fleet with speed and a minimum', () => {
   it.each(['privacy.txt', 'accepted-terms.json'])('retains the terms if %s is lost', async (name) => {
     await join();
     rmSync(fleet.at('a', name));
-    expect(readTerms()).toMatchObject({ ...DEFAULT_TERMS, policyVersion: fleet.directory.policy().version });
+    expect(readTerms()).toMatchObject({ values: DEFAULT_TERMS, policyVersion: fleet.directory.policy().version });
   });
 
   it("shows a lower minimum in a node's status until join is repeated", async () => {

@@ -1,6 +1,6 @@
 /**
- * Generates the lists of commands, the node's routes, conflicting modes and conditions in docs/reference, and the
- * tables of privacy bounds. Run it with `npm run reference`.
+ * Generates the lists of commands, the node's routes, the policy's terms, conflicting modes and conditions in
+ * docs/reference, and the tables of privacy bounds. Run it with `npm run reference`.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -71,11 +71,34 @@ async function listModeConflicts() {
   return ['| Mode | Excludes | Because |', '|---|---|---|', ...rows].join('\n');
 }
 
+async function listTerms() {
+  const { getFlag, TERM_LIST } = await importSource('libs/protocol/src/policy/all-terms.ts');
+  const scopes = { fleet: 'The fleet', cluster: 'A cluster', layout: 'Signed pairs' };
+  const formatText = (text) => text.replace(/--[a-z-]+( (one|signals|example))?|router-[\w<>-]+/g, '`$&`');
+  const rows = TERM_LIST.map(([, term]) => {
+    const notes = new Set(term.weaker.map(({ notice = 'terms_weakened' }) => `\`${notice}\``));
+    const cells = [
+      `\`${getFlag(term)}\``,
+      scopes[term.scope],
+      formatText(term.default?.text ?? ''),
+      term.protection ? `\`${term.protection.declinedBy}\`` : '',
+      [...notes].join(', '),
+    ];
+    return `| ${cells.join(' | ')} |`;
+  });
+  return [
+    '| Option | Applies to | Default | Declined with | Note for members |',
+    '|---|---|---|---|---|',
+    ...rows,
+  ].join('\n');
+}
+
 /** Imports the module lazily, because it bundles the CLI, which `--help` does not need. */
 const importPrivacyTables = () => import('./privacy-tables.mjs');
 
 await writeParts('reference', {
   'docs/reference/rounds.md': listModeConflicts,
+  'docs/reference/fleet.md': listTerms,
   'docs/reference/cli.md': listCommands,
   'docs/reference/api.md': listRoutes,
   'docs/reference/troubleshooting.md': listConditions,

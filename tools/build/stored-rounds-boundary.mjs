@@ -35,7 +35,7 @@ export const readers = [
   {
     reason: 'An unconverted cluster still has a plan, a catalogue and waiting signals.',
     files: [
-      'apps/cli/src/authority/policy/signed-terms/configured-terms.ts',
+      'apps/cli/src/authority/policy/configured-terms.ts',
       'apps/coordinator/src/cluster-config.ts',
       'apps/router-node/src/store/observations/signals/local-signal.ts',
     ],

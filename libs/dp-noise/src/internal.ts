@@ -35,3 +35,4 @@ export {
 } from './ledger/window';
 
 export { honestQuorum } from './mechanism/plan-noise';
+export { roundUpCost } from './round-up';

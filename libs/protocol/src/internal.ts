@@ -206,15 +206,11 @@ export { findOnlineKey, measureLifetimes } from './core/fleet/lifetimes';
 export {
   applyPeriodQuorum,
   ASSUMED_ROUTERS,
-  type FleetChoices,
-  HONEST_BY_DEFAULT,
+  DEFAULT_OWNERS,
   MIN_HONEST,
   type Owners,
   recommendCommittee,
-  type RecommendedTerms,
   recommendQuorum,
-  recommendRoutersPerPair,
-  recommendTerms,
 } from './core/fleet/recommended-terms';
 export { parseReadProof, type ReaderKeys, signRead } from './core/fleet/signed-read';
 export { authorityOfRecord, type FleetUpdated, sameDocument, updateFleet } from './core/fleet/update-fleet';
@@ -361,3 +357,39 @@ export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-mem
 export { LocalRouter } from './local/local-router';
 export { screenResult } from './local/screen-result';
 export { describeSampling, windowEpsilon } from './stored-rounds/sampled-ledger';
+
+// The declared terms of a policy, and what is derived from them.
+export { getFlag, TERM_LIST } from './policy/all-terms';
+export { type PolicyChoices, type TermOptions } from './policy/choices';
+export { explainConflict } from './policy/conflicts';
+export { describeConsent, describePairs, listChanges, warnAboutChanges, warnAboutTerms } from './policy/describe-terms';
+export { type ChosenMinimums, type FleetFacts, type SignedCluster } from './policy/draft';
+export { type PlannedPolicy, planPolicy } from './policy/plan-policy';
+export { describeAdditions, listDeclined, listMissing, type NamedProtection } from './policy/protections';
+export { recommendTerms, UNNAMED_CLUSTER } from './policy/recommend-terms';
+export { compareReleases, findRequiredRelease, POLICY_RELEASE } from './policy/releases';
+export { type HelpGroup, type Member, type Term, TermError } from './policy/term';
+export { DEFAULT_BUDGET, warnAboutRefill } from './policy/terms/budget';
+export { numberRouters } from './policy/terms/committee';
+export { describeLayout } from './policy/terms/measures';
+export { formatDetectableTasks } from './policy/terms/names';
+export {
+  parseRoutersPerPair,
+  planMinimum,
+  recommendRoutersPerPair,
+  warnAboutClosedPairs,
+  warnAboutLiars,
+} from './policy/terms/pair-minimum';
+export { describePeriods } from './policy/terms/periods';
+export { explainOversizedQuotas, hasQuotas } from './policy/terms/quotas';
+export { describeReaders } from './policy/terms/readers';
+export { hasOneOwnerLimit, retainRequestLimit } from './policy/terms/request-limit';
+export {
+  getReliedTerms,
+  listWeakerTerms,
+  type ReliedTerms,
+  reliedTermsSchema,
+  type WeakerTerm,
+} from './policy/weaker-terms';
+export { describeBudgetSpan, formatRoundEpsilon, toStatedEpsilon } from './policy/wording';
+export { type ExpectedRound } from './core/round/pair-minimum';

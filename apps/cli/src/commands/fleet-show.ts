@@ -1,7 +1,7 @@
 /** The `fleet show` command, which lists the documents that the authority has signed and their validity periods. */
+import { describePairs } from '@secagg/protocol/internal';
 import { command } from './command';
 import { CommandResult } from '../base/output';
-import { describePairs } from '../authority/policy/owners/describe';
 import { fleetOverview, type Overview, line, formatCertificate } from '../authority/membership/overview';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 import { fleetDir, WITH_OR_WITHOUT_KEY } from '../fleet-directory/fleet-options';

@@ -4,10 +4,10 @@
  */
 import { DpNoiseError, epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { DEFAULT_DELTA, privacyOfSum } from '@secagg/dp-noise/internal';
-import { parseRoutersPerPair } from '../authority/policy/owners/options';
+import { parseRoutersPerPair } from '@secagg/protocol/internal';
 import { command, group } from './command';
 import { type CommandOutput, ErrorReport } from '../base/output';
-import { wordList, count, delta, number, oneOf, positive, positiveCount } from '../base/parse';
+import { count, delta, number, oneOf, positive, positiveCount, rejectValue, wordList } from '../base/parse';
 import { planPrivacy } from '../privacy/plan';
 import { PRIVACY_FORMS } from '../terminal/forms/privacy';
 
@@ -136,7 +136,7 @@ const planOptions = () =>
     .option(
       '--min-routers-per-pair <n>',
       'decrypt a pair only if this many routers used it (default: as in `fleet init`)',
-      parseRoutersPerPair,
+      parseRoutersPerPair({ rejectValue }),
     )
     .option(
       '--quotas <state>',

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { createTermsRecord, getTerms, locateTermsRecord } from '@secagg/host';
+import { createTermsRecord, locateTermsRecord } from '@secagg/host';
 import { recommendTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
@@ -33,7 +33,7 @@ it.each([
   [3, 3, 0],
   [1, 3, 0],
 ])('compares a recorded minimum of %i with %i', (recorded, routers, warnings) => {
-  const record = createTermsRecord(getTerms(createPolicy(recorded).layout), 1, 0);
+  const record = createTermsRecord({ measures_speed: false, min_routers_per_pair: recorded, has_quotas: false }, 1, 0);
   writeFileSync(locateTermsRecord(directory), JSON.stringify(record));
   expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPolicy(routers))).toHaveLength(warnings);
 });
@@ -97,7 +97,7 @@ describe('with the guarantee of a recommended policy', () => {
     record(true);
     rmSync(locateTermsRecord(directory));
     expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPlan(false).policy)).toEqual([
-      expect.stringContaining('had quotas'),
+      expect.stringContaining('no longer has quotas'),
     ]);
   });
 });

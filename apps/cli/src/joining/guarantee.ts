@@ -1,17 +1,13 @@
 /** Stores the privacy guarantee that a node's owner accepted, because a terminal shows only its summary. */
+import { createTermsRecord, locateGuarantee, locateTermsRecord, readAcceptedTerms } from '@secagg/host';
 import {
-  createTermsRecord,
-  describeChangedCandidates,
+  describePeriods,
+  describeReaders,
   getReliedTerms,
-  getTerms,
   listWeakerTerms,
-  locateGuarantee,
-  locateTermsRecord,
-  readAcceptedTerms,
-} from '@secagg/host';
+  reliedTermsSchema,
+} from '@secagg/protocol/internal';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
-import { describePeriods } from '../authority/policy/signed-terms/describe';
-import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { jsonText, replaceFile } from '../base/files';
 import { type NodeSettings } from '../node/node-directory';
 import { type JoinPlan } from './join-plan';
@@ -30,26 +26,13 @@ export interface Guarantee {
 
 /** Call this before {@link recordGuarantee}, because the node compares its policy only with the latest record. */
 export function compareWithAcceptedTerms(directory: string, policy: FleetPolicy, cluster: ClusterPolicy): string[] {
-  const { terms: accepted, problem } = readAcceptedTerms(directory);
-  const { routers, hasQuotas } = getTerms(cluster.layout);
+  const { terms: accepted, problem } = readAcceptedTerms(directory, reliedTermsSchema);
   const warnings = problem ? [`${problem}; this command has replaced the file, so read the guarantee again`] : [];
-  if (accepted && routers < accepted.routers)
+  for (const { change, notice } of listWeakerTerms([accepted?.values ?? {}], getReliedTerms({ policy, cluster })))
     warnings.push(
-      `the fleet's minimum of routers per pair is now ${routers}, but was ${accepted.routers} when you last ran secagg join; ` +
-        'stop the node if you do not accept this',
+      `since you last ran secagg join, ${notice ? '' : 'the policy has become weaker: '}${change}; stop the node if you do not accept this`,
     );
-  if (accepted?.hasQuotas && !hasQuotas)
-    warnings.push(
-      'the fleet had quotas when you last ran secagg join, but has none now, so a request at a limit has a higher ' +
-        'epsilon; stop the node if you do not accept this',
-    );
-  const [stated, active] = [[accepted?.relied ?? {}], getReliedTerms(policy, cluster)];
-  for (const { change } of listWeakerTerms(stated, active))
-    warnings.push(
-      `since you last ran secagg join, the policy has become weaker: ${change}; stop the node if you do not accept this`,
-    );
-  const candidates = describeChangedCandidates(stated, active);
-  return candidates ? [...warnings, `since you last ran secagg join, ${candidates}`] : warnings;
+  return warnings;
 }
 
 /** Saves and returns the guarantee. A cluster that the policy does not list has only conditions, which are not saved. */
@@ -63,7 +46,7 @@ export function recordGuarantee({ directory, view, policy }: JoinPlan, settings:
   const privacy = describeGuarantee(view, policy, settings);
   // Write the record first. The previous terms then apply until the text is replaced too, so an interrupted command
   // repeats its warning.
-  const terms = { ...getTerms(policy.layout), relied: getReliedTerms(view.policy, policy) };
+  const terms = getReliedTerms({ policy: view.policy, cluster: policy });
   const record = createTermsRecord(terms, view.policy.version, Date.now());
   replaceFile(locateTermsRecord(directory), jsonText(record));
   saveGuarantee(directory, view.policy.version, privacy, conditions);

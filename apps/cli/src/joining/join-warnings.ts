@@ -1,6 +1,6 @@
 /** The step of `join` that collects its warnings. */
+import { warnAboutRefill } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { warnAboutRefill } from '../authority/policy/policy-warnings';
 import { warnAboutDataOverride } from '../node/data-override';
 import { isNodeRunning, type NodeSettings, readLocalSetUp } from '../node/node-directory';
 import { type EnrolledNode } from './enrol';

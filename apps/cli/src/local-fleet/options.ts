@@ -1,10 +1,9 @@
 /** Derives the options, nodes and ports of a local fleet. */
-import { ASSUMED_ROUTERS } from '@secagg/protocol/internal';
+import { ASSUMED_ROUTERS, numberRouters } from '@secagg/protocol/internal';
 import { chooseOwnLimits, type SignedPairs } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { type InitOptions } from '../authority/init/init-options';
-import { numberRouters } from '../authority/init/node-defaults';
 import { type NodeDeclarations } from '../joining/signal-declarations';
 import { NEW_NODE_SETTINGS, ROWS_PER_LOCAL_NODE } from '../node/node-directory';
 import { UsageError } from '../base/output';

@@ -1,7 +1,7 @@
 /** Explains a privacy budget to a reader who does not know how epsilons combine. */
 import { type RouterPrivacy } from '@secagg/coordinator-api';
+import { roundUpCost } from '@secagg/dp-noise/internal';
 import { pluralise } from '../base/output';
-import { roundUpCost } from './round-up';
 
 /** The part of a node's privacy status that a coordinator's ledger also has. */
 export type Spending = Pick<

@@ -3,9 +3,9 @@
  * "One request in every round of the window").
  */
 import { epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
-import { DEFAULT_BUDGET_EPSILON } from '../authority/policy/policy-terms';
+import { roundUpCost } from '@secagg/dp-noise/internal';
+import { DEFAULT_BUDGET } from '@secagg/protocol/internal';
 import { pluralise } from '../base/output';
-import { roundUpCost } from './round-up';
 
 interface LimitOptions {
   readonly budgetEpsilon?: number;
@@ -46,7 +46,7 @@ const COMPARES_WITHOUT_QUOTAS =
 
 /** @param factor how many times the charged rho a request at a limit costs without quotas */
 export function summariseLimit(options: LimitOptions, window: WindowCost, factor: number): LimitCost {
-  const { budgetEpsilon = DEFAULT_BUDGET_EPSILON, budgetProtects, delta } = options;
+  const { budgetEpsilon = DEFAULT_BUDGET.epsilon, budgetProtects, delta } = options;
   const quotas = options.quotas === 'on';
   const toEpsilon = (rho: number): number => rhoToEpsilon(quotas ? rho : factor * rho, delta);
   const inWindow = toEpsilon(window.rho);

@@ -3,18 +3,21 @@ import { type Budget, epsilonToRho, planNoise, rhoToBudgetUnits, rhoToEpsilon } 
 import { costOfRound, DAY_MS, evenUnits, fitSchedule, unitsToRho } from '@secagg/dp-noise/internal';
 import {
   ASSUMED_ROUTERS,
+  DEFAULT_OWNERS,
   type Owners,
-  planPairMinimum,
+  planMinimum,
+  type PolicyChoices,
   protectionStatement,
   recommendCommittee,
-  recommendTerms,
+  recommendRoutersPerPair,
   scheduleAdvice,
+  UNNAMED_CLUSTER,
 } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
 import {
   boundChangedRequest,
   buildSignedFields,
   chooseRequestsPerPair,
-  createSignedLayout,
   DEFAULT_ROUND_PLAN,
   DEFAULT_WITHHOLD_BELOW,
   findHighestLimit,
@@ -28,12 +31,11 @@ import {
   MIN_QUOTA,
   requestNorm,
   type SignedLayout,
-  type SignedPairs,
   toRecord,
 } from '@secagg/schema/internal';
-import { DEFAULT_OWNERS } from '../authority/policy/owners/recommended-options';
-import { UsageError, pluralise } from '../base/output';
+import { UsageError } from '../base/output';
 import { summariseLimit, type WindowCost } from './limit-cost';
+import { planTerms } from '../authority/policy/plan-terms';
 
 /** The options of `privacy plan`, whose help describes them. */
 interface PlanOptions {
@@ -59,48 +61,34 @@ interface PlanOptions {
   readonly minRoutersPerPair?: number;
   readonly quotas?: 'on' | 'off';
   readonly scores?: number;
-  /** The limit on each router's scores, which follows from `owners`. */
-  readonly maxScores?: number | undefined;
 }
 
-/** Fills in the omitted options as `fleet init` does. */
-function applyOwners(options: PlanOptions) {
-  const { input = 'requests', threshold, minParticipants, owners = DEFAULT_OWNERS } = options;
+/** Plans the cluster that `fleet init` would sign. The names and limits of its pairs do not affect the noise. */
+function planCluster(options: PlanOptions): { routers: number; cluster: ClusterPolicy; layout: SignedLayout } {
+  const { owners = DEFAULT_OWNERS, threshold, minParticipants, separateCommittee, assumedColluders } = options;
+  const { input, measures, quotas } = options;
   const { size: seats } = recommendCommittee({ nodes: Infinity, threshold });
-  const { routers: nodes = Math.max(ASSUMED_ROUTERS, minParticipants ?? 0, options.separateCommittee ? 0 : seats) } =
-    options;
-  const terms = recommendTerms({
-    ...{ owners, nodes, input, threshold, minParticipants },
-    otherColluders: options.assumedColluders,
-    corruptCandidates: options.separateCommittee ? 0 : undefined,
-  });
-  return {
-    ...options,
-    owners,
-    routers: nodes,
-    input,
-    measures: options.measures ?? terms.measures,
-    threshold: terms.committee.threshold,
-    assumedColluders: terms.otherColluders,
-    minParticipants: terms.minParticipants,
-    minRoutersPerPair: options.minRoutersPerPair ?? terms.routersPerPair,
-    maxScores: terms.pairs.maxScores,
-    quotas: options.quotas ?? 'on',
+  const { routers = Math.max(ASSUMED_ROUTERS, minParticipants ?? 0, separateCommittee ? 0 : seats) } = options;
+  const allowsMinimum =
+    routers >= recommendRoutersPerPair(recommendCommittee({ owners, nodes: routers, threshold }).threshold);
+  const choices: PolicyChoices = {
+    ...{ owners, threshold, assumedColluders, input, measures, quotas },
+    models: ['model'],
+    requestsPerPair: MAX_REQUESTS_PER_PAIR,
+    members: separateCommittee ? ['not-a-candidate'] : undefined,
+    maxLatencyS: input === 'signals' ? options.latencyBound : undefined,
+    // A plan signs nothing, so it omits the protections that the options exclude.
+    minRoutersPerPair: options.minRoutersPerPair ?? (allowsMinimum ? undefined : 1),
+    maxScoresPerPair: quotas === 'off' ? 'off' : undefined,
   };
-}
-
-/** The names and limits of the pairs do not affect the noise. */
-function createLayout({
-  input,
-  measures,
-  latencyBound,
-  minRoutersPerPair: routers = 1,
-  quotas,
-  maxScores,
-}: PlanOptions): SignedLayout {
-  const minimum = routers > 1 ? { routers, requests: 1 } : undefined;
-  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum, quotas: quotas === 'on', maxScores };
-  return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, pairs });
+  const { terms } = planTerms(undefined, UNNAMED_CLUSTER, choices, {
+    nowMs: 0,
+    nodes: routers,
+    chosenMinimums: minParticipants === undefined ? {} : { [UNNAMED_CLUSTER]: minParticipants },
+    countRouters: () => routers,
+  });
+  const [cluster] = terms.clusters;
+  return { routers, cluster, layout: cluster.layout as SignedLayout };
 }
 
 /** Warns if `fleet init` would reject quotas with the default limit per pair. */
@@ -123,35 +111,19 @@ interface PairTraffic {
 }
 
 /** Returns the traffic with which a pair is decrypted, or undefined if there is no minimum. */
-function planTraffic(
-  options: PlanOptions,
-  units: number,
-  { routers, participants, colluders }: Readonly<Record<'routers' | 'participants' | 'colluders', number>>,
-): PairTraffic | undefined {
-  const { minRoutersPerPair = 1 } = options;
-  if (minRoutersPerPair === 1) return undefined;
-  const layout = createLayout(options);
-  const cluster = {
-    layout: { ...layout, pairs: layout.pairs as SignedPairs },
-    min_participants_per_group: participants,
-    min_assumed_colluders: colluders,
-    max_round_rho_units: units,
-    budget_rho_units: units,
-  };
-  const { minimum, neededRequests, problem } = planPairMinimum(cluster, minRoutersPerPair, { routers });
+function planTraffic(cluster: ClusterPolicy, units: number, routers: number): PairTraffic | undefined {
+  const planned = planMinimum({ ...cluster, max_round_rho_units: units, budget_rho_units: units }, { routers });
+  if (!planned) return undefined;
+  const { minimum, neededRequests, problem } = planned;
   if (problem) throw new UsageError(`${problem}; to plan without a minimum, pass --min-routers-per-pair 1`);
   return { closed_below_requests: neededRequests, counted_requests_per_router: minimum.requests };
 }
 
 export function planPrivacy(given: PlanOptions) {
-  const options = applyOwners(given);
-  const { keys, requests, delta: atDelta, requestsPerRequester, threshold, minParticipants, routers } = options;
-  const assumedColluders = options.assumedColluders + (options.separateCommittee ? 0 : threshold - 1);
-  if (assumedColluders >= minParticipants)
-    throw new UsageError(
-      `a round of ${minParticipants} with ${pluralise(assumedColluders, 'assumed colluder')} has no honest router; ` +
-        'adjust --min-participants, --assumed-colluders, --threshold or --separate-committee',
-    );
+  const { routers, cluster, layout } = planCluster(given);
+  const options = { ...given, input: layout.input, quotas: given.quotas ?? 'on' };
+  const { keys, requests, delta: atDelta, requestsPerRequester } = options;
+  const { min_participants_per_group: minParticipants, min_assumed_colluders: assumedColluders } = cluster;
   if (routers < minParticipants)
     throw new UsageError(
       `--routers (${routers}) is below --min-participants (${minParticipants}), so every round would abort`,
@@ -159,7 +131,7 @@ export function planPrivacy(given: PlanOptions) {
   const { scores = requests } = options;
   if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
   const quotaWarnings = checkQuotas(options);
-  const fields = buildSignedFields(createLayout(options));
+  const fields = buildSignedFields(layout);
   const countedScores = Math.min(scores, routers * (findScoreLimit(fields) ?? Infinity));
   const sensitivity = requestNorm({ fields });
   const dimension = keys * fields.length;
@@ -216,7 +188,7 @@ export function planPrivacy(given: PlanOptions) {
     }),
     ...errorsPerKey(fields, Math.sqrt(routers * variance), requests, countedScores),
     ...(countedScores < scores && { counted_scores_per_key: countedScores }),
-    ...planTraffic(options, units, { routers, participants: minParticipants, colluders: assumedColluders }),
+    ...planTraffic(cluster, units, routers),
   };
 }
 

@@ -1,6 +1,7 @@
 /** Reports the status of a fleet or a parent of cohorts. */
 import { type Overview, type ParentCohorts } from '@secagg/client';
 import { arrangeProblems } from '@secagg/conditions';
+import { describeReaders } from '@secagg/protocol/internal';
 import {
   describeExpiredInvitee,
   formatContacts,
@@ -10,7 +11,6 @@ import {
 } from '../authority/membership/contacts';
 import { type CommandResult, pluralise } from '../base/output';
 import { formatCluster, listFleetProblems, listFleetRoles } from './problems';
-import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { type Target } from '../target/target';
 import { buildReport, formatProblems, formatRegressions } from './report';
 

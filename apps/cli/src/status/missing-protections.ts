@@ -1,9 +1,9 @@
 /** Detects the clusters with signed pairs that lack a protection. Only the fleet directory knows which were declined. */
 import { type Overview } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { hasPairs } from '../authority/policy/owners/pair-cluster';
-import { findOwners, listMissingProtections, PROTECTIONS } from '../authority/policy/owners/protections';
-import { DEFAULT_OWNERS } from '../authority/policy/owners/recommended-options';
+import { DEFAULT_OWNERS } from '@secagg/protocol/internal';
+import { hasPairs } from '../authority/policy/pair-cluster';
+import { findOwners, listMissingProtections } from '../authority/policy/protections';
 import { fetchPublishedFleet } from '../authority/publishing/published-fleet';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { clusterName } from '../fleet-directory/fleet-lookup';
@@ -24,7 +24,7 @@ export async function checkProtections(
   return policy.clusters.flatMap((cluster) => {
     if (!hasPairs(cluster) || !served.has(cluster.cluster)) return [];
     const owners = findOwners(directory, cluster) ?? DEFAULT_OWNERS;
-    const missing = listMissingProtections(directory, policy, cluster, owners).map((name) => PROTECTIONS[name]);
+    const missing = listMissingProtections(directory, { policy, cluster }, owners);
     return missing.length > 0
       ? [protectionsMissing({ cluster: clusterName(cluster.cluster, directory), missing })]
       : [];

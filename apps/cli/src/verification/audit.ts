@@ -1,4 +1,5 @@
 /** Audits a round's transcript, and describes the verdict. */
+import { roundUpCost } from '@secagg/dp-noise/internal';
 import { exitCodes, HostFault } from '@secagg/host';
 import { type AuditedRound, auditTranscript, type PublishedResult } from '@secagg/protocol';
 import { auditFiles, falselyAttested, hex, type OpenedRound, publishedResult } from '@secagg/protocol/internal';
@@ -15,7 +16,6 @@ import { describeImplausible } from '../rounds/implausible';
 import { resolveRound } from '../rounds/waiting';
 import { auditRegressions } from './audit-regressions';
 import { type Verdict } from './verdict';
-import { roundUpCost } from '../privacy/round-up';
 
 interface AuditOptions extends Credentials {
   readonly authority?: string;

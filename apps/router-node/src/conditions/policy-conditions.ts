@@ -1,43 +1,34 @@
 /** The conditions of a policy that reveals more than the node's owner has accepted. */
 import { defineCondition } from '@secagg/conditions';
-import { type WeakerTerm } from '@secagg/host';
+import { type WeakerTerm } from '@secagg/protocol/internal';
 import { named } from '../config';
 
-export const speedAdded = defineCondition({
+export const speedAdded = defineCondition<WeakerTerm>({
   reason: 'speed_added',
   summary: 'The policy has added [speed](measures.md#speed), so the lengths of your answers now enter the sums.',
   severity: 'note',
-  detail: () =>
-    "the fleet's policy now has the measure speed, so the output tokens per second of this node's requests enter its " +
-    'sums, with the same noise as the other measures',
+  detail: ({ change }) => change,
   remedies: () => [{ actor: 'authority', text: 'remove speed from --measures, if you do not want to share it' }],
 });
 
-export const minimumLowered = defineCondition<{ readonly earlier: number; readonly routers: number }>({
+export const minimumLowered = defineCondition<WeakerTerm>({
   reason: 'minimum_lowered',
   summary: '[The minimum per pair](fleet.md#a-minimum-per-pair) is lower than `join` or an earlier policy stated.',
   severity: 'note',
-  detail: ({ earlier, routers }) =>
-    routers === 1
-      ? `the fleet's policy no longer requires ${earlier} routers per pair, so every member can read this node's ` +
-        'totals for a model that no other router uses'
-      : `the fleet's policy now requires ${routers} routers per pair instead of ${earlier}, so fewer colluding ` +
-        "routers can read this node's totals for a model",
+  detail: ({ change }) => change,
   remedies: ({ earlier }) => [
     { actor: 'node_owner', text: 'stop the node if you do not accept this' },
-    { actor: 'authority', text: `restore --min-routers-per-pair ${earlier}` },
+    { actor: 'authority', text: `restore --min-routers-per-pair ${String(earlier)}` },
   ],
 });
 
-export const quotasRemoved = defineCondition({
+export const quotasRemoved = defineCondition<WeakerTerm>({
   reason: 'quotas_removed',
   summary:
     'The policy no longer has the quotas that `join` or an earlier policy stated, so [a busy router has a higher ' +
     'epsilon](privacy.md#fleets-without-quotas).',
   severity: 'note',
-  detail: () =>
-    "the fleet's policy no longer has quotas, so a request at one of this node's limits has a higher epsilon than the " +
-    'ledger charges',
+  detail: ({ change }) => change,
   remedies: () => [
     { actor: 'node_owner', text: 'stop the node if you do not accept this' },
     { actor: 'authority', text: 'restore --quotas on' },
@@ -57,7 +48,7 @@ export const termsWeakened = defineCondition<readonly WeakerTerm[]>({
   ],
 });
 
-export const candidatesChanged = defineCondition<{ readonly change: string }>({
+export const candidatesChanged = defineCondition<WeakerTerm>({
   reason: 'candidates_changed',
   summary:
     "The committee's [candidates](../guide/privacy.md#whom-you-must-trust) differ from those that `join` or an earlier policy stated.",

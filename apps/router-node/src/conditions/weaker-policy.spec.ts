@@ -124,7 +124,9 @@ describe("with a node's first policy and only privacy.txt", () => {
 
 describe('with a record of the accepted terms', () => {
   const directory = useTestFolder();
-  const RECORD = JSON.stringify(createTermsRecord({ hasSpeed: false, routers: 3, hasQuotas: true }, 1, 10 * DAY_MS));
+  const RECORD = JSON.stringify(
+    createTermsRecord({ measures_speed: false, min_routers_per_pair: 3, has_quotas: true }, 1, 10 * DAY_MS),
+  );
 
   function saveRecord(text: string): { cluster: string; authorityKeyFile: string } {
     writeFileSync(locateTermsRecord(directory()), text);
@@ -132,7 +134,7 @@ describe('with a record of the accepted terms', () => {
   }
 
   it.each([
-    [39, ['speed_added', 'minimum_lowered', 'quotas_removed']],
+    [39, ['speed_added', 'quotas_removed', 'minimum_lowered']],
     [40, []],
   ])('shows the notes for a month after the recorded time (day %i)', (day, reasons) => {
     const notes = checkWeakerPolicy(accept(['speed']), saveRecord(RECORD), onDay(day));
@@ -143,7 +145,11 @@ describe('with a record of the accepted terms', () => {
     [{ threshold: 4 }, ['terms_weakened']],
     [undefined, []],
   ])("compares a node's first policy with the recorded terms %j", (relied, reasons) => {
-    const record = createTermsRecord({ hasSpeed: false, routers: 1, hasQuotas: false, relied }, 1, 0);
+    const record = createTermsRecord(
+      { measures_speed: false, min_routers_per_pair: 1, has_quotas: false, ...relied },
+      1,
+      0,
+    );
     const notes = checkWeakerPolicy(accept([]), saveRecord(JSON.stringify(record)), onDay(1));
     expect(notes.map(({ reason }) => reason)).toEqual(reasons);
   });

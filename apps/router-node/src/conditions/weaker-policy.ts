@@ -4,15 +4,15 @@
  */
 import { dirname } from 'node:path';
 import { type Condition, renderCondition } from '@secagg/conditions';
+import { readAcceptedTerms } from '@secagg/host';
 import {
-  describeChangedCandidates,
+  type FleetView,
   getReliedTerms,
-  getTerms,
   listWeakerTerms,
-  readAcceptedTerms,
-  type Terms,
-} from '@secagg/host';
-import { type FleetView } from '@secagg/protocol/internal';
+  type ReliedTerms,
+  reliedTermsSchema,
+  type WeakerTerm,
+} from '@secagg/protocol/internal';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { candidatesChanged, minimumLowered, quotasRemoved, speedAdded, termsWeakened } from './policy-conditions';
@@ -25,19 +25,25 @@ interface Settings {
   readonly authorityKeyFile?: string | undefined;
 }
 
-const WITHOUT_LAYOUT = getTerms(undefined);
+/** A cluster that an earlier policy did not list shared no speed. */
+const UNKNOWN_TERMS: ReliedTerms = { measures_speed: false };
 
-type SignedTerms = Terms & { readonly relied: ReturnType<typeof getReliedTerms> };
+const NOTICES: Record<NonNullable<WeakerTerm['notice']>, (term: WeakerTerm) => Condition> = {
+  speed_added: speedAdded,
+  minimum_lowered: minimumLowered,
+  quotas_removed: quotasRemoved,
+  candidates_changed: candidatesChanged,
+};
 
 /** Returns undefined if the policy does not list the cluster. */
-function findTerms({ policy }: FleetView, cluster: string): SignedTerms | undefined {
+function findTerms({ policy }: FleetView, cluster: string): ReliedTerms | undefined {
   const listed = policy.clusters.find((entry) => entry.cluster === cluster);
-  return listed && { ...getTerms(listed.layout), relied: getReliedTerms(policy, listed) };
+  return listed && getReliedTerms({ policy, cluster: listed });
 }
 
 /** Reads the terms that `secagg join` saved next to the authority's key. */
 const readAccepted = ({ authorityKeyFile }: Settings): ReturnType<typeof readAcceptedTerms> =>
-  authorityKeyFile ? readAcceptedTerms(dirname(authorityKeyFile)) : {};
+  authorityKeyFile ? readAcceptedTerms(dirname(authorityKeyFile), reliedTermsSchema) : {};
 
 export function logUnreadableTerms(settings: Settings, log: Pick<Logger, 'warn'>): void {
   const { terms, problem } = readAccepted(settings);
@@ -49,26 +55,23 @@ export function logUnreadableTerms(settings: Settings, log: Pick<Logger, 'warn'>
   log.warn(`${problem}; ${effect}; restore the file, or repeat secagg join with your invitation and without --start`);
 }
 
-function compareTerms(stated: readonly Terms[], active: SignedTerms | undefined): Condition[] {
+function compareTerms(stated: readonly ReliedTerms[], active: ReliedTerms | undefined): Condition[] {
   if (!active) return [];
-  const relied = stated.map((terms) => terms.relied ?? {});
-  const weaker = listWeakerTerms(relied, active.relied);
-  const change = describeChangedCandidates(relied, active.relied);
-  const earlier = Math.max(...stated.map(({ routers }) => routers));
+  const weaker = listWeakerTerms(stated, active);
+  const others = weaker.filter(({ notice }) => !notice);
   return [
-    ...(active.hasSpeed && stated.some(({ hasSpeed }) => !hasSpeed) ? [speedAdded()] : []),
-    ...(active.routers < earlier ? [minimumLowered({ earlier, routers: active.routers })] : []),
-    ...(!active.hasQuotas && stated.some(({ hasQuotas }) => hasQuotas) ? [quotasRemoved()] : []),
-    ...(weaker.length > 0 ? [termsWeakened(weaker)] : []),
-    ...(change ? [candidatesChanged({ change })] : []),
+    ...weaker.flatMap((term) => (term.notice ? [NOTICES[term.notice](term)] : [])),
+    ...(others.length > 0 ? [termsWeakened(others)] : []),
   ];
 }
 
 /** Compares an accepted policy with its predecessor, or a node's first policy with what `secagg join` stated. */
 export function logWeakerPolicy(view: FleetView, settings: Settings, log: Pick<Logger, 'info' | 'warn'>): void {
   const { cluster } = settings;
-  const stated = view.previous ? (findTerms(view.previous, cluster) ?? WITHOUT_LAYOUT) : readAccepted(settings).terms;
-  for (const condition of compareTerms([stated ?? WITHOUT_LAYOUT], findTerms(view, cluster))) {
+  const stated = view.previous
+    ? (findTerms(view.previous, cluster) ?? UNKNOWN_TERMS)
+    : readAccepted(settings).terms?.values;
+  for (const condition of compareTerms([stated ?? UNKNOWN_TERMS], findTerms(view, cluster))) {
     const { reason, detail, action } = renderCondition(condition, NODE_READER);
     // Without a record, the fleet may have had speed from the start. Other candidates are not weaker.
     log[stated && reason !== 'candidates_changed' ? 'warn' : 'info']({ code: reason }, `${detail}; ${action}`);
@@ -86,10 +89,10 @@ export function checkWeakerPolicy(
   { nowMs, createdAtMs }: { readonly nowMs: number; readonly createdAtMs: number },
 ): Condition[] {
   if (!latest) return [];
-  const stated: Terms[] = [];
+  const stated: ReliedTerms[] = [];
   for (let view = latest; view.previous && nowMs - (view.takenAtMs ?? nowMs) < NOTICE_MS; view = view.previous)
-    stated.push(findTerms(view.previous, settings.cluster) ?? WITHOUT_LAYOUT);
+    stated.push(findTerms(view.previous, settings.cluster) ?? UNKNOWN_TERMS);
   const accepted = readAccepted(settings).terms;
-  if (accepted && nowMs - Math.max(createdAtMs, accepted.acceptedAtMs) < NOTICE_MS) stated.push(accepted);
+  if (accepted && nowMs - Math.max(createdAtMs, accepted.acceptedAtMs) < NOTICE_MS) stated.push(accepted.values);
   return compareTerms(stated, findTerms(latest, settings.cluster));
 }

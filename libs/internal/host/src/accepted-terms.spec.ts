@@ -2,6 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import * as z from 'zod';
 import { readAcceptedTerms } from './accepted-terms';
 
 const RECORD = `{
@@ -12,9 +13,7 @@ const RECORD = `{
 }
 `;
 const RECORDED = {
-  hasSpeed: true,
-  routers: 4,
-  hasQuotas: false,
+  values: { measures_speed: true, min_routers_per_pair: 4, has_quotas: false },
   policyVersion: 12,
   acceptedAtMs: Date.UTC(2026, 0, 1),
 };
@@ -23,7 +22,7 @@ const RECORDED = {
 const formatGuarantee = (version: number): string =>
   `The privacy guarantee under version ${version} of the fleet's policy, as secagg join recorded it.\n\n` +
   'a pair is decrypted only if about 3 routers have 400 requests each\n';
-const STATED = { hasSpeed: false, routers: 3 };
+const STATED = { values: { measures_speed: false, min_routers_per_pair: 3 } };
 
 const toWindowsText = (text: string): string => `\ufeff${text.replaceAll('\n', '\r\n')}`;
 const toUtf16 = (text: string): Buffer => Buffer.from(toWindowsText(text), 'utf16le');
@@ -37,7 +36,7 @@ afterEach(() => rmSync(directory, { recursive: true }));
 function read(record?: string | Buffer, guarantee?: string | Buffer): ReturnType<typeof readAcceptedTerms> {
   if (record !== undefined) writeFileSync(join(directory, 'accepted-terms.json'), record);
   if (guarantee !== undefined) writeFileSync(join(directory, 'privacy.txt'), guarantee);
-  return readAcceptedTerms(directory);
+  return readAcceptedTerms(directory, z.object({ threshold: z.int().optional() }));
 }
 
 it('finds neither terms nor a problem in an empty directory', () => expect(read()).toEqual({}));
@@ -66,6 +65,11 @@ it.each([
 it.each([
   ['empty', '', 'cannot be read as JSON'],
   ['truncated', RECORD.slice(0, 50), 'cannot be read as JSON'],
+  [
+    'wrong in a term',
+    RECORD.replace('{', '{ "relied_terms": { "threshold": "2" },'),
+    'has no valid relied_terms.threshold',
+  ],
   ['null', 'null', 'has no valid JSON object'],
   ['out of range', RECORD.replace(': 4', ': 0'), 'has no valid min_routers_per_pair'],
   ['in UTF-16 without a byte order mark', Buffer.from(RECORD, 'utf16le'), 'is not saved as UTF-8'],

@@ -5,23 +5,16 @@
  */
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ClusterPolicy } from '@secagg/schema';
 import * as z from 'zod';
 import { getErrorMessage } from './faults';
 import { parseJsonFile } from './settings/text-file';
 import { InvalidValueError } from './settings/text-value';
-import { type ReliedTerms, reliedTermsSchema } from './weaker-terms';
 
-export interface Terms {
-  readonly hasSpeed: boolean;
-  /** The minimum of routers per pair, which is 1 if there is none. */
-  readonly routers: number;
-  readonly hasQuotas: boolean;
-  /** The other terms, as far as they are known. */
-  readonly relied?: ReliedTerms;
-}
+/** The values of the terms by key, as far as they are known. The declarations of the policy's terms define the keys. */
+type Values = Readonly<Record<string, unknown>>;
 
-interface AcceptedTerms extends Terms {
+interface AcceptedTerms {
+  readonly values: Values;
   /** Undefined if the terms come from a guarantee whose title is missing. */
   readonly policyVersion: number | undefined;
   readonly acceptedAtMs: number;
@@ -33,7 +26,7 @@ interface StoredTerms {
   readonly problem?: string | undefined;
 }
 
-/** Ignores unknown fields, which a later release may add. */
+/** Ignores unknown fields, which a later release may add. Three terms have fields of their own. */
 const recordSchema = z.object({
   policy_version: z.int().nonnegative(),
   accepted_at: z.iso.datetime(),
@@ -41,8 +34,6 @@ const recordSchema = z.object({
   min_routers_per_pair: z.int().positive(),
   /** Absent in the records of 0.12.0, which had no quotas. */
   has_quotas: z.boolean().default(false),
-  /** Absent in the records of releases before 0.18.0. */
-  relied_terms: reliedTermsSchema.optional(),
 });
 
 /**
@@ -59,28 +50,18 @@ const RELEASED_WORDING = {
 export const locateTermsRecord = (directory: string): string => join(directory, 'accepted-terms.json');
 export const locateGuarantee = (directory: string): string => join(directory, 'privacy.txt');
 
-export const getTerms = (layout: ClusterPolicy['layout']): Terms => ({
-  hasSpeed: layout?.measures.includes('speed') ?? false,
-  routers: layout?.pairs?.minimum?.routers ?? 1,
-  hasQuotas: layout?.pairs?.quota !== undefined,
-});
+export function createTermsRecord(values: Values, policyVersion: number, nowMs: number): object {
+  const { measures_speed, min_routers_per_pair, has_quotas, ...others } = values;
+  const accepted = { policy_version: policyVersion, accepted_at: new Date(nowMs).toISOString() };
+  return { ...accepted, measures_speed, min_routers_per_pair, has_quotas, relied_terms: others };
+}
 
-export const createTermsRecord = (
-  terms: Terms,
-  policyVersion: number,
-  nowMs: number,
-): z.infer<typeof recordSchema> => ({
-  policy_version: policyVersion,
-  accepted_at: new Date(nowMs).toISOString(),
-  measures_speed: terms.hasSpeed,
-  min_routers_per_pair: terms.routers,
-  has_quotas: terms.hasQuotas,
-  relied_terms: terms.relied,
-});
-
-/** Reads the record, or else the guarantee. Never throws, because the terms only decide whether the owner is warned. */
-export function readAcceptedTerms(directory: string): StoredTerms {
-  const record = readIfPresent(locateTermsRecord(directory), readRecord);
+/**
+ * Reads the record, or else the guarantee. Never throws, because the terms only decide whether the owner is warned.
+ * @param schema validates the record's `relied_terms`, which are absent in releases before 0.18.0
+ */
+export function readAcceptedTerms(directory: string, schema: z.ZodType<Values>): StoredTerms {
+  const record = readIfPresent(locateTermsRecord(directory), (file) => readRecord(file, schema));
   const guarantee = readIfPresent(locateGuarantee(directory), readGuarantee);
   if (!record.terms) return { terms: guarantee.terms, problem: record.problem ?? guarantee.problem };
   // The versions differ if an earlier release has repeated `join`, or if `join` was interrupted between its two writes.
@@ -99,26 +80,24 @@ function readIfPresent(file: string, read: (file: string) => AcceptedTerms): Sto
   }
 }
 
-function readRecord(file: string): AcceptedTerms {
-  const { data: record, error } = recordSchema.safeParse(parseJsonFile(readFileSync(file)));
+function readRecord(file: string, schema: z.ZodType<Values>): AcceptedTerms {
+  const { data: record, error } = recordSchema
+    .extend({ relied_terms: schema.optional() })
+    .safeParse(parseJsonFile(readFileSync(file)));
   if (error) throw new InvalidValueError(`has no valid ${error.issues[0].path.join('.') || 'JSON object'}`);
-  return {
-    hasSpeed: record.measures_speed,
-    routers: record.min_routers_per_pair,
-    hasQuotas: record.has_quotas,
-    relied: record.relied_terms,
-    policyVersion: record.policy_version,
-    acceptedAtMs: Date.parse(record.accepted_at),
-  };
+  const { policy_version: policyVersion, accepted_at: acceptedAt, relied_terms: others, ...values } = record;
+  return { values: { ...others, ...values }, policyVersion, acceptedAtMs: Date.parse(acceptedAt) };
 }
 
 function readGuarantee(file: string): AcceptedTerms {
   const text = readFileSync(file, 'utf8');
   const title = RELEASED_WORDING.title.exec(text);
   return {
-    hasSpeed: text.includes(RELEASED_WORDING.speed),
-    routers: Number(RELEASED_WORDING.minimum.exec(text)?.[1] ?? 1),
-    hasQuotas: text.includes(RELEASED_WORDING.quotas),
+    values: {
+      measures_speed: text.includes(RELEASED_WORDING.speed),
+      min_routers_per_pair: Number(RELEASED_WORDING.minimum.exec(text)?.[1] ?? 1),
+      has_quotas: text.includes(RELEASED_WORDING.quotas),
+    },
     policyVersion: title ? Number(title[1]) : undefined,
     acceptedAtMs: statSync(file).mtimeMs,
   };

@@ -88,16 +88,8 @@ export {
   syncPath,
   writeAtomically,
 } from './disk';
-export {
-  createTermsRecord,
-  getTerms,
-  locateGuarantee,
-  locateTermsRecord,
-  readAcceptedTerms,
-  type Terms,
-} from './accepted-terms';
+export { createTermsRecord, locateGuarantee, locateTermsRecord, readAcceptedTerms } from './accepted-terms';
 export { hadSampledRounds } from './sampled-clusters';
-export { describeChangedCandidates, getReliedTerms, listWeakerTerms, type WeakerTerm } from './weaker-terms';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
 export { createLoginCode, LOGIN_CODE_BYTES, verifyLoginCode } from './login-code';
 export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';

@@ -1,14 +1,14 @@
 /** Changes one cluster's catalogue, vector or schedule. */
+import { warnAboutRefill } from '@secagg/protocol/internal';
 import { type ClusterHash } from '@secagg/schema';
 import { checkAuthority } from '../../fleet-directory/authority-key';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, onlyCluster } from '../../fleet-directory/fleet-lookup';
 import { CommandError, type CommandResult, type Output, UsageError, type WithWarnings } from '../../base/output';
 import { type CatalogueNames, type ChangedNames, publishNames } from './signed-names';
-import { findSignedCluster } from '../policy/signed-terms/configured-terms';
+import { findSignedCluster } from '../policy/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
 import { checkCatalogue, type NameKind } from '../policy/catalogue-names';
-import { warnAboutRefill } from '../policy/policy-warnings';
 import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from '../policy/vector-advice';
 import { createVectorSettings, type VectorOptions } from '../policy/vector-options';
 import { type ConfiguredCluster, apply, type ClusterOptions } from './configuration';

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
+import { formatRoundEpsilon, warnAboutClosedPairs } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../base/failure';
 import { parseOutputFile, withRole } from '../../base/parameter-roles';
@@ -12,9 +13,8 @@ import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';
 import { CommandError, type Output, type Command } from '../../base/output';
 import { withCoordinator } from '../../requests/clients';
-import { formatRoundEpsilon } from '../policy/owners/describe';
-import { warnAboutClosedPairs, warnAboutLowCap } from '../signing/pair-minimum';
-import { checkPlanChanges, findSignedCluster, type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
+import { predictRound, warnAboutLowCap } from '../signing/pair-minimum';
+import { checkPlanChanges, findSignedCluster, type ConfiguredPlan } from '../policy/configured-terms';
 import { signRequest } from '../signing/operator';
 import { listCountedRouters } from '../signing/period-minimum';
 import { checkServed, warnAboutUnconfirmed } from './served-catalogue';
@@ -97,7 +97,11 @@ function warnAboutNoise(
     const warnings = signed ? warnAboutSignedLimit(signed, privacy) : [];
     if (!signed?.layout?.pairs?.minimum) return warnings;
     const expected = { routers: directory.findRecord() ? listCountedRouters(directory) : [], privacy };
-    return [...warnings, ...warnAboutLowCap(directory, signed, expected), ...warnAboutClosedPairs(signed, expected)];
+    return [
+      ...warnings,
+      ...warnAboutLowCap(directory, signed, expected),
+      ...warnAboutClosedPairs(signed, predictRound(signed, expected)),
+    ];
   });
 }
 

@@ -9,8 +9,8 @@ import { DEFAULT_TASKS, isWatchKey, withoutNulls } from '@secagg/schema/internal
 import { readJson } from '../../base/files';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { CommandError } from '../../base/output';
-import { hasPairs } from '../policy/owners/pair-cluster';
-import { findSignedCluster } from '../policy/signed-terms/configured-terms';
+import { hasPairs } from '../policy/pair-cluster';
+import { findSignedCluster } from '../policy/configured-terms';
 import { type WatchSettings, listWatchKeys } from '../policy/fleet-watch';
 
 export interface ConfiguredCatalogue {

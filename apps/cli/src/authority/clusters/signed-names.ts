@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
+import { explainOversizedQuotas, hasQuotas, retainRequestLimit, warnAboutChanges } from '@secagg/protocol/internal';
 import { type ClusterCatalogue, type ClusterPolicy } from '@secagg/schema';
 import { countListedPairs, GENERAL_TASK } from '@secagg/schema/internal';
 import { changePolicy, refreshStatement } from '../signing/documents';
@@ -10,19 +11,11 @@ import { clusterName, coordinatorUrl } from '../../fleet-directory/fleet-lookup'
 import { addWarnings, CommandError, type CommandResult } from '../../base/output';
 import { signAndPublish } from '../publishing/publish';
 import { withCoordinator } from '../../requests/clients';
-import { findSignedCluster, haveSameNames } from '../policy/signed-terms/configured-terms';
-import { applySignedTerms } from '../policy/signed-terms/apply-terms';
-import { warnAboutDetectedTasks } from '../policy/signed-terms/describe';
+import { findSignedCluster, haveSameNames } from '../policy/configured-terms';
 import { countClusterRouters } from '../signing/period-minimum';
-import {
-  type Capacity,
-  describeDisk,
-  estimateCapacity,
-  findCapacityProblem,
-  type Load,
-} from '../policy/owners/capacity';
-import { hasPairs, type PairCluster } from '../policy/owners/pair-cluster';
-import { chooseRequestLimit, explainOversizedQuotas, hasQuotas } from '../policy/owners/quotas';
+import { type Capacity, describeDisk, estimateCapacity, findCapacityProblem, type Load } from '../policy/capacity';
+import { hasPairs, type PairCluster } from '../policy/pair-cluster';
+import { planTerms } from '../policy/plan-terms';
 
 export type CatalogueNames = Readonly<Record<'models' | 'tasks', readonly string[]>>;
 
@@ -74,7 +67,7 @@ export async function publishNames(
     const { after, capacity } = signNames(directory, before, field, names, keys);
     signedNames = after.layout.pairs[field];
     return addWarnings({ cluster: clusterName(hash, directory), [field]: signedNames, disk: describeDisk(capacity) }, [
-      ...warnAboutDetectedTasks(before, after),
+      ...warnAboutChanges(before, after),
       ...warnAboutLowerLimit(before, after),
     ]);
   });
@@ -97,7 +90,7 @@ function isResultOfEdit(names: readonly string[], edit: Edit, cluster: ClusterPo
   }
 }
 
-/** `applySignedTerms` has the same check, but its remedy is an option that the commands for names lack. */
+/** `planPolicy` has the same check, but its remedy is an option that the commands for names lack. */
 function checkQuotasFit(
   directory: FleetDirectory,
   before: PairCluster,
@@ -107,7 +100,7 @@ function checkQuotasFit(
   if (!hasQuotas(before)) return;
   const { models, tasks } = { ...before.layout.pairs, ...names };
   const count = countListedPairs(models, tasks);
-  const limit = chooseRequestLimit(before.layout.pairs, { count, quotas: true }) as number;
+  const limit = retainRequestLimit(before.layout.pairs, count, true);
   const pairs = { ...before.layout.pairs, models: [...models], tasks: [...tasks] };
   const cluster = { ...before, layout: { ...before.layout, pairs } };
   const option = `first run secagg fleet policy --cluster ${shellQuote(clusterName(cluster.cluster, directory))} --requests-per-pair`;
@@ -132,7 +125,7 @@ function signNames(
   const load = { routers: countClusterRouters(directory, before), plannedKeys };
   checkQuotasFit(directory, before, { [field]: names }, load);
 
-  const terms = applySignedTerms(directory.policy(), before.cluster, { [field]: names });
+  const { terms } = planTerms(directory.policy(), before.cluster, { [field]: names }, { nowMs: directory.now() });
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster) as PairCluster;
   const capacity = estimateCapacity(terms, after, load);
   if (!isDeepStrictEqual(before.layout.pairs[field], after.layout.pairs[field])) {

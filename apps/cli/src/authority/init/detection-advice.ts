@@ -9,7 +9,7 @@ import {
 } from '@secagg/schema/internal';
 import { type SignalSettings } from '../policy/vector-options';
 import { MAX_PARTICIPANTS, planCost, type RoundCost } from '../policy/first-plan';
-import { type PairCluster } from '../policy/owners/pair-cluster';
+import { type PairCluster } from '../policy/pair-cluster';
 import { UsageError } from '../../base/output';
 import { explainEncryptedPairs } from './assumed-traffic';
 

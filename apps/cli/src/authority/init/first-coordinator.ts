@@ -7,7 +7,7 @@ import { certify, signNextRoster } from '../signing/documents';
 import { jsonText, writeSecret } from '../../base/files';
 import { getHost, isLoopbackUrl } from '../../fleet-directory/coordinator-url';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
-import { chooseRetentionDays } from '../policy/owners/capacity';
+import { chooseRetentionDays } from '../policy/capacity';
 import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
 import { type FleetDraft } from './fleet-draft';
 import { type CoordinatorConfiguration } from '../../base/configuration-types';

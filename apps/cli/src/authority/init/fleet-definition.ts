@@ -3,7 +3,7 @@ import { type NextPolicyOptions } from '../policy/next-policy';
 import { type VectorOptions } from '../policy/vector-options';
 
 /** The terms that a fleet's first policy can set. */
-type FirstPolicyOptions = Omit<NextPolicyOptions, 'dryRun' | 'new' | 'maxRoundUnits'>;
+type FirstPolicyOptions = Omit<NextPolicyOptions, 'dryRun' | 'new' | 'maxRoundUnits' | 'budgetUnits'>;
 
 /** Defines a new fleet, regardless of where it is stored. `draftFleet` chooses the defaults of omitted fields. */
 export interface FleetDefinition extends FirstPolicyOptions, VectorOptions {
@@ -19,8 +19,6 @@ export interface FleetDefinition extends FirstPolicyOptions, VectorOptions {
   readonly routers?: number;
   /** The fraction of the remaining budget that each round may spend. */
   readonly decay?: number;
-  /** Omits periods, so that rounds can start at any time. */
-  readonly dev?: true;
   /** The whole fleet runs on this machine, so a round closes as soon as every node has contributed. */
   readonly local?: true;
 }

@@ -1,25 +1,34 @@
 /** Derives a new fleet from its definition, in memory. */
 import { systemRandom } from '@secagg/host';
-import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol/internal';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
+import {
+  ASSUMED_ROUTERS,
+  type Authority,
+  createAuthority,
+  DEFAULT_OWNERS,
+  numberRouters,
+  type PolicyTerms,
+  type TermOptions,
+} from '@secagg/protocol/internal';
+import { clamp, GENERAL_TASK, maxCommittee } from '@secagg/schema/internal';
 import { UsageError } from '../../base/output';
 import { checkDecay } from '../policy/decay-option';
 import { type RoundCost } from '../policy/first-plan';
 import { chooseFirstWatch, listWatchKeys } from '../policy/fleet-watch';
-import { type KnownFleet, type NextPolicy, type NextPolicyOptions, preparePolicy } from '../policy/next-policy';
-import { type Capacity, estimateCapacity } from '../policy/owners/capacity';
-import { hasPairs } from '../policy/owners/pair-cluster';
-import { checkPlanFits } from '../policy/signed-terms/configured-terms';
+import { type KnownFleet, type NextPolicy, preparePolicy } from '../policy/next-policy';
+import { type Capacity, estimateCapacity } from '../policy/capacity';
+import { hasPairs } from '../policy/pair-cluster';
+import { checkPlanFits } from '../policy/configured-terms';
 import {
   checkMaxParticipants,
   chooseFirstContent,
+  hasVectorOptions,
   type SignalSettings,
   type VectorSettings,
 } from '../policy/vector-options';
 import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
-import { chooseNodeDefaults, listExpectedRouters } from './node-defaults';
-import { chooseOwnerDefaults } from './owner-defaults';
 import { type ClusterConfiguration } from '../../base/configuration-types';
+import { checkNames } from './node-defaults';
+import { rejectConflicts } from '../policy/conflicts';
 
 /** A cluster aggregates either the reward signals of model–task pairs, or vectors. */
 type Content = SignalSettings | VectorSettings;
@@ -29,7 +38,7 @@ type LocalRounds = Pick<ClusterConfiguration, 'maxParticipants' | 'trigger'>;
 
 /** A fleet that has passed validation, but has no directory yet. */
 export interface FleetDraft {
-  /** The operator's options, with the defaults that they imply. */
+  /** The operator's options, with the defaults that do not belong to the policy. */
   readonly options: FleetDefinition;
   readonly authority: Authority;
   readonly policy: NextPolicy;
@@ -52,22 +61,26 @@ export function draftFleet(name: string, given: FleetDefinition, isMaintained: b
   const content = chooseFirstContent(options, chooseFirstWatch(options));
 
   const authority = createAuthority(name, systemRandom);
-  const policy = preparePolicy(authority, describeNewFleet(options), undefined, buildPolicyOptions(options, content));
+  // The interval belongs to the coordinator's schedule, and reaches the policy only through its periods.
+  const choices = { ...options, everyS: undefined, ...('models' in content && { models: content.models }) };
+  const policy = preparePolicy(authority, describeNewFleet(options, content), undefined, choices);
   const [cluster] = policy.terms.clusters;
   if ('models' in content) checkPlanFits(cluster, content);
   checkMaxParticipants(options, cluster.min_participants_per_group);
 
   const localRounds = options.local && planLocalRounds(options, cluster.min_participants_per_group);
-  const cost = chooseRoundCost(options);
+  const cost = chooseRoundCost(policy.chosen, options.decay);
   const capacity =
     'models' in content ? estimateFirstCapacity(policy.terms, content, policy.expected.routers) : undefined;
   return { options, authority, policy, content, localRounds, cost, capacity };
 }
 
 function checkOptions(
-  { dev, periods, owners, models, watch, vectorLength }: FleetDefinition,
+  { dev, periods, owners, nodes, candidates, models, watch, vectorLength }: FleetDefinition,
   isMaintained: boolean,
 ): void {
+  rejectConflicts({ layout: owners !== undefined, vectors: vectorLength !== undefined });
+  if (candidates && (nodes ?? owners)) checkNames(candidates);
   const hasDefaultPeriods = isMaintained || owners !== undefined;
   if (dev && !hasDefaultPeriods) throw new UsageError('--dev requires --nodes');
   if (dev && periods) throw new UsageError('--dev and --periods are mutually exclusive');
@@ -75,38 +88,24 @@ function checkOptions(
     throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
 }
 
-/** Adds the defaults of every fleet, then those of a maintained fleet, of its owners, and of its size. */
 function addDefaults(given: FleetDefinition, isMaintained: boolean): FleetDefinition {
-  const options: FleetDefinition = {
-    cluster: LOCAL_DEFAULTS.cluster,
-    readers: 'members',
-    ...(isMaintained && LOCAL_DEFAULTS),
-    ...given,
-    ...chooseOwnerDefaults(given),
-  };
-  return options.nodes || options.owners ? { ...options, ...chooseNodeDefaults(options) } : options;
+  const options = { cluster: LOCAL_DEFAULTS.cluster, ...(isMaintained && LOCAL_DEFAULTS), ...given };
+  const owners = given.owners ?? (hasVectorOptions(given) ? undefined : DEFAULT_OWNERS);
+  return owners ? { ...options, owners, tasks: [...new Set([...(given.tasks ?? []), GENERAL_TASK])] } : options;
 }
 
-const describeNewFleet = ({ nodes, committee, decay }: FleetDefinition): KnownFleet => ({
+const describeNewFleet = ({ nodes, committee = 0, decay }: FleetDefinition, { trigger }: Content): KnownFleet => ({
   clusters: {},
   routers: nodes ?? [],
-  expectedRouters: listExpectedRouters({ nodes, committee }),
-  // The policy depends only on whether the cost of a round varies, so the allocation can be empty.
-  privacy: decay ? { allocation: {} } : undefined,
+  nodes: nodes?.length,
+  nodeNames: nodes,
+  intervalMs: trigger?.everyMs,
+  expected: {
+    routers: nodes ?? numberRouters(clamp(committee, ASSUMED_ROUTERS, maxCommittee)),
+    // The policy depends only on whether the cost of a round varies, so the allocation can be empty.
+    privacy: decay ? { allocation: {} } : undefined,
+  },
 });
-
-/** Completes the options with the privacy unit, the models and the interval that the policy must allow. */
-function buildPolicyOptions(options: FleetDefinition, content: Content): NextPolicyOptions {
-  const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
-  const intervalMs = content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
-  return {
-    ...('models' in content && !options.dev && { periods: true }),
-    ...options,
-    ...('models' in content && { models: content.models }),
-    unit,
-    everyS: intervalMs / 1000,
-  };
-}
 
 /** A local fleet's round closes as soon as every node has contributed. Without `--every-s`, it starts on request. */
 function planLocalRounds({ nodes = [], everyS }: FleetDefinition, minRouters: number): LocalRounds {
@@ -117,8 +116,8 @@ function planLocalRounds({ nodes = [], everyS }: FleetDefinition, minRouters: nu
 }
 
 /** With `--rounds`, a round requests the whole budget, and the policy's limit per round then reduces that cost. */
-function chooseRoundCost({ rounds, epsilon = 1, budgetEpsilon = 8, decay }: FleetDefinition): RoundCost {
-  return { epsilon: rounds === undefined ? epsilon : budgetEpsilon, decay };
+function chooseRoundCost({ rounds, epsilon, budgetEpsilon }: TermOptions, decay: number | undefined): RoundCost {
+  return { epsilon: (rounds === undefined ? epsilon : budgetEpsilon) as number, decay };
 }
 
 function estimateFirstCapacity(

@@ -2,27 +2,26 @@
 import { type OptionsOf } from '@secagg/host';
 import { type Command } from '../../base/output';
 import { parseNodeNames } from './node-defaults';
-import { maxScoresPerPairOption, ownersOption, quotasOption } from '../policy/owners/options';
 import { collect, nameList, groupedCount, serviceUrl } from '../../base/parse';
-import { addSignedTermOptions } from '../policy/signed-terms/options';
 import { fleetJudgeOption } from '../policy/fleet-watch';
 import { parseDecay } from '../policy/decay-option';
-import { addPolicyOptions } from '../policy/policy-options';
+import { addPolicyOptions, addTermOptions, listByFlag, ownersOption } from '../policy/policy-options';
 import { addVectorOptions } from '../policy/vector-options';
-import { readersOption } from '../policy/signed-terms/readers';
 import { fleetDir } from '../../fleet-directory/fleet-options';
 import { allowHttpOption } from '../../fleet-directory/coordinator-url';
 import { withRole } from '../../base/parameter-roles';
 
-export const addInitOptions = <Result, Target>(base: Command<Result, [], { readonly json?: true }, Target>) =>
+type Base<Result, Target> = Command<Result, [], { readonly json?: true }, Target>;
+
+export const addInitOptions = <Result, Target>(base: Base<Result, Target>) =>
+  addTermOptions(addFleetOptions(base), () => ({ label: 'default:' }));
+
+const addFleetOptions = <Result, Target>(base: Base<Result, Target>) =>
   addPolicyOptions(
     addVectorOptions(
-      addSignedTermOptions(base)
+      base
         .argument('<name>', 'a-z 0-9 . _ -')
         .option(...ownersOption)
-        .option(...quotasOption)
-        .option(...maxScoresPerPairOption)
-        .option(...readersOption)
         .option(
           '--nodes <names>',
           'nodes to preapprove and invite; also sizes the committee and the minimum of a round (default: the terms for six routers)',
@@ -54,20 +53,13 @@ export const addInitOptions = <Result, Target>(base: Command<Result, [], { reado
         )
         .addOption(fleetDir()),
     ),
-    'first',
+    'id of the first cluster (default: default)',
   );
 export type InitOptions = OptionsOf<typeof addInitOptions> & { readonly local?: true };
 
 /** Returns the options that define the fleet, by flag. */
-export function listGivenOptions({
+export const listGivenOptions = ({
   json: _json,
   allowHttp: _allowHttp,
   ...options
-}: InitOptions): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(options).map(([name, value]: [string, unknown]) => [
-      `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
-      typeof value === 'string' ? value : JSON.stringify(value),
-    ]),
-  );
-}
+}: InitOptions): Record<string, string> => listByFlag(options);

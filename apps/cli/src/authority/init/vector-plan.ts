@@ -21,6 +21,7 @@ const NODE_MAX_ROUND_RHO = 0.1;
 interface PlanOptions {
   readonly everyS?: number;
   readonly minParticipants?: number | 'all';
+  readonly nodes?: readonly string[];
   readonly decay?: number;
   readonly delta?: number;
 }
@@ -77,7 +78,7 @@ function warnAboutNoise(policy: ClusterPolicy, settings: VectorSettings, options
   const warnings: string[] = [];
 
   const suggested = getAdaptiveMinimum(participants);
-  if (options.minParticipants === undefined && suggested > minimum) {
+  if ((options.minParticipants ?? options.nodes) === undefined && suggested > minimum) {
     const lowerError = predictRound(policy, settings, options, suggested).sumError;
     warnings.push(
       `the noise is calibrated for ${minimum} nodes, not ${participants}; --min-participants ${suggested} lowers the ` +

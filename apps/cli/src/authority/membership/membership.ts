@@ -1,12 +1,12 @@
 /** Checks that the parties in a fleet directory can fill the committee and the rounds that its policy requires. */
 import { shellQuote } from '@secagg/host';
-import { isClusterMember, MIN_HONEST, minCommitteeSize } from '@secagg/protocol/internal';
+import { isClusterMember, MIN_HONEST, minCommitteeSize, warnAboutClosedPairs } from '@secagg/protocol/internal';
 import { type Certificate, type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { type Role } from '@secagg/schema/internal';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
-import { readExpectedRounds, warnAboutClosedPairs, warnAboutLowCap } from '../signing/pair-minimum';
+import { predictRound, readExpectedRounds, warnAboutLowCap } from '../signing/pair-minimum';
 import { warnAboutRoundLimit } from '../policy/round-limit';
 import { listCountedRouters } from '../signing/period-minimum';
 import { listOpenInvitations } from './invitations';
@@ -82,7 +82,7 @@ function warnAboutCluster(
   const expected = readExpectedRounds(directory, cluster, routers);
   if (expected) {
     const prefix = isOnlyCluster ? '' : `in cluster ${name}, `;
-    warnings.push(...warnAboutClosedPairs(cluster, expected).map((warning) => prefix + warning));
+    warnings.push(...warnAboutClosedPairs(cluster, predictRound(cluster, expected)).map((warning) => prefix + warning));
     // The cap follows an invited router only once that router counts.
     warnings.push(...warnAboutLowCap(directory, cluster, { ...expected, routers: listCountedRouters(directory) }));
   }

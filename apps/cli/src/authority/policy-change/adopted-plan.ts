@@ -8,16 +8,16 @@
 import { type CoordinatorClient } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
+import { formatDetectableTasks, formatRoundEpsilon } from '@secagg/protocol/internal';
 import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
-import { DEFAULT_ROUND_PLAN, GENERAL_TASK, isWatchKey } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, isWatchKey } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../../base/output';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';
 import { type CatalogueNames, fetchCatalogue } from '../clusters/signed-names';
 import { checkCatalogue } from '../policy/catalogue-names';
 import { type NextPolicyOptions } from '../policy/next-policy';
-import { formatRoundEpsilon } from '../policy/owners/describe';
-import { type ConfiguredPlan, findLocalPlan, formatDetectableTasks } from '../policy/signed-terms/configured-terms';
+import { type ConfiguredPlan, findLocalPlan } from '../policy/configured-terms';
 import { type PolicyChangeOptions } from './change-policy';
 import { listPlannedNames, warnAboutServedTerms } from './plan-differences';
 
@@ -114,8 +114,8 @@ function chooseRoundUnits(
  */
 function checkDetectedTasks({ periods }: ClusterPolicy, plannedTasks: readonly string[]): void {
   if (!periods?.tasks) return;
-  const before = formatDetectableTasks([...periods.tasks, GENERAL_TASK]);
-  const after = formatDetectableTasks([...plannedTasks, GENERAL_TASK]);
+  const before = formatDetectableTasks(periods.tasks);
+  const after = formatDetectableTasks(plannedTasks);
   if (before === after) return;
   throw new CommandError(
     `the policy lets nodes detect the tasks ${before}, but the coordinator's plan has ${after}; choose the tasks to ` +

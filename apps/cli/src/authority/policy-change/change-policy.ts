@@ -2,13 +2,14 @@
  * Signs the next version of the policy in a fleet directory, for `secagg fleet policy` and `secagg fleet upgrade`.
  *
  * The command works in four steps, and writes nothing until the last one:
- * 1. Complete the options from the coordinator's plan, so that newly signed terms match the rounds that already run.
+ * 1. Read the fleet's record and the coordinator's plan, so that newly signed terms match the rounds that already run.
  * 2. Build and sign the policy in memory (../policy/next-policy.ts).
  * 3. Check that rounds can run under it, and collect the warnings.
  * 4. Save it, unless this is a dry run. The caller publishes it.
  */
+import { describeAdditions, type FleetFacts, warnAboutChanges, warnAboutLiars } from '@secagg/protocol/internal';
 import { type ClusterPolicy, createClusterHash, type FleetPolicy } from '@secagg/schema';
-import { policyMessage, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { policyMessage } from '@secagg/schema/internal';
 import { addWarnings, UsageError } from '../../base/output';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
@@ -27,18 +28,10 @@ import {
   type SavedPolicy,
   savePolicy,
 } from '../policy/next-policy';
-import { readExpectedRounds, warnAboutLiars } from '../signing/pair-minimum';
-import { hasPairs } from '../policy/owners/pair-cluster';
-import { DEFAULT_OWNERS } from '../policy/owners/recommended-options';
-import { checkFleetTerms, type PairReview, reviewPairTerms } from '../policy/owners/review';
-import {
-  checkPlanFits,
-  type ConfiguredPlan,
-  findLocalPlan,
-  readConfiguredBounds,
-} from '../policy/signed-terms/configured-terms';
-import { warnAboutNewTerms } from '../policy/signed-terms/describe';
-import { needsSignedPairs } from '../policy/signed-terms/options';
+import { readExpectedRounds } from '../signing/pair-minimum';
+import { hasPairs } from '../policy/pair-cluster';
+import { checkFleetTerms, type PairReview, reviewPairTerms } from '../policy/review';
+import { checkPlanFits, type ConfiguredPlan, findLocalPlan, readConfiguredBounds } from '../policy/configured-terms';
 import { addClusterDefaults } from './new-cluster';
 import { dropRemovedModes } from './removed-modes';
 
@@ -65,39 +58,69 @@ interface CurrentFleet {
   readonly cluster: ClusterPolicy | undefined;
 }
 
-/** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
-export function applyPolicyOptions(directory: FleetDirectory, given: PolicyChangeOptions): PolicyChange {
-  const { candidates, plannedKeys } = given;
-  const current = readCurrentFleet(directory, given);
-  const options = addOwnerDefaults(given, current);
-  checkPeriodOptions(options, current.cluster);
-  const plan = findLocalPlan(directory, current.hash);
-  const completed = withPlanDefaults(options, current.cluster, plan);
+/** The protections that `secagg fleet upgrade` adds, and the cluster's owners before it. */
+type Upgrade = Pick<FleetFacts, 'added' | 'owners'>;
 
-  const fleet = describeKnownFleet(directory, current.record, plan);
-  const converts = options.owners !== undefined && current.cluster !== undefined && !hasPairs(current.cluster);
-  const before = converts && current.policy ? dropRemovedModes(current.policy, current.hash) : current.policy;
-  const next = preparePolicy(directory.authority(), fleet, before, completed);
+interface PreparedChange {
+  readonly next: NextPolicy;
+  readonly review: PairReview | undefined;
+  readonly warnings: string[];
+}
 
-  const changed = next.terms.clusters.find(({ cluster }) => cluster === current.hash);
+/** Signs the next policy in memory, and checks that rounds can run under it. */
+export function prepareChange(
+  directory: FleetDirectory,
+  given: PolicyChangeOptions,
+  upgrade?: Upgrade,
+): PreparedChange {
+  const { record, policy, hash, cluster } = readCurrentFleet(directory, given);
+  const { cluster: id, candidates } = given;
+  const options =
+    id !== undefined && policy && !cluster ? addClusterDefaults({ ...given, cluster: id }, record, policy) : given;
+  checkPeriodOptions(options, cluster, upgrade);
+  const plan = findLocalPlan(directory, hash);
+  // A first layout retains the plan's bounds.
+  const bounds = !cluster?.layout && options.input === 'signals' ? readConfiguredBounds(plan) : {};
+
+  const fleet = { ...describeKnownFleet(directory, record, plan), ...upgrade };
+  const converts = policy && cluster && options.owners !== undefined && !hasPairs(cluster);
+  const before = converts ? dropRemovedModes(policy, hash) : policy;
+  const next = preparePolicy(directory.authority(), fleet, before, { ...bounds, ...options });
+
+  const { terms } = next;
+  const changed = terms.clusters.find((other) => other.cluster === hash);
   if (changed) checkPlanFits(changed, plan);
-  if (current.policy) checkFleetTerms(directory, next.terms, current.policy);
-  const review = current.cluster && reviewPairTerms(directory, next.terms, current.cluster, plannedKeys);
-  const hasRoster = directory.document('roster') !== undefined;
+  if (policy) checkFleetTerms(directory, terms, policy);
+  const review = cluster && reviewPairTerms(directory, terms, cluster, given.plannedKeys);
   const warnings = [
     ...warnAboutNames('task', options.tasks),
-    ...(hasRoster && affectsMembership(options) ? warnAboutMembership(directory, next.terms, candidates) : []),
-    ...(changed ? warnAboutNewTerms(current.cluster, changed) : []),
-    ...(options.threshold === undefined ? [] : warnAboutMinimums(directory, current.policy, next)),
-    ...warnAboutSlowSchedule(completed.everyS, plan),
+    ...(directory.document('roster') && affectsMembership(options)
+      ? warnAboutMembership(directory, terms, candidates)
+      : []),
+    ...(cluster && changed ? warnAboutChanges(cluster, changed) : []),
+    ...(options.threshold === undefined ? [] : warnAboutMinimums(directory, policy, next)),
+    ...warnAboutSlowSchedule(options.everyS, plan),
   ];
-  if (options.dryRun) return addWarnings({ ...describePolicy(next), ...review }, warnings);
+  if (upgrade && policy && cluster && changed)
+    warnings.push(...describeAdditions({ policy, cluster }, { policy: terms, cluster: changed }));
+  return { next, review, warnings };
+}
+
+/** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
+export function applyPolicyOptions(
+  directory: FleetDirectory,
+  options: PolicyChangeOptions,
+  upgrade?: Upgrade,
+): PolicyChange {
+  const { candidates, dryRun, owners } = options;
+  const { next, review, warnings } = prepareChange(directory, options, upgrade);
+  if (dryRun) return addWarnings({ ...describePolicy(next), ...review }, warnings);
 
   // Certify first, so that an interruption never leaves a policy whose candidates cannot serve.
   const promoted = candidates ? addCommitteeRoles(directory, candidates) : [];
-  if (candidates && hasRoster) completeRoster(directory);
+  if (candidates && directory.document('roster')) completeRoster(directory);
   // A new cluster's default owners must not change the rest of the fleet, such as the place of its invitations.
-  const saved = savePolicy(directory, { ...next, owners: given.owners });
+  const saved = savePolicy(directory, { ...next, owners });
   return addWarnings({ ...saved, ...review, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
 }
 
@@ -110,42 +133,12 @@ function readCurrentFleet(directory: FleetDirectory, { cluster: id, salt }: Next
   return { record, policy, hash, cluster: policy?.clusters.find(({ cluster }) => cluster === hash) };
 }
 
-/** A new cluster gets the recommended terms, and a cluster of several owners gets a limit on scores once it needs one. */
-function addOwnerDefaults(given: NextPolicyOptions, { record, policy, cluster }: CurrentFleet): NextPolicyOptions {
-  const { cluster: id } = given;
-  const isNew = id !== undefined && policy !== undefined && !cluster;
-  const options = isNew ? addClusterDefaults({ ...given, cluster: id }, record, policy) : given;
-  const hasDefaultLimit =
-    (options.owners ?? record.owners ?? DEFAULT_OWNERS) === 'several' && (isNew || hasPairs(cluster));
-  return hasDefaultLimit ? { ...options, defaultMaxScores: SCORES_PER_PAIR } : options;
-}
-
-const willSignPairs = (options: NextPolicyOptions, cluster: ClusterPolicy | undefined): boolean =>
-  options.owners !== undefined || cluster?.layout?.pairs !== undefined;
-
 /** A policy stores an interval only in its periods, and tasks only in its periods or its signed pairs. */
-function checkPeriodOptions(options: NextPolicyOptions, cluster: ClusterPolicy | undefined): void {
-  if (options.periods || cluster?.periods) return;
-  const hasUnusedTasks = options.tasks !== undefined && !willSignPairs(options, cluster);
+function checkPeriodOptions(options: NextPolicyOptions, cluster: ClusterPolicy | undefined, upgrade?: Upgrade): void {
+  if (options.periods || cluster?.periods || (upgrade?.added?.includes('periods') && !options.dev)) return;
+  const hasUnusedTasks = options.tasks !== undefined && options.owners === undefined && !hasPairs(cluster);
   if (options.everyS !== undefined || hasUnusedTasks)
     throw new UsageError('--every-s and --tasks require a --cluster with --periods');
-}
-
-/** Uses the plan's interval and bounds for terms that the cluster does not sign yet and that no option sets. */
-function withPlanDefaults(
-  options: NextPolicyOptions,
-  cluster: ClusterPolicy | undefined,
-  plan: ConfiguredPlan | undefined,
-): NextPolicyOptions {
-  const everyS = options.everyS ?? (cluster?.periods ? undefined : getIntervalSeconds(plan));
-  const signsFirstLayout = !cluster?.layout && needsSignedPairs(options);
-  const bounds = signsFirstLayout && options.input !== 'requests' ? readConfiguredBounds(plan) : {};
-  return { ...bounds, ...options, everyS };
-}
-
-function getIntervalSeconds(plan: ConfiguredPlan | undefined): number | undefined {
-  const everyMs = plan?.trigger?.everyMs;
-  return everyMs === undefined ? undefined : everyMs / 1000;
 }
 
 function describeKnownFleet(
@@ -155,9 +148,12 @@ function describeKnownFleet(
 ): KnownFleet {
   const routers = listCountedRouters(directory);
   return {
-    ...record,
+    clusters: record.clusters,
+    owners: record.owners,
+    chosenMinimums: record.chosen_minimums,
+    intervalMs: plan?.trigger?.everyMs,
     routers,
-    privacy: plan?.privacy,
+    expected: { routers, privacy: plan?.privacy },
     readRounds: (cluster) => readExpectedRounds(directory, cluster, routers),
   };
 }
@@ -180,13 +176,15 @@ function warnAboutMinimums(directory: FleetDirectory, before: FleetPolicy | unde
     const [oldMinimum, minimum] = [earlier, other].map((cluster) => cluster?.layout?.pairs?.minimum?.routers);
     const change = minimum === oldMinimum ? [] : [`a pair now needs ${minimum} routers instead of ${oldMinimum}`];
     const name = clusterName(other.cluster, directory);
-    return [...change, ...warnAboutLiars(next.terms.committee, other)].map((text) => `in cluster ${name}, ${text}`);
+    return [...change, ...warnAboutLiars({ policy: next.terms, cluster: other })].map(
+      (text) => `in cluster ${name}, ${text}`,
+    );
   });
 }
 
 /** A period is only a minimum, so shortening it does not make the coordinator start rounds more often. */
 function warnAboutSlowSchedule(periodS: number | undefined, plan: ConfiguredPlan | undefined): string[] {
-  const intervalS = getIntervalSeconds(plan);
-  if (!periodS || !intervalS || periodS >= intervalS) return [];
+  const intervalS = (plan?.trigger?.everyMs ?? 0) / 1000;
+  if (!periodS || periodS >= intervalS) return [];
   return [`the coordinator still schedules a round every ${intervalS} s; change that with secagg cluster apply`];
 }

@@ -1,6 +1,6 @@
 /** Checks that the nodes of a cluster with sampled rounds will wait for their owners after a conversion. */
 import { type Overview } from '@secagg/client';
-import { isClusterMember } from '@secagg/protocol/internal';
+import { compareReleases, isClusterMember } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { CommandError } from '../../base/output';
 
@@ -11,7 +11,7 @@ export const CONSENT_RELEASE = '0.19.0';
 export function checkNodesAwaitConsent({ contacts = [] }: Overview, cluster: ClusterPolicy): void {
   const earlier = contacts
     .filter(({ party }) => isClusterMember(cluster, party))
-    .filter(({ version }) => version && version.localeCompare(CONSENT_RELEASE, 'en', { numeric: true }) < 0)
+    .filter(({ version }) => version && compareReleases(version, CONSENT_RELEASE) < 0)
     .map(({ party }) => party);
   if (earlier.length === 0) return;
   throw new CommandError(

@@ -7,15 +7,15 @@
  */
 import { existsSync } from 'node:fs';
 import { hadSampledRounds, shellQuote } from '@secagg/host';
+import { DEFAULT_OWNERS, formatRoundEpsilon } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
 import { CHOICES_FILE } from '../../fleet-directory/cluster-choices';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName, coordinatorUrl, onlyCluster } from '../../fleet-directory/fleet-lookup';
 import { withCoordinator } from '../../requests/clients';
-import { formatRoundEpsilon } from '../policy/owners/describe';
-import { hasPairs } from '../policy/owners/pair-cluster';
-import { findSignedCluster, haveSameNames } from '../policy/signed-terms/configured-terms';
+import { hasPairs } from '../policy/pair-cluster';
+import { findSignedCluster, haveSameNames } from '../policy/configured-terms';
 import { signAndPublish } from '../publishing/publish';
 import { adoptPlan, fetchRunningPlan, type RunningPlan } from './adopted-plan';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
@@ -24,7 +24,7 @@ import { describeOldNodes } from './old-nodes';
 import { describeFurtherSharing, listRemovedModes } from './removed-modes';
 import { warnAboutSharedInvitations } from './shared-invitations';
 import { listUpgradeEffects } from './upgrade-effects';
-import { recommendUpgrade } from './upgrade-terms';
+import { findOwners, listMissingProtections } from '../policy/protections';
 
 type UpgradeOptions = PolicyChangeOptions & {
   readonly coordinator?: string;
@@ -152,9 +152,22 @@ function signUpgrade(
         'declines rounds until its owner consents. To convert the cluster, repeat the command with --unit request',
     );
 
-  const terms = { ...recommendUpgrade(directory, options, cluster), ...options, ...adopted?.terms };
+  if (options.dev && options.periods) throw new UsageError('--dev and --periods are mutually exclusive');
+  if (options.dev && cluster.periods)
+    throw new UsageError('the cluster has periods, which cannot be removed; omit --dev');
+
+  // If a missing protection cannot apply, signing fails and names the option that declines it.
+  const ownersBefore = findOwners(directory, cluster);
+  const owners = options.owners ?? ownersBefore ?? DEFAULT_OWNERS;
+  const added = listMissingProtections(directory, { policy, cluster }, owners).map(({ term }) => term);
+  const terms = {
+    ...options,
+    ...(adopted && { ...adopted.terms, owners }),
+    cluster: clusterId,
+    plannedKeys: plan?.plannedKeys,
+  };
   const sharedInvitations = terms.owners ? warnAboutSharedInvitations(directory, terms.owners) : [];
-  const result = applyPolicyOptions(directory, { ...terms, cluster: clusterId, plannedKeys: plan?.plannedKeys });
+  const result = applyPolicyOptions(directory, terms, { owners: ownersBefore, added });
   const changes = [...listRemovedModes(policy, cluster), ...(result.changes ?? [])];
   return addWarnings({ ...result, changes }, [
     ...listUpgradeEffects(policy, cluster, terms),

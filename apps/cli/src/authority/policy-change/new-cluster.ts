@@ -1,10 +1,10 @@
 /** Chooses the defaults of a cluster that `secagg fleet policy` adds to an existing fleet. */
+import { DEFAULT_OWNERS } from '@secagg/protocol/internal';
 import { type FleetPolicy } from '@secagg/schema';
 import { UsageError } from '../../base/output';
 import { type FleetRecord } from '../../fleet-directory/fleet-record';
 import { checkCatalogue } from '../policy/catalogue-names';
 import { type NextPolicyOptions, rejectAmbiguousCluster } from '../policy/next-policy';
-import { DEFAULT_OWNERS, recommendClusterOptions } from '../policy/owners/recommended-options';
 
 /**
  * Gives the cluster the terms that `fleet init` would sign for the fleet's owners.
@@ -15,10 +15,9 @@ export function addClusterDefaults(
   { clusters, owners = DEFAULT_OWNERS, init_options: initOptions }: FleetRecord,
   policy: FleetPolicy,
 ): NextPolicyOptions {
-  const { readers, committee } = policy;
   // A misspelt name has its own error.
   if (!options.new) rejectAmbiguousCluster(clusters, policy, options.cluster, options.salt);
-  if (!readers && !options.readers)
+  if (!policy.readers && !options.readers)
     throw new UsageError(
       'anyone can read the results of this fleet, and so could read those of a new cluster; pass --readers members to ' +
         'restrict every cluster, or --readers anyone',
@@ -32,6 +31,5 @@ export function addClusterDefaults(
       `the fleet has no cluster named ${options.cluster}; to add it, pass --models, or --unit router or example for vectors`,
     );
   checkCatalogue(options.models, options.tasks);
-  const recommended = recommendClusterOptions(options, owners, options.threshold ?? committee.threshold);
-  return { ...(!initOptions?.['--dev'] && { periods: true }), ...options, ...recommended };
+  return { periods: !initOptions?.['--dev'], ...options, owners };
 }

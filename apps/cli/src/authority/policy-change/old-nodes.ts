@@ -1,8 +1,6 @@
 /** Finds the nodes whose release may be too old for a policy, from the versions that the coordinator has recorded. */
 import { type CoordinatorClient, type Overview } from '@secagg/client';
-
-/** The oldest release that reads every policy that this one can sign. A party rejects a policy with an unknown field. */
-export const POLICY_RELEASE = '0.18.0';
+import { compareReleases, POLICY_RELEASE } from '@secagg/protocol/internal';
 
 export interface OldNodes {
   /** The routers whose last poll stated an earlier release. */
@@ -12,10 +10,10 @@ export interface OldNodes {
 }
 
 /** Returns undefined if the overview does not show the routers' releases. */
-export function findOldNodes({ contacts = [], routers }: Overview): OldNodes | undefined {
+export function findOldNodes({ contacts = [], routers }: Overview, release: string): OldNodes | undefined {
   const versioned = contacts.filter(({ version }) => version !== undefined);
   if (versioned.length < routers) return undefined;
-  const isOld = (version: string): boolean => version.localeCompare(POLICY_RELEASE, 'en', { numeric: true }) < 0;
+  const isOld = (version: string): boolean => compareReleases(version, release) < 0;
   return {
     old: versioned.filter(({ version }) => version && isOld(version)).map(({ party }) => party),
     unknown: versioned.filter(({ version }) => !version).map(({ party }) => party),
@@ -24,7 +22,7 @@ export function findOldNodes({ contacts = [], routers }: Overview): OldNodes | u
 
 /** Returns a message that names the nodes that may be too old, or undefined if there are none. */
 export async function describeOldNodes(client: CoordinatorClient): Promise<string | undefined> {
-  const nodes = findOldNodes(await client.overview());
+  const nodes = findOldNodes(await client.overview(), POLICY_RELEASE);
   if (!nodes) return `the coordinator does not report whether its nodes run ${POLICY_RELEASE} or later`;
   const names = [...nodes.old, ...nodes.unknown].sort();
   if (names.length === 0) return undefined;

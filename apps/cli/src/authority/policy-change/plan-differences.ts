@@ -1,9 +1,9 @@
 /** Compares the terms that `fleet upgrade` gets from the coordinator with the fleet directory's plan. */
+import { formatRoundEpsilon } from '@secagg/protocol/internal';
 import { splitSignalKey } from '@secagg/schema';
 import { DEFAULT_TASKS } from '@secagg/schema/internal';
 import { getPlannedUnits } from '../../fleet-directory/local-plan';
-import { type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
-import { formatRoundEpsilon } from '../policy/owners/describe';
+import { type ConfiguredPlan } from '../policy/configured-terms';
 import { type CatalogueNames } from '../clusters/signed-names';
 
 interface ServedTerms extends CatalogueNames {

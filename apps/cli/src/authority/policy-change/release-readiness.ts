@@ -1,19 +1,18 @@
 /**
- * Checks that a running fleet can read a policy with quotas or a limit on scores, before `secagg fleet policy`
- * signs it.
+ * Checks that a running fleet can read the terms that a policy adds, before `secagg fleet policy` signs it.
  *
  * That command also works on an offline machine, and has no `--force`. It therefore rejects only the parties that it can
  * reach, and warns about the others.
  */
 import { type Overview } from '@secagg/client';
+import { findRequiredRelease } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { CommandError } from '../../base/output';
 import { withCoordinator } from '../../requests/clients';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { coordinatorUrl } from '../../fleet-directory/fleet-lookup';
-import { type PolicyChangeOptions } from './change-policy';
-import { findOldNodes, POLICY_RELEASE } from './old-nodes';
-import { findSignedCluster } from '../policy/signed-terms/configured-terms';
+import { type PolicyChangeOptions, prepareChange } from './change-policy';
+import { findOldNodes } from './old-nodes';
 
 /**
  * Returns warnings about the parties that it could not check. A dry run also reports old nodes as a warning.
@@ -23,13 +22,16 @@ export async function checkReleaseReadiness(
   directory: FleetDirectory,
   options: PolicyChangeOptions,
 ): Promise<string[]> {
-  if (!addsTerm(directory, options)) return [];
+  const release =
+    directory.document('policy') &&
+    findRequiredRelease(directory.policy(), prepareChange(directory, options).next.terms);
+  if (!release) return [];
   const overview = await fetchOverview(directory);
-  const nodes = typeof overview === 'string' ? undefined : findOldNodes(overview);
+  const nodes = typeof overview === 'string' ? undefined : findOldNodes(overview, release);
   if (!nodes) {
     const cause = typeof overview === 'string' ? overview : 'the coordinator does not report them';
     return [
-      `could not check the releases of the nodes (${cause}); make sure that every party runs ${POLICY_RELEASE} or ` +
+      `could not check the releases of the nodes (${cause}); make sure that every party runs ${release} or ` +
         'later before you publish this policy',
     ];
   }
@@ -37,26 +39,16 @@ export async function checkReleaseReadiness(
   const { old, unknown } = nodes;
   const warnings: string[] = [];
   if (old.length > 0) {
-    const problem = `these nodes are older than ${POLICY_RELEASE}: ${old.join(', ')}`;
+    const problem = `these nodes are older than ${release}: ${old.join(', ')}`;
     if (!options.dryRun) throw new CommandError(`${problem}; upgrade or revoke them, and repeat the command`);
     warnings.push(problem);
   }
   if (unknown.length > 0)
     warnings.push(
       `could not check these nodes, because they are not connected: ${unknown.join(', ')}; they miss every round ` +
-        `unless they run ${POLICY_RELEASE} or later`,
+        `unless they run ${release} or later`,
     );
   return warnings;
-}
-
-/** Returns false if the options add no such term, or if the cluster has no signed pairs and so rejects them. */
-function addsTerm(directory: FleetDirectory, options: PolicyChangeOptions): boolean {
-  const { cluster: id, quotas, maxScoresPerPair: scores } = options;
-  if (id === undefined || (quotas !== 'on' && typeof scores !== 'number')) return false;
-  const pairs = findSignedCluster(directory, directory.record().clusters[id]?.hash)?.layout?.pairs;
-  if (!pairs) return false;
-  if (typeof scores === 'number' && pairs.max_scores === undefined) return true;
-  return quotas === 'on' && pairs.quota === undefined;
 }
 
 /** Returns the cause if the overview is unavailable. */

@@ -2,7 +2,7 @@
 import { hadSampledRounds } from '@secagg/host';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { type NextPolicyOptions } from '../policy/next-policy';
-import { hasPairs } from '../policy/owners/pair-cluster';
+import { hasPairs } from '../policy/pair-cluster';
 import { CONSENT_RELEASE } from './consenting-nodes';
 import { describeFurtherSharing } from './removed-modes';
 
@@ -19,16 +19,7 @@ export function listUpgradeEffects(policy: FleetPolicy, cluster: ClusterPolicy, 
     effects.push(`every node needs ${CONSENT_RELEASE} or later, because an earlier one does not wait for its owner`);
   if (!hasPairs(cluster))
     effects.push('a parent adds only rounds with equal terms, so convert all cohorts together, with the same options');
-  if (!cluster.layout && terms.input === 'requests')
+  if (!cluster.layout && terms.input !== 'signals')
     effects.push('nodes now reject precomputed signals; if any router sends them, the cluster needs --input signals');
-  if (policy.readers !== 'members' && terms.readers === 'members')
-    effects.push(
-      'only members and logins can now read the results of every cluster; create a login for each dashboard user, ' +
-        'script, auditor and parent with secagg login add',
-    );
-  if (!cluster.layout?.pairs?.minimum && (terms.minRoutersPerPair ?? 1) > 1)
-    effects.push(
-      `a model–task pair now stays encrypted unless about ${terms.minRoutersPerPair} routers use it often enough`,
-    );
   return effects;
 }

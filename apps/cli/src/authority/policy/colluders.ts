@@ -1,36 +1,10 @@
-/**
- * Counts the routers whose noise a cluster cannot rely on: corrupt committee members that may be among its routers,
- * plus any other colluders that the operator assumes.
- *
- * The policy determines which candidates may be routers, because a later roster can change their roles. If it assumes
- * too few colluders, parties reject only its rounds with noise. Rejecting the policy would leave them on an older
- * roster.
- */
-import { type ClusterTerms, corruptCandidates } from '@secagg/protocol/internal';
+/** Describes and checks the number of routers whose noise a signed policy does not rely on. */
+import { corruptCandidates } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { CommandError, pluralise } from '../../base/output';
 
-export type Committee = Pick<FleetPolicy['committee'], 'candidates' | 'size' | 'threshold'>;
-
-/** Returns the number of assumed colluders in addition to the corrupt committee candidates. */
-export const countOtherColluders = (committee: Committee, cluster: ClusterPolicy): number =>
-  Math.max(0, cluster.min_assumed_colluders - corruptCandidates(committee, cluster));
-
-/** Returns the cluster's terms, assuming that the corrupt candidates and `others` further routers collude. */
-export function withColluders(terms: ClusterTerms, others: number, committee: Committee): ClusterTerms {
-  const corrupt = corruptCandidates(committee, terms);
-  const minParticipants = terms.min_participants_per_group;
-  if (corrupt + others >= minParticipants)
-    throw new CommandError(
-      `a round of ${minParticipants} with ${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(others, 'other assumed colluder')} ` +
-        'has no honest router; raise --min-participants, lower --assumed-colluders, or choose --members that ' +
-        'are not candidates',
-    );
-  return { ...terms, min_assumed_colluders: corrupt + others };
-}
-
 /** Describes the cluster's collusion assumption in one sentence. */
-export function describeColluders(committee: Committee, terms: ClusterPolicy): string {
+export function describeColluders(committee: FleetPolicy['committee'], terms: ClusterPolicy): string {
   const { min_participants_per_group: minParticipants, min_assumed_colluders: colluders } = terms;
   const corrupt = corruptCandidates(committee, terms);
   const breakdown =

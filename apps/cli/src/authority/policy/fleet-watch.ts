@@ -7,7 +7,7 @@ import { SecaggError } from '@secagg/schema';
 import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
 import { oneModel } from '../../base/parse';
 import { UsageError } from '../../base/output';
-import { rejectConflicts } from './signed-terms/conflicts';
+import { rejectConflicts } from './conflicts';
 import { type ClusterConfiguration, type IntervalTrigger } from '../../base/configuration-types';
 
 export type WatchSettings = NonNullable<ClusterConfiguration['watch']>;

@@ -110,8 +110,8 @@ describe('help', () => {
     expect(next).toContain('committee members (new cluster: 1)');
     // Only options that are not inherited from the previous policy have defaults.
     expect([...next.matchAll(/\(default: ([^)]*)\)/g)].map(([, value]) => value)).toEqual([
-      '"fleet", env: SECAGG_FLEET_DIR',
       '1e-6',
+      '"fleet", env: SECAGG_FLEET_DIR',
       '365',
     ]);
   });

@@ -3,9 +3,9 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { listWatchKeys } from './fleet-watch';
-import { findCapacityProblem, type SizeTerms } from './owners/capacity';
-import { hasPairs } from './owners/pair-cluster';
-import { findLocalPlan } from './signed-terms/configured-terms';
+import { findCapacityProblem, type SizeTerms } from './capacity';
+import { hasPairs } from './pair-cluster';
+import { findLocalPlan } from './configured-terms';
 
 function readPlan(
   directory: FleetDirectory,

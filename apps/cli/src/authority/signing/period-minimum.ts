@@ -1,11 +1,7 @@
 /** Makes the signed minimum of a cluster with periods follow the number of its routers. */
-import { applyPeriodQuorum, isClusterMember } from '@secagg/protocol/internal';
+import { applyPeriodQuorum, type ChosenMinimums, isClusterMember } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
-import { type FleetRecord } from '../../fleet-directory/fleet-record';
-
-/** The minimum that the operator chose for each cluster, before periods raise it. */
-export type ChosenMinimums = NonNullable<FleetRecord['chosen_minimums']>;
 
 /** Includes the routers of `--nodes` that have not joined, because the coordinator could withhold their enrolments. */
 export function listCountedRouters(directory: FleetDirectory): string[] {
@@ -22,8 +18,11 @@ export function listCountedRouters(directory: FleetDirectory): string[] {
   return [...new Set([...certified, ...invited])];
 }
 
+export const countMembers = (cluster: ClusterPolicy, routers: readonly string[]): number =>
+  routers.filter((id) => isClusterMember(cluster, id)).length;
+
 export const countClusterRouters = (directory: FleetDirectory, cluster: ClusterPolicy): number =>
-  listCountedRouters(directory).filter((id) => isClusterMember(cluster, id)).length;
+  countMembers(cluster, listCountedRouters(directory));
 
 /** Returns the minimum for these routers. A directory that has no record of the operator's choice never lowers it. */
 export function computeMinimum(
@@ -33,8 +32,7 @@ export function computeMinimum(
 ): number {
   if (!cluster.periods) return cluster.min_participants_per_group;
   const chosen = minimums[cluster.cluster] ?? cluster.min_participants_per_group;
-  const count = routers.filter((id) => isClusterMember(cluster, id)).length;
-  return applyPeriodQuorum(chosen, count, cluster.min_assumed_colluders);
+  return applyPeriodQuorum(chosen, countMembers(cluster, routers), cluster.min_assumed_colluders);
 }
 
 export const applyMinimums = (

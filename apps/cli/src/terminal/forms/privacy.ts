@@ -1,7 +1,7 @@
 /** The terminal forms of the `privacy` and `budget` commands. */
+import { roundUpCost } from '@secagg/dp-noise/internal';
 import { type BudgetHistory, type BudgetReport } from '../../privacy/budget-report';
 import { type planPrivacy } from '../../privacy/plan';
-import { roundUpCost } from '../../privacy/round-up';
 import { hide, type TerminalForm, type TerminalForms } from '../form';
 import { type Fields } from '../../base/text-layout';
 import { repeatOptions, suggest, suggestForService } from '../suggestions';

@@ -1,26 +1,16 @@
 /**
- * Defines the recommended fleet (docs/reference/fleet.md, "The recommended fleet"). `secagg fleet init`, the aggregator
- * classes and the test harnesses all derive their terms here. Every explicit choice is retained, and the other terms
- * follow from it. The functions do not validate the choices, because `signPolicy` rejects a fleet that is not viable.
+ * Sizes the committee and the quorum of the recommended fleet (docs/reference/fleet.md, "Defaults for named nodes").
+ * Every explicit choice is retained, and the other values follow from it. The functions do not validate the choices,
+ * because `signPolicy` rejects a fleet that is not viable.
  */
-import {
-  chooseRequestsPerPair,
-  DEFAULT_MEASURES,
-  DEFAULT_ROUND_PLAN,
-  LAYOUT_V2_ROUND_VERSION,
-  PAIRS_ROUND_VERSION,
-  SCORES_PER_PAIR,
-  SIGNED_MEASURES,
-  SIGNED_ROUND_VERSION,
-  type SignedLayout,
-} from '@secagg/schema/internal';
 import { getPeriodQuorum } from '../round/periods';
 
 /** How many organisations own a fleet's routers. */
 export type Owners = 'one' | 'several';
+export const DEFAULT_OWNERS: Owners = 'several';
 
 /** The number of honest routers in the smallest round, unless the operator sets the minimum. */
-export const HONEST_BY_DEFAULT = 3;
+const HONEST_BY_DEFAULT = 3;
 /** By default, a node declines a round that relies on the noise of fewer routers. */
 export const MIN_HONEST = 2;
 
@@ -28,11 +18,8 @@ export const MIN_HONEST = 2;
 export const ASSUMED_ROUTERS = 6;
 
 const DEFAULT_THRESHOLD = 2;
-/** With two routers per pair, each could subtract its own values to learn the other's. */
-const MIN_ROUTERS_PER_PAIR = 3;
 /** A fleet with at least this many nodes and seats tolerates a second corrupt committee member. */
 const LARGE_FLEET = { nodes: 20, seats: 7, threshold: 3 };
-const BUDGET = { epsilon: 8, days: 30 };
 
 /** The operator's explicit choices. Every omitted value gets its recommendation. */
 export interface FleetChoices {
@@ -51,15 +38,6 @@ export interface FleetChoices {
   readonly minParticipants?: number | 'all';
   /** Whether rounds have periods, which require three quarters of the routers. Defaults to true. */
   readonly periods?: boolean;
-  /** Defaults to `requests`. */
-  readonly input?: SignedLayout['input'];
-  readonly requestsPerPair?: number;
-  readonly proofs?: boolean;
-  /** The number of model–task pairs, on which the default limit for one owner depends. Defaults to 1. */
-  readonly pairs?: number;
-  /** Defaults to true. `fitsQuotas` decides whether the pairs and their limit allow them. */
-  readonly quotas?: boolean;
-  readonly epsilon?: number;
 }
 
 export interface RecommendedQuorum {
@@ -72,35 +50,11 @@ export interface RecommendedQuorum {
   readonly minParticipants: number;
 }
 
-export interface RecommendedTerms extends RecommendedQuorum {
-  readonly committee: { readonly size: number; readonly threshold: number };
-  /** Includes speed if the routers report requests. */
-  readonly measures: readonly string[];
-  /** The options of `createSignedLayout` for signed pairs, apart from their names. */
-  readonly pairs: {
-    readonly maxRequests: number;
-    readonly proofs: boolean;
-    readonly quotas: boolean;
-    readonly maxScores?: number;
-  };
-  /**
-   * The minimum of routers per pair, or undefined if the fleet has none. `planPairMinimum` derives its cap, and reports
-   * whether the noise and the limit per pair allow it.
-   */
-  readonly routersPerPair: number | undefined;
-  /** The planned and maximum privacy cost of one round. */
-  readonly epsilon: number;
-  /** The limit on the total cost of all rounds in a sliding window. */
-  readonly budget: { readonly epsilon: number; readonly days: number };
-  /** The fields of the fleet's policy that signed pairs, the measures and private results need. */
-  readonly policy: { protocol_versions: number[]; readers: 'members' };
-}
-
 /**
  * Returns a committee of 3t-2 members, which tolerates t-1 absent ones. With fewer candidates, it shrinks to 2t-1
  * members, so its size can still exceed the number of candidates.
  */
-export function recommendCommittee(choices: FleetChoices): RecommendedTerms['committee'] {
+export function recommendCommittee(choices: FleetChoices): { readonly size: number; readonly threshold: number } {
   const { owners, nodes, candidates = nodes, committeeSize } = choices;
   const isLarge = owners && nodes >= LARGE_FLEET.nodes && (committeeSize ?? candidates) >= LARGE_FLEET.seats;
   const { threshold = isLarge ? LARGE_FLEET.threshold : DEFAULT_THRESHOLD } = choices;
@@ -125,32 +79,3 @@ export const applyPeriodQuorum = (chosen: number | 'all', routers: number, collu
   chosen === 'all'
     ? Math.max(routers, colluders + MIN_HONEST)
     : Math.max(chosen, getPeriodQuorum(routers), colluders + 1);
-
-/**
- * Returns the minimum of routers per pair that tolerates the corrupt committee members, which are routers too. Returns
- * undefined if the fleet needs no minimum or cannot have one.
- */
-export function recommendRoutersPerPair(choices: FleetChoices): number | undefined {
-  const { owners, nodes, proofs = true } = choices;
-  const routers = Math.max(MIN_ROUTERS_PER_PAIR, recommendCommittee(choices).threshold + 1);
-  return owners === 'several' && proofs && nodes >= routers ? routers : undefined;
-}
-
-/** Returns the terms that `owners` selects. */
-export function recommendTerms(choices: FleetChoices & { readonly owners: Owners }): RecommendedTerms {
-  const { owners, pairs = 1, proofs = true, quotas = true } = choices;
-  const { requestsPerPair = chooseRequestsPerPair(owners, pairs, quotas) } = choices;
-  const hasSpeed = choices.input !== 'signals';
-  const limitsScores = owners === 'several' && choices.input !== 'signals';
-  const versions = [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, ...(hasSpeed ? [LAYOUT_V2_ROUND_VERSION] : [])];
-  return {
-    committee: recommendCommittee(choices),
-    ...recommendQuorum(choices),
-    measures: hasSpeed ? SIGNED_MEASURES : DEFAULT_MEASURES,
-    pairs: { maxRequests: requestsPerPair, proofs, quotas, ...(limitsScores && { maxScores: SCORES_PER_PAIR }) },
-    routersPerPair: recommendRoutersPerPair(choices),
-    epsilon: choices.epsilon ?? DEFAULT_ROUND_PLAN.epsilon,
-    budget: { ...BUDGET },
-    policy: { protocol_versions: versions, readers: 'members' },
-  };
-}

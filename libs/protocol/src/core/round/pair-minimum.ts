@@ -63,6 +63,8 @@ export interface ExpectedRound {
   readonly routers: number;
   /** The cost of a round, in units of 2^-40 rho. Defaults to the most that the policy allows. */
   readonly costUnits?: number | undefined;
+  /** True if later rounds can cost less than that. */
+  readonly hasVaryingCost?: boolean;
 }
 
 export interface PlannedMinimum {

@@ -1,14 +1,13 @@
 /** Checks the next policy of an existing cluster with signed pairs against the coordinator's plan. */
 import { isDeepStrictEqual } from 'node:util';
-import { type PolicyTerms } from '@secagg/protocol/internal';
+import { listChanges, type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
-import { findLocalPlan } from '../signed-terms/configured-terms';
-import { countClusterRouters } from '../../signing/period-minimum';
-import { listWatchKeys } from '../fleet-watch';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { findLocalPlan } from './configured-terms';
+import { countClusterRouters } from '../signing/period-minimum';
+import { listWatchKeys } from './fleet-watch';
 import { type Capacity, checkWords, describeDisk, estimateCapacity } from './capacity';
 import { hasPairs, type PairCluster } from './pair-cluster';
-import { listChanges } from './describe';
 
 export interface PairReview {
   /** The terms that differ from those of the current policy. */
@@ -60,10 +59,7 @@ export function reviewPairTerms(
 ): PairReview | undefined {
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster);
   if (!hasPairs(after)) return undefined;
-  const changes = listChanges(before, after);
-  const earlierReaders = directory.policy().readers ?? 'anyone';
-  const readers = terms.readers ?? 'anyone';
-  if (readers !== earlierReaders) changes.push(`readers: ${readers} (was: ${earlierReaders})`);
+  const changes = listChanges({ policy: directory.policy(), cluster: before }, { policy: terms, cluster: after });
   const hasSameSize =
     isDeepStrictEqual(before.layout, after.layout) && isDeepStrictEqual(before.members, after.members);
   if (hasSameSize) return { changes };

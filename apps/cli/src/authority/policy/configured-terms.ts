@@ -8,12 +8,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
-import { DEFAULT_TASKS, listSignedKeys, type SignedPairs, type FieldOptions } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../../../fleet-directory/fleet-directory';
-import { clusterName } from '../../../fleet-directory/fleet-lookup';
-import { type LocalPlan, readLocalPlan } from '../../../fleet-directory/local-plan';
-import { CommandError } from '../../../base/output';
-import { type WatchSettings } from '../fleet-watch';
+import { listSignedKeys, type SignedPairs, type FieldOptions } from '@secagg/schema/internal';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
+import { type LocalPlan, readLocalPlan } from '../../fleet-directory/local-plan';
+import { CommandError } from '../../base/output';
+import { type WatchSettings } from './fleet-watch';
 
 /** The fields of a plan that the authority's commands read. */
 export interface ConfiguredPlan extends LocalPlan {
@@ -43,13 +43,6 @@ export function checkPlanFits({ layout }: ClusterPolicy, plan: Pick<ConfiguredPl
   if (plan.watch && !layout.measures.includes('quality'))
     throw new CommandError('watching models requires the measure quality; add it to --measures in the policy');
 }
-
-/**
- * Lists the tasks that a node's detector can assign, separated by commas. It omits custom tasks and has a fixed order,
- * so two lists of tasks have the same effect on detection if their results are equal.
- */
-export const formatDetectableTasks = (tasks: readonly string[] = DEFAULT_TASKS): string =>
-  DEFAULT_TASKS.filter((task) => tasks.includes(task)).join();
 
 /** @throws CommandError if a change of the plans needs a new policy, which the coordinator's machine cannot sign */
 export function checkPlanChanges(

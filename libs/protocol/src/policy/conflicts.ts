@@ -4,7 +4,6 @@
  * selects it.
  */
 import { describeConflict, listConflicts, type Mode, MODE_NAMES, type Modes } from '@secagg/schema/internal';
-import { UsageError } from '../../../base/output';
 
 const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   ...MODE_NAMES,
@@ -21,10 +20,10 @@ const REMEDIES: Readonly<Partial<Record<Mode, string>>> = {
   lattice: 'add pad to --suites, or pass --verified-inputs off',
 };
 
-/** @throws UsageError if two of the modes cannot be combined */
-export function rejectConflicts(modes: Modes): void {
+/** Describes the first two modes that cannot be combined, with the remedy. Returns undefined if there are none. */
+export function explainConflict(modes: Modes): string | undefined {
   const conflict = listConflicts(modes).at(0);
-  if (!conflict) return;
+  if (!conflict) return undefined;
   const remedy = REMEDIES[conflict.mode === 'xwing' ? 'xwing' : conflict.excluded];
-  throw new UsageError(`${describeConflict(conflict, OPTION_NAMES)}${remedy ? `; ${remedy}` : ''}`);
+  return `${describeConflict(conflict, OPTION_NAMES)}${remedy ? `; ${remedy}` : ''}`;
 }

@@ -1,6 +1,6 @@
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { describeChangedCandidates, getReliedTerms, listWeakerTerms, reliedTermsSchema } from './weaker-terms';
+import { getReliedTerms, listWeakerTerms, reliedTermsSchema } from './weaker-terms';
 
 const HOUR_MS = 3_600_000;
 const COMMITTEE = { threshold: 3, candidates: ['a', 'b', 'c'], max_per_organisation: 1, max_epoch_ms: 24 * HOUR_MS };
@@ -25,7 +25,10 @@ function read({ fleet, committee, cluster, pairs, measures = MEASURES }: Change 
   };
   const layout = createSignedLayout({ measures, pairs: { ...PAIRS, ...pairs } });
   const terms = { layout, min_assumed_colluders: 3, min_participants_per_group: 30, periods: { min_ms: 6 * HOUR_MS } };
-  return getReliedTerms(policy as unknown as FleetPolicy, { ...terms, ...cluster } as ClusterPolicy);
+  return getReliedTerms({
+    policy: policy as unknown as FleetPolicy,
+    cluster: { ...terms, ...cluster } as ClusterPolicy,
+  });
 }
 
 const WEAKER: [option: string, Change, text: string][] = [
@@ -49,11 +52,12 @@ const WEAKER: [option: string, Change, text: string][] = [
   ['--measures', { measures: [...MEASURES, 'cost'] }, 'also collect cost'],
   ['--requests-per-pair', { pairs: { maxRequests: 2501 } }, '2501 requests per pair instead of 2500'],
   ['--max-scores-per-pair', { pairs: { maxScores: undefined } }, '2500 scores per pair instead of 250'],
+  ['--measures', { measures: [...MEASURES, 'speed'] }, 'now has the measure speed'],
 ];
 
 describe.each(WEAKER)('when %s changes by %j', (option, change, text) => {
   it('names only that term', () => {
-    expect(listWeakerTerms([read()], read(change))).toEqual([{ option, change: expect.stringContaining(text) }]);
+    expect(listWeakerTerms([read()], read(change))).toMatchObject([{ option, change: expect.stringContaining(text) }]);
   });
 
   it('names nothing for the opposite change', () => expect(listWeakerTerms([read(change)], read())).toEqual([]));
@@ -66,21 +70,40 @@ describe.each(WEAKER)('when %s changes by %j', (option, change, text) => {
   });
 });
 
-it('has a comparison for every recorded term but the candidates', () => {
-  expect(new Set(WEAKER.map(([option]) => option)).size).toBe(Object.keys(reliedTermsSchema.shape).length - 1);
+it('names the quotas, and the limit on scores that depends on them', () => {
+  expect(listWeakerTerms([read()], read({ pairs: { quotas: false } }))).toMatchObject([
+    { option: '--quotas', notice: 'quotas_removed' },
+    { option: '--max-scores-per-pair', notice: undefined },
+  ]);
+});
+
+it.each([
+  [undefined, 'no longer requires 3 routers'],
+  [{ routers: 2, requests: 400 }, '2 routers per pair instead of 3'],
+])('names a minimum per pair that falls to %j', (minimum, text) => {
+  const earlier = read({ pairs: { minimum: { routers: 3, requests: 400 } } });
+  const active = read({ pairs: { minimum } });
+  expect(listWeakerTerms([earlier], active)).toMatchObject([{ change: expect.stringContaining(text), earlier: 3 }]);
+  expect(listWeakerTerms([active], earlier)).toEqual([]);
+});
+
+it('records the values under the keys that stored records have', () => {
+  expect(Object.keys(read()).sort().join(' ')).toBe(
+    'allows_x25519 assumed_colluders candidates freshness_hours has_proofs has_quotas max_epoch_hours ' +
+      'max_per_organisation measures measures_speed min_participants min_routers_per_pair period_hours readers ' +
+      'requests_per_pair scores_per_pair threshold',
+  );
 });
 
 it.each<[string, Change]>([
   ['a large fleet loses a router', { cluster: { min_participants_per_group: 28 } }],
   ['quality is removed with its limit', { measures: ['success'] }],
   ['a lower limit on requests replaces that on scores', { pairs: { maxRequests: 200 } }],
-  ['speed is added, which has its own notice', { measures: [...MEASURES, 'speed'] }],
-  ['the candidates change', { committee: { candidates: ['a', 'b', 'd'] } }],
 ])('names nothing if %s', (_, change) => expect(listWeakerTerms([read()], read(change))).toEqual([]));
 
-it('names a term once if several earlier policies were stronger', () => {
+it('names the strongest of several earlier values', () => {
   const stated = [2, 3, 4].map((threshold) => read({ committee: { threshold } }));
-  expect(listWeakerTerms(stated, stated[0])).toHaveLength(1);
+  expect(listWeakerTerms(stated, stated[0])).toMatchObject([{ earlier: 4 }]);
 });
 
 it.each([
@@ -89,12 +112,12 @@ it.each([
   [['a'], "the committee's candidates no longer include b, c"],
   [['a', 'b', 'd'], "the committee's candidates now include d, and no longer include c"],
 ])('describes the candidates %j', (candidates, text) => {
-  expect(describeChangedCandidates([{}, read()], read({ committee: { candidates } }))).toBe(text);
+  expect(listWeakerTerms([{}, read()], read({ committee: { candidates } })).at(0)?.change).toBe(text);
 });
 
 it('names a candidate that only one of the earlier policies lacked', () => {
   const active = read({ committee: { candidates: ['a', 'b', 'c', 'd'] } });
-  expect(describeChangedCandidates([read(), active], active)).toBe("the committee's candidates now include d");
+  expect(listWeakerTerms([read(), active], active)[0].change).toBe("the committee's candidates now include d");
 });
 
 describe.each([

@@ -26,8 +26,8 @@ import {
   WATCHED_PAIR_QUOTA,
   wordBitsFor,
 } from '@secagg/schema/internal';
-import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
-import { UsageError, pluralise } from '../../../base/output';
+import { TRANSCRIPT_RETENTION_DAYS } from './first-plan';
+import { UsageError, pluralise } from '../../base/output';
 import { type PairCluster } from './pair-cluster';
 
 /** A new fleet shortens the retention of its transcripts to stay within this size, but retains at least a week. */

@@ -1,4 +1,5 @@
-import { recommendCommittee, recommendTerms } from './recommended-terms';
+import { recommendCommittee } from '../core/fleet/recommended-terms';
+import { recommendTerms } from './recommend-terms';
 
 describe('recommendTerms', () => {
   it.each([

@@ -1,0 +1,9 @@
+import { explainConflict } from '@secagg/protocol/internal';
+import { type Modes } from '@secagg/schema/internal';
+import { UsageError } from '../../base/output';
+
+/** @throws UsageError if two of the modes cannot be combined */
+export function rejectConflicts(modes: Modes): void {
+  const conflict = explainConflict(modes);
+  if (conflict) throw new UsageError(conflict);
+}

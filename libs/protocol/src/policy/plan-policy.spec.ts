@@ -1,0 +1,161 @@
+import { createClusterHash } from '@secagg/schema';
+import { policyMessage } from '@secagg/schema/internal';
+import { createAuthority, signPolicy } from '../core/fleet/authority';
+import { getFlag, TERM_LIST } from './all-terms';
+import { listChanges, warnAboutChanges } from './describe-terms';
+import { planPolicy } from './plan-policy';
+import { listDeclined, listMissing } from './protections';
+import { findRequiredRelease } from './releases';
+import { type PolicyChoices } from './choices';
+
+const [EU, US] = ['eu', 'us'].map((id) => createClusterHash(id, '0123456789abcdef'));
+const FACTS = { nowMs: 1000, countRouters: () => 6, expectRound: () => ({ routers: 6 }) };
+const MEMBERS = ['a', 'b', 'c', 'd', 'e', 'f'];
+const NO_QUOTAS = { quotas: 'off', maxScoresPerPair: 'off' } as const;
+
+const create = (options: PolicyChoices = {}) =>
+  planPolicy(undefined, EU, { owners: 'several', models: ['m'], ...options }, FACTS).terms;
+const change = (policy: ReturnType<typeof create>, options: PolicyChoices, facts = {}) =>
+  planPolicy(policy, EU, options, { ...FACTS, ...facts }).terms;
+const select = (policy: ReturnType<typeof create>) => ({ policy, cluster: policy.clusters[0] });
+
+it.each(TERM_LIST)('lists %s under the name of its option', (name, term) => {
+  expect(getFlag(term)).toBe(`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`);
+});
+
+describe('a new fleet of several owners', () => {
+  it('signs the documented defaults', () => {
+    const authority = createAuthority('acme', (length) => new Uint8Array(length).fill(1));
+    const [hour, day] = [3_600_000, 86_400_000];
+    expect(policyMessage.decode(signPolicy(authority, create()).body)).toStrictEqual({
+      v: 1,
+      fleet: 'acme',
+      version: 1,
+      issued_at_ms: 1000,
+      not_after_ms: 1000 + 365 * day,
+      readers: 'members',
+      committee: {
+        candidates: ['router-0', 'router-1', 'router-2', 'router-3'],
+        size: 4,
+        threshold: 2,
+        max_epoch_ms: 7 * day,
+      },
+      protocol_versions: [1, 3, 4, 5],
+      suites: ['pad', 'rlwe-4096'],
+      sealing_suites: ['hpke-x25519-sha256-aes256gcm'],
+      freshness: { max_age_ms: 7 * day, grace_ms: day },
+      clock_tolerance_ms: 60_000,
+      clusters: [
+        {
+          cluster: EU,
+          members: [],
+          privacy_units: ['request'],
+          min_participants_per_group: 5,
+          min_assumed_colluders: 2,
+          max_groups: 1,
+          // Epsilon 0.5 and 8 at delta 1e-6 are rho 0.00664 and 1.05.
+          max_round_rho_units: expect.closeTo(0.006642 * 2 ** 40, -7),
+          budget_rho_units: expect.closeTo(1.052 * 2 ** 40, -10),
+          budget_window_days: 30,
+          min_delta_inverse: 10_000,
+          unsafe_no_noise: false,
+          periods: { min_ms: 6 * hour, tasks: ['general'] },
+          layout: {
+            version: 2,
+            input: 'requests',
+            measures: ['success', 'latency', 'quality', 'cost', 'speed'],
+            pairs: {
+              models: ['m'],
+              tasks: ['general'],
+              max_requests: 2500,
+              proofs: true,
+              minimum: { routers: 3, requests: 400 },
+              quota: 12_500,
+              max_scores: 250,
+            },
+          },
+        },
+      ],
+    });
+  });
+
+  it('lacks no protection', () => expect(listMissing(select(create()), 'several')).toEqual([]));
+
+  it.each<[PolicyChoices, string]>([
+    [{ quotas: 'off' }, '--max-scores-per-pair off'],
+    [{ verifiedInputs: 'off' }, '--min-routers-per-pair 1'],
+    [{ epsilon: 0.01 }, '--min-routers-per-pair 1'],
+    [{ requestsPerPair: 1_000_000, tasks: ['chat'] }, '--quotas off'],
+  ])('fails with %j, and names %s', (options, remedy) => expect(() => create(options)).toThrow(remedy));
+
+  it('rejects a huge committee before it names the candidates', () => {
+    expect(() => create({ threshold: 1e12 })).toThrow('a committee has at most 30 members');
+  });
+});
+
+describe.each<[string, PolicyChoices, string[]]>([
+  ['--readers anyone', { readers: 'anyone' }, ['readers']],
+  ['--dev', { dev: true }, ['periods']],
+  ['--min-routers-per-pair 1', { minRoutersPerPair: 1 }, ['minRoutersPerPair']],
+  ['--max-scores-per-pair off', { maxScoresPerPair: 'off' }, ['maxScoresPerPair']],
+  ['--quotas off', NO_QUOTAS, ['quotas', 'maxScoresPerPair']],
+  ['--verified-inputs off', { verifiedInputs: 'off', minRoutersPerPair: 1 }, ['verifiedInputs', 'minRoutersPerPair']],
+])('a fleet that was created with %s', (option, options, terms) => {
+  const policy = create(options);
+
+  it('has declined that protection', () => {
+    const [flag, value = 'true'] = option.split(' ');
+    expect(listDeclined({ [flag]: value }).map(({ term }) => term)).toEqual([terms[0]]);
+    expect(listMissing(select(policy), 'several').map(({ term }) => term)).toEqual(terms);
+  });
+
+  it('retains every term in its next policy', () => expect(change(policy, {})).toEqual({ ...policy, version: 2 }));
+
+  it('gets the terms of a new fleet from an upgrade', () => {
+    const upgraded = change(policy, {}, { added: terms });
+    expect(upgraded).toEqual({ ...create(), version: 2 });
+    expect(listChanges(select(policy), select(upgraded))).not.toEqual([]);
+  });
+});
+
+describe('a change of a policy', () => {
+  it('leaves the current policy as it is', () => {
+    const policy = create();
+    change(policy, { ...NO_QUOTAS, threshold: 1, everyS: 60, freshnessGraceHours: 1 });
+    expect(policy).toEqual(create());
+  });
+
+  it('applies the options of a cluster only to the selected one', () => {
+    const first = create({ members: MEMBERS });
+    const { terms } = planPolicy(first, US, { owners: 'one', models: ['n'], members: MEMBERS, epsilon: 1 }, FACTS);
+    expect(terms.clusters).toEqual([first.clusters[0], expect.objectContaining({ cluster: US })]);
+    expect(terms.clusters[1].layout?.pairs).toMatchObject({ models: ['n'], max_requests: 100_000 });
+  });
+
+  it('requires the members of an unconverted cluster that has periods', () => {
+    const policy = create();
+    policy.clusters[0].layout = { input: 'signals', measures: ['success'] };
+    expect(() => planPolicy(policy, US, { unit: 'router' }, FACTS)).toThrow('must list its routers');
+  });
+
+  it('rejects the options of a cluster if none is selected', () => {
+    expect(() => planPolicy(create(), undefined, NO_QUOTAS, FACTS)).toThrow('cluster options require --cluster');
+  });
+
+  it('states a shared effect of two terms once', () => {
+    const policy = create();
+    const next = change(policy, { measures: ['success', 'quality'], minRoutersPerPair: 1 });
+    expect(
+      warnAboutChanges(policy.clusters[0], next.clusters[0]).filter((text) => text.includes('pooled')),
+    ).toHaveLength(1);
+  });
+
+  it.each<[PolicyChoices, PolicyChoices, string | undefined]>([
+    [NO_QUOTAS, { quotas: 'on' }, '0.18.0'],
+    [{ input: 'signals' }, { input: 'requests' }, '0.18.0'],
+    [{}, { maxScoresPerPair: 100 }, undefined],
+    [{}, NO_QUOTAS, undefined],
+  ])('from %j by %j requires the release %s', (first, options, release) => {
+    expect(findRequiredRelease(create(first), change(create(first), options))).toBe(release);
+  });
+});

@@ -1,0 +1,33 @@
+/** Compares a cluster with the recommended fleet (docs/design/adr/0315-one-command-converts-a-fleet.md). */
+import { type Owners } from '../core/fleet/recommended-terms';
+import { TERM_LIST } from './all-terms';
+import { type SignedCluster } from './draft';
+import { type TermName } from './choices';
+
+export interface NamedProtection {
+  readonly term: TermName;
+  readonly name: string;
+  readonly declinedBy: string;
+  readonly appliesToFleet: boolean;
+}
+
+const PROTECTIONS = TERM_LIST.flatMap(([term, { protection, scope }]) =>
+  protection ? [{ ...protection, term, appliesToFleet: scope === 'fleet' }] : [],
+);
+
+/** @param options the values of a command's options by flag, in which a flag without a value is `true` */
+export const listDeclined = (options: Readonly<Record<string, string | undefined>>): NamedProtection[] =>
+  PROTECTIONS.filter(({ declinedBy }) => {
+    const [flag, value = 'true'] = declinedBy.split(' ');
+    return options[flag] === value;
+  });
+
+/** Lists the protections that are recommended for these owners, and that the cluster lacks. */
+export const listMissing = (signed: SignedCluster, owners: Owners): NamedProtection[] =>
+  PROTECTIONS.filter((protection) => protection.isMissing(signed, owners));
+
+/** States the effects of the protections that an upgrade adds. */
+export const describeAdditions = (before: SignedCluster, after: SignedCluster): string[] =>
+  PROTECTIONS.filter(({ isMissing }) => isMissing(before, 'several') && !isMissing(after, 'several')).flatMap(
+    (protection) => protection.describeAddition?.(after.cluster) || [],
+  );
