@@ -1,10 +1,11 @@
 /** The lines that connect a gateway that only contributes. They avoid double quotes, which JSON output would escape. */
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { join, resolve } from 'node:path';
-import { detectShell, formatSetVariable, InvalidValueError, splitList, toVariableName } from '@secagg/host';
+import { join } from 'node:path';
+import { detectShell, formatSetVariable } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
 import { replaceFile } from '../base/files';
+import { readEffectiveSettings } from '../node/effective-settings';
 import { findTokenFile, locateToken, type SetUp } from '../node/local-set-up';
 import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
 import { formatHookVariables, formatSetWithToken, needsRoot } from '../node/node-token';
@@ -39,30 +40,10 @@ export const listGatewayLines = (
 /** `cmd` has no comments at the end of a line. */
 const getDirectoryComment = (): string => (detectShell() === 'cmd' ? '' : ' # in the directory of config.yaml');
 
-/** Applies the variables to the file's settings. The node itself reports an invalid value. */
 function readAccess(directory: string, settings: NodeSettings): Access {
-  const read = (name: keyof Access): string | undefined => {
-    const value = process.env[toVariableName(name)] || settings[name];
-    return value === undefined ? undefined : [value].flat().map(String).join();
-  };
-  const tokenFile = read('tokenFile');
-  return {
-    host: read('host') ?? '127.0.0.1',
-    port: Number(read('port')) || Number(settings.port ?? NEW_NODE_SETTINGS.port),
-    allowedHosts: parseHostNames(read('allowedHosts') ?? ''),
-    token: read('token'),
-    tokenFile: tokenFile && resolve(process.env.SECAGG_TOKEN_FILE ? '.' : directory, tokenFile),
-  };
-}
-
-/** Returns no names if the list is invalid. */
-function parseHostNames(text: string): string[] {
-  try {
-    return splitList(text).filter((name) => name !== '');
-  } catch (error) {
-    if (error instanceof InvalidValueError) return [];
-    throw error;
-  }
+  const { host = '127.0.0.1', port, allowedHosts, token, tokenFile } = readEffectiveSettings(settings, directory);
+  // Port 0 selects a random port, which no line can state.
+  return { host, port: port || Number(settings.port ?? NEW_NODE_SETTINGS.port), allowedHosts, token, tokenFile };
 }
 
 /** A node that other machines or containers can reach rejects every name that `allowedHosts` lacks. */

@@ -2,6 +2,7 @@
 import { warnAboutRefill } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { warnAboutDataOverride } from '../node/data-override';
+import { readEffectiveSettings } from '../node/effective-settings';
 import { isNodeRunning, type NodeSettings, readLocalSetUp } from '../node/node-directory';
 import { type EnrolledNode } from './enrol';
 import { compareWithAcceptedTerms } from './guarantee';
@@ -38,7 +39,7 @@ export function listWarnings(
 /** Lists the settings that the policy requires but `join` does not write, because they weaken the router's privacy. */
 function listRequiredConsent(policy: ClusterPolicy, settings: NodeSettings): string[] {
   const warnings: string[] = [];
-  if (policy.budget_protects === 'event' && (process.env.SECAGG_BUDGET_PROTECTS || settings.budgetProtects) !== 'event')
+  if (policy.budget_protects === 'event' && readEffectiveSettings(settings).budgetProtects !== 'event')
     warnings.push(
       'the policy has the budget mode event, which protects each request only individually; unless you set ' +
         'budgetProtects (SECAGG_BUDGET_PROTECTS) to event, the node can exhaust its budget and skip rounds for a whole window',

@@ -1,15 +1,14 @@
 /** Chooses and explains the node's own limits on the requests that it stores and counts. */
 import { type ClusterPolicy } from '@secagg/schema';
 import { findPairQuota, type OwnLimits, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { readEffectiveSettings } from '../node/effective-settings';
 import { type NodeSettings } from '../node/node-directory';
 import { type NodeChanges } from '../base/configuration-types';
 
-const toLimit = (value: unknown): number | undefined => (Number(value) > 0 ? Number(value) : undefined);
-
-const readOwnLimits = (settings: NodeSettings): OwnLimits => ({
-  maxRequestsPerRound: toLimit(process.env.SECAGG_MAX_REQUESTS_PER_ROUND || settings.maxRequestsPerRound),
-  maxObservations: toLimit(process.env.SECAGG_MAX_OBSERVATIONS || settings.maxObservations),
-});
+function readOwnLimits(settings: NodeSettings): OwnLimits {
+  const { maxRequestsPerRound, maxObservations } = readEffectiveSettings(settings);
+  return { maxRequestsPerRound, maxObservations };
+}
 
 /** Without quotas, signed pairs have no limit per router, so the node's own limit decides how many requests count. */
 export function chooseRowLimit(policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeChanges {

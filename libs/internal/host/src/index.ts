@@ -113,7 +113,14 @@ export {
 } from './public-files';
 export { isLoopbackHost } from './loopback';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
-export { commonVariables, ConfigError, type Environment, readSettings, settingRows } from './settings/read-settings';
+export {
+  commonVariables,
+  ConfigError,
+  type Environment,
+  previewSettings,
+  readSettings,
+  settingRows,
+} from './settings/read-settings';
 export { describeRemovedUsage, findRemovedOption } from './settings/retired';
 export { decodeTextFile, MAX_FILE_DEPTH, parseJsonFile, parseStrictJson, quoteJsonKey } from './settings/text-file';
 export {

@@ -10,7 +10,7 @@ import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { replaceSecret } from '../../base/files';
 import { UsageError } from '../../base/output';
 import { list, rejectValue, toFlag } from '../../base/parse';
-import { readSecretVariables } from '../../base/secret-variables';
+import { readEffectiveSettings } from '../../node/effective-settings';
 import { getServiceUrl, locateToken, readOwnToken, setUpSchema } from '../../node/local-set-up';
 import { createToken, TOKEN_FILE } from '../../node/node-token';
 import { type NodeChanges, type NodeSettingName } from '../../base/configuration-types';
@@ -90,7 +90,7 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
   // Without --gateway, the variable may still hold another gateway's key from `secagg compare`.
   if (
     (options.gateway !== undefined && process.env[KEY_VARIABLE]) ||
-    !(before.compareKeyFile ?? process.env.SECAGG_COMPARE_KEY_FILE)
+    !readEffectiveSettings(before, directory).compareKeyFile
   ) {
     const key = parseGatewayKey(process.env[KEY_VARIABLE], KEY_VARIABLE);
     if (
@@ -112,8 +112,7 @@ export function setUpComparisons(directory: string, options: ComparisonOptions, 
 
 /** Gives a token to an existing node that has none, and returns the setting to change. */
 export function setUpToken(directory: string, before: NodeSettings): NodeChanges {
-  if (before.tokenFile ?? before.token ?? process.env.SECAGG_TOKEN_FILE ?? readSecretVariables().SECAGG_TOKEN)
-    return {};
+  if (locateToken(readEffectiveSettings(before, directory)) !== undefined) return {};
   createToken(directory);
   return { tokenFile: TOKEN_FILE };
 }

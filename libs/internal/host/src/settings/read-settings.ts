@@ -102,6 +102,24 @@ export function readSettings<Schema extends z.ZodType>(
   throw new ConfigError([...reader.problems.values(), ...(lacksFile ? [NO_FILE_ADVICE] : [])].join('\n'));
 }
 
+/**
+ * Returns the settings that a service would read from a file with these contents, which need not be saved yet. Invalid
+ * values are ignored, because the service reports them when it starts.
+ * @param directory the file's directory
+ */
+export function previewSettings<Schema extends z.ZodObject<Record<string, z.ZodType>>>(
+  schema: Schema,
+  environment: Environment,
+  contents: object,
+  directory: string,
+): Partial<z.output<Schema>> {
+  const reader = new SettingsReader(listSettings(schema), environment);
+  reader.loadContents(contents, directory);
+  reader.loadVariables();
+  const fields = Object.entries(schema.shape).map(([name, field]) => [name, field.safeParse(reader.values[name]).data]);
+  return Object.fromEntries(fields) as Partial<z.output<Schema>>;
+}
+
 class SettingsReader {
   values: Record<string, unknown> = {};
   /** Keyed by field, so that the schema does not report an unparsable value a second time. */
@@ -117,13 +135,18 @@ class SettingsReader {
   loadFile(configFile: string | undefined): void {
     const file = configFile ?? this.environment.SECAGG_CONFIG;
     if (!file) return;
-    Object.assign(this.values, readJsonObject(configFile === undefined ? 'SECAGG_CONFIG' : 'configFile', file));
+    const contents = readJsonObject(configFile === undefined ? 'SECAGG_CONFIG' : 'configFile', file);
+    this.loadContents(contents, dirname(resolve(file)));
+  }
+
+  loadContents(contents: object, directory: string): void {
+    Object.assign(this.values, contents);
     for (const { variable, replaces } of this.settings)
       if (replaces && variable && this.environment[variable]) delete this.values[replaces];
     for (const setting of this.settings) {
       const value = valueAt(this.values, setting.path);
       if (typeof value !== 'string' || setting.type === 'json') continue;
-      this.setFromText(setting, value, (path) => this.resolvePath(path, setting, dirname(resolve(file))));
+      this.setFromText(setting, value, (path) => this.resolvePath(path, setting, directory));
     }
   }
 
