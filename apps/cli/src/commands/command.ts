@@ -41,7 +41,7 @@ export class PrintingCommand<Result extends object> extends Commander {
       const options = this.getActionOptions();
       const isReadable = output.columns !== undefined && !options.json;
       const result = await run(
-        ...this.processedArgs,
+        ...(this.processedArgs as unknown[]),
         options,
         { out, err, isReadable, print, flushFiles: output.flushFiles },
         target,
