@@ -13,6 +13,7 @@ import {
 } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { readEffectiveSettings } from '../node/effective-settings';
 import { type NodeSettings } from '../node/node-directory';
 import { describeOwnLimits } from './own-limits';
 import { type NodeChanges, type NodeSettingName } from '../base/configuration-types';
@@ -38,11 +39,11 @@ const EXPOSURE = {
 };
 
 function describeMember(settings: NodeSettings): Member {
-  const scoresPerPair = Number(process.env.SECAGG_SCORES_PER_PAIR || settings.scoresPerPair);
+  const { scoresPerPair } = readEffectiveSettings(settings);
   return {
     delta: Number(settings.budgetDelta ?? DEFAULT_DELTA),
     unit: (settings.privacyUnit ?? 'request') as PrivacyUnit,
-    scoresPerPair: scoresPerPair > 0 ? scoresPerPair : undefined,
+    scoresPerPair: scoresPerPair || undefined,
   };
 }
 

@@ -10,6 +10,7 @@ const effectiveSchema = setUpSchema.extend({
   compareKeyFile: setUpSchema.shape.tokenFile,
   maxObservations: z.int().positive(),
   maxRequestsPerRound: z.int().positive(),
+  scoresPerPair: z.int().nonnegative(),
 } satisfies Partial<Record<NodeSettingName, z.ZodType>>);
 
 /**
