@@ -10,7 +10,7 @@ import { StoredFleet } from '../support/stored-fleet';
 jest.setTimeout(120_000);
 
 const DEFAULT_TERMS = { measures_speed: true, min_routers_per_pair: 3 };
-const LOWERED = 'is now 1, but was 3';
+const LOWERED = 'no longer requires 3 routers per pair';
 
 let fleet: Fleet;
 afterEach(() => fleet.close());
