@@ -58,6 +58,8 @@ export interface Reliance<Value = unknown> {
   read(signed: SignedCluster): Value;
   /** Returns a clause that states the change if the active value is or may be weaker, and otherwise false. */
   describeWeaker(earlier: Value, active: Value): string | false;
+  /** Combines several earlier values if none of them is the strongest, so that the clause states every change. */
+  combine?(earlier: readonly Value[], active: Value): Value;
   /** The reason of the node's condition, if the change is not reported as `terms_weakened`. */
   readonly notice?: 'speed_added' | 'minimum_lowered' | 'quotas_removed' | 'candidates_changed';
 }

@@ -120,6 +120,13 @@ it('names a candidate that only one of the earlier policies lacked', () => {
   expect(listWeakerTerms([read(), active], active)[0].change).toBe("the committee's candidates now include d");
 });
 
+it('names the changed candidates of every earlier policy', () => {
+  const [active, ...stated] = ['abce', 'abd', 'abc'].map((ids) => read({ committee: { candidates: ids.split('') } }));
+  expect(listWeakerTerms(stated, active)[0].change).toBe(
+    "the committee's candidates now include c, e, and no longer include d",
+  );
+});
+
 describe.each([
   ['a signed layout', undefined],
   ['signed pairs', createSignedLayout({ measures: MEASURES })],

@@ -21,18 +21,20 @@ export interface WeakerTerm {
   readonly option: string;
   /** A clause that states the term before and after the change. */
   readonly change: string;
-  /** The strongest earlier value. */
+  /** The strongest earlier value, or the combination of the earlier values. */
   readonly earlier: unknown;
   readonly notice: Reliance['notice'];
 }
 
 /** Lists each term that is weaker than in one of the earlier policies. */
 export const listWeakerTerms = (stated: readonly ReliedTerms[], active: ReliedTerms): WeakerTerm[] =>
-  RELIANCES.flatMap(({ reliance: { key, describeWeaker, notice }, option }) => {
+  RELIANCES.flatMap(({ reliance: { key, describeWeaker, combine, notice }, option }) => {
     const stronger = stated
       .map((terms) => terms[key])
       .filter((value) => value !== undefined && describeWeaker(value, active[key]));
     if (stronger.length === 0) return [];
-    const earlier = stronger.reduce((strongest, value) => (describeWeaker(value, strongest) ? value : strongest));
+    const earlier =
+      combine?.(stronger, active[key]) ??
+      stronger.reduce((strongest, value) => (describeWeaker(value, strongest) ? value : strongest));
     return [{ option, change: describeWeaker(earlier, active[key]) as string, earlier, notice }];
   });

@@ -127,6 +127,9 @@ export const candidates: Term<readonly string[]> = {
         ];
         return changes.length > 0 && `the committee's candidates ${changes.join(', and ')}`;
       },
+      // An active candidate counts as added if any earlier policy lacked it.
+      combine: (earlier, active) =>
+        [...new Set(earlier.flat())].filter((id) => !active.includes(id) || earlier.every((ids) => ids.includes(id))),
       notice: 'candidates_changed',
     }),
   ],
