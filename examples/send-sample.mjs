@@ -10,6 +10,7 @@ import { gunzipSync } from 'node:zlib';
 import { JSONParser } from '@streamparser/json';
 
 const STARTUP_WAIT_S = 120;
+const BYTE_ORDER_MARKS = { fffe: 'utf-16le', feff: 'utf-16be' };
 /** A node accepts RFC 3339, and the forms of Python's `str(datetime)` and Java's `ZonedDateTime`. */
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)(?:\[[\w/+:-]+\])?$/;
 const MAX_TIME_LENGTH = 40;
@@ -18,15 +19,16 @@ const SIGNAL_ERROR = /"code":"(invalid|malformed|policy|too_large)"/;
 
 const nameFile = (file) => (file === '-' ? 'standard input' : file);
 
-/** Reads JSON Lines, arrays or joined files, in UTF-8, with or without gzip. The name `-` selects standard input. */
+/** Reads JSON Lines, arrays or joined files, with or without gzip. The name `-` selects standard input. */
 async function readSignals(file) {
   const stored = await buffer(file === '-' ? process.stdin : createReadStream(file));
   const bytes = stored[0] === 0x1f ? gunzipSync(stored) : stored;
+  const encoding = BYTE_ORDER_MARKS[bytes.toString('hex', 0, 2)] ?? 'utf-8';
   const values = [];
   const parser = new JSONParser({ paths: ['$'], separator: '' });
   parser.onValue = ({ value }) => values.push(value);
   try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes).replaceAll('\uFEFF', '');
+    const text = new TextDecoder(encoding, { fatal: true }).decode(bytes).replaceAll('\uFEFF', '');
     // Python writes NaN and Infinity without quotes, which is not valid JSON.
     parser.write(text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|NaN|-?Infinity/g, (word, string) => string ?? `"${word}"`));
     parser.end();

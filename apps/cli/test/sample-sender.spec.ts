@@ -90,7 +90,7 @@ it('sends the period that the check reads, without retries', () => {
   const samples = fc
     .array(timestamps, { minLength: 20, maxLength: 20 })
     .map((times) => [FROM, TO, ...times].map(createSignal))
-    .chain((signals) => savedSample([signals[0], ...signals], 'utf-8'));
+    .chain((signals) => savedSample([signals[0], ...signals]));
   const property = fc.property(samples, async (contents) => {
     const paths = saveFiles(contents);
     const sample = await readSample(paths);
@@ -121,8 +121,8 @@ it.each<[string, unknown]>([
   expect(await send(paths)).toEqual({ status: 1, err, pairs: [] });
 });
 
-it.each(['', '\uFEFF'])('rejects UTF-16 that starts with %j, and sends nothing', async (mark) => {
-  const paths = saveFiles([Buffer.from(mark + JSON.stringify(createSignal(FROM, 0)), 'utf16le')]);
+it('rejects UTF-16 without a byte order mark, and sends nothing', async () => {
+  const paths = saveFiles([Buffer.from(JSON.stringify(createSignal(FROM, 0)), 'utf16le')]);
   const err: unknown = expect.stringContaining(`${paths[0]} is not JSON in UTF-8`);
   expect(await send(paths)).toEqual({ status: 1, err, pairs: [] });
 });

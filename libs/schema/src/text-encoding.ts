@@ -18,10 +18,15 @@ function countLineBreaks(text: string): number {
  * Creates the decoder for one file. It honours and removes a byte order mark, and otherwise requires UTF-8.
  * @param start the first two or more bytes of the file, which you must also pass to the decoder
  * @param reject throws an error with a message that continues the file's name, and never includes its content
+ * @param options set `fatal` to false to replace invalid bytes with U+FFFD
  */
-export function createTextDecoder(start: Uint8Array, reject: (problem: string) => never): ChunkDecoder {
+export function createTextDecoder(
+  start: Uint8Array,
+  reject: (problem: string) => never,
+  { fatal = true } = {},
+): ChunkDecoder {
   const encoding = readByteOrderMark(start) ?? 'utf-8';
-  const decoder = new TextDecoder(encoding, { fatal: true });
+  const decoder = new TextDecoder(encoding, { fatal });
   let line = 1;
   const rejectAfter = (valid: string, cause: string): never =>
     reject(`is not saved as UTF-8 (${cause} at line ${line + countLineBreaks(valid)}); save it as UTF-8 text`);

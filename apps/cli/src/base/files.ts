@@ -14,7 +14,7 @@ import {
   writeAtomically,
 } from '@secagg/host';
 import { openSqlite } from '@secagg/journal/sqlite';
-import { decodeHexKey } from '@secagg/schema/internal';
+import { createTextDecoder, decodeHexKey } from '@secagg/schema/internal';
 import type Libsql from 'libsql';
 import { CommandError, UsageError } from './output';
 
@@ -168,10 +168,19 @@ export const jsonText = (value: object): Uint8Array => Buffer.from(`${JSON.strin
 export const readJson = (path: string): unknown => parseContent(parseJsonFile, readBytes(path), path);
 
 /** @throws CommandError if the file is not UTF-8 */
-export const readText = (path: string): string => decodeContent(readBytes(path), path);
+export const readText = (path: string): string => parseContent(decodeTextFile, readBytes(path), path);
 
-/** @throws CommandError that starts with `name` if the content is not UTF-8 */
-export const decodeContent = (bytes: Uint8Array, name: string): string => parseContent(decodeTextFile, bytes, name);
+/**
+ * Decodes a file in which only ASCII blocks matter, such as PEM or invitations. Invalid bytes in the surrounding text
+ * are harmless, and `openssl pkcs12` writes its labels in Latin-1.
+ * @throws CommandError that starts with `name` if the content has a zero byte
+ */
+export function decodeAsciiBlocks(bytes: Uint8Array, name: string): string {
+  const reject = (problem: string): never => {
+    throw new CommandError(`${name} ${problem}`);
+  };
+  return createTextDecoder(bytes, reject, { fatal: false })(bytes, true);
+}
 
 function parseContent<T>(parse: (bytes: Uint8Array) => T, bytes: Uint8Array, name: string): T {
   try {

@@ -3,7 +3,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { INSTALLED_CA, listDefaultAuthorities, parseCertificates, readAuthorities } from '@secagg/host';
-import { decodeContent, readBytes } from '../base/files';
+import { decodeAsciiBlocks, readBytes } from '../base/files';
 import { CommandError } from '../base/output';
 import { type Machine } from '../system/machine';
 
@@ -23,7 +23,7 @@ const isDer = ([tag, length]: Uint8Array): boolean => tag === 0x30 && (length ==
 /** Reads PEM or DER, and ignores anything else in a PEM file, such as a private key. */
 export function readCertificateChain(file: string): X509Certificate[] {
   const bytes = readLimited(file);
-  const blocks = isDer(bytes) ? null : decodeContent(bytes, file).match(CERTIFICATE);
+  const blocks = isDer(bytes) ? null : decodeAsciiBlocks(bytes, file).match(CERTIFICATE);
   try {
     return (blocks ?? [bytes]).map((block) => new X509Certificate(block));
   } catch {
@@ -72,7 +72,7 @@ export function readServerIdentity(host: string, certificateFile: string, keyFil
 function readPrivateKey(file: string): KeyObject {
   const bytes = readLimited(file);
   if (isDer(bytes)) throw new CommandError(`${file} is not a private key in the PEM format; convert it from DER`);
-  const text = decodeContent(bytes, file).trim();
+  const text = decodeAsciiBlocks(bytes, file).trim();
   try {
     return createPrivateKey(text);
   } catch {

@@ -34,16 +34,15 @@ describe.each<[string, (token: InvitationToken) => string]>([
     ],
     ['the printed JSON', JSON.stringify({ invitations: [{ id: 'berlin', join: `secagg join URL ${text}` }] }, null, 2)],
     ['a quoted email', `Hello,\n\n> ${wrap(text, 70, '\n> ')}\n\nRegards`],
+    ['a Windows-1252 greeting', Buffer.from(`Grüße\r\n${text}`, 'latin1')],
     ['UTF-16', Buffer.from(`\uFEFF${text}\r\n`, 'utf16le')],
     ['big-endian UTF-16', Buffer.from(`\uFEFF${text}\r\n`, 'utf16le').swap16()],
   ])('accepts %s', (_name, content) => expect(parse(content)).toEqual([invitationText(berlin)]));
 
-  it.each([
-    ['Windows-1252', Buffer.from(`Grüße\r\n${text}`, 'latin1')],
-    ['UTF-16 without a byte order mark', Buffer.from(text, 'utf16le')],
-  ])('rejects %s without quoting the file', (_name, content) =>
-    expect(() => parse(content)).toThrow(/^FILE is not saved as UTF-8 \(\w+ byte at line 1\); save it as UTF-8 text$/),
-  );
+  it('rejects UTF-16 without a byte order mark', () =>
+    expect(() => parse(Buffer.from(text, 'utf16le'))).toThrow(
+      /^FILE is not saved as UTF-8 \(zero byte at line 1\); save it as UTF-8 text$/,
+    ));
 
   it('accepts commands that are wrapped at any width', async () => {
     const commands = [berlin, lagos].map((token) => `secagg join https://secagg.example ${format(token)} --start\n`);

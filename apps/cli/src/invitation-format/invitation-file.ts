@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { invitationText } from '@secagg/protocol/internal';
 import { invitationMessage, type InvitationToken, unlessRefused } from '@secagg/schema/internal';
-import { decodeContent, readBytes, replaceSecret } from '../base/files';
+import { decodeAsciiBlocks, readBytes, replaceSecret } from '../base/files';
 import { CommandError } from '../base/output';
 import { parseAnyInvitation } from './short-invitation';
 
@@ -45,7 +45,7 @@ export function readInvitationFile(path: string): Map<string, InvitationToken> {
  * @throws CommandError with the number of an invalid line, but never its text
  */
 export function parseInvitations(bytes: Uint8Array, source: string): Map<string, InvitationToken> {
-  const lines = decodeContent(bytes, source).split(/\r\n|[\r\n]/);
+  const lines = decodeAsciiBlocks(bytes, source).split(/\r\n|[\r\n]/);
   const tokens = new Map<string, InvitationToken>();
   const fail = (index: number, problem: string) => new CommandError(`${source}, line ${index + 1}: ${problem}`);
   let firstOtherLine: number | undefined;

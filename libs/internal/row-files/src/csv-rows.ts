@@ -7,6 +7,8 @@ import { type FileRow, MAX_ROW_BYTES } from './row';
 
 /** The parser needs a delimiter even for a file with one column, in which a comma is part of the cell. */
 const NO_DELIMITER = '\0';
+/** The parser's size limit ignores delimiters. Beyond this number of cells, it treats them as text, which counts. */
+const MAX_CELLS = 2 ** 20;
 
 export interface CsvOptions {
   /** Chooses the header by its names, and throws an `InvalidValueError` if the file has none. */
@@ -72,6 +74,7 @@ async function* parseRecords(
     relax_quotes: true,
     relax_column_count: true,
     max_record_size: MAX_ROW_BYTES,
+    ignore_last_delimiters: MAX_CELLS,
     on_record: (cells, { lines }) => {
       const record = { cells, line: nextLine };
       nextLine = header.line + lines;

@@ -4,6 +4,8 @@ import { JSONParser, type ParsedElementInfo, type ParsedTokenInfo, TokenType } f
 import { type FileRow, MAX_ROW_BYTES } from './row';
 
 const LINE_FEED = 0x0a;
+/** Without a buffer, the library stores each digit or escape of an unfinished value as a separate array entry. */
+const BUFFER_BYTES = 64 * 1024;
 
 /**
  * Yields the rows of any sequence of JSON values, such as JSON Lines, an array or the output of `jq`. Each item of a
@@ -39,7 +41,11 @@ interface OpenRow {
 
 /** Adds positions, unique keys and limits to the library's parser. */
 class RowParser {
-  private readonly parser = new JSONParser({ separator: '' });
+  private readonly parser = new JSONParser({
+    separator: '',
+    stringBufferSize: BUFFER_BYTES,
+    numberBufferSize: BUFFER_BYTES,
+  });
   private readonly finished: FileRow[] = [];
   /** For each open object or array, the keys that it has so far. */
   private readonly open: Set<string>[] = [];

@@ -25,7 +25,7 @@ const awkward = fc.string({ unit: fc.constantFrom(...',;\t|"\'\n {}[]:\\a1é中�
 const chunkSizes = fc.integer({ min: 1, max: 40 });
 const savers = fc
   .tuple(
-    fc.constantFrom('\n', '\r\n', '\r'),
+    fc.constantFrom('\n', '\r\n', '\r', '\r\r\n'),
     fc.constantFrom<((text: string) => Buffer)[]>(
       (text) => Buffer.from(text),
       (text) => Buffer.from(`\uFEFF${text}`),
@@ -76,6 +76,23 @@ describe('JSON', () => {
   });
 
   it.each([
+    ['string', '["', '\\n', '"]'],
+    ['number', '[', '1', ']'],
+  ])('does not multiply the size of an oversized %s in memory', async (_, start, unit, end) => {
+    const before = process.memoryUsage().heapUsed;
+    let growth = 0;
+    function* generate(): Generator<string> {
+      yield start;
+      for (let i = 0; i < 256; i++) yield unit.repeat(65_536);
+      growth = process.memoryUsage().heapUsed - before;
+      yield end;
+    }
+    await Array.fromAsync(readJsonRows(Readable.from(generate())));
+    // An array with an entry for each of the 16 Mi characters would need at least 128 MiB.
+    expect(growth).toBeLessThan(100 * 2 ** 20);
+  });
+
+  it.each([
     ['{}\n{"a": secret}', /^cannot be read as JSON at line 2 \(row 2\); [^"]+$/],
     ['{"a": 1\n{"a": 2}', 'at line 2 (row 1, which starts in line 1)'],
     ['[{},\n]', 'at line 2 (row 2)'],
@@ -106,6 +123,15 @@ describe('CSV', () => {
     );
     return fc.assert(property);
   });
+
+  it.each([1, 2, 3, 64])('reads CR CR LF as one line break, in chunks of %i bytes', async (size) => {
+    expect(await read('id\r\r\n"a\r\r\nb\r\rc"\r\r\n', size)).toEqual([
+      { number: 1, place: 'line 2', value: { id: 'a\nb\n\nc' } },
+    ]);
+  });
+
+  it('limits the size of a row of empty cells', () =>
+    expect(read(`id,a\n${','.repeat(6e6)}`)).rejects.toThrow('more than 4 MiB in the row that starts in line 2'));
 
   it('skips the code fence around a table', async () => {
     expect(listValues(await read('```csv\nid\n1\n```\n'))).toEqual([{ id: '1' }]);

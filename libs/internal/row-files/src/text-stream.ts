@@ -7,6 +7,9 @@ import { createTextDecoder } from '@secagg/schema/internal';
 /** The length of gzip's signature, and of a byte order mark in UTF-16. */
 const SIGNATURE_BYTES = 2;
 
+/** On Windows, writing CRLF to a file in text mode produces CR CR LF, which is still one line break. */
+const normalise = (text: string): string => text.replace(/\r\r?\n|\r/g, '\n').replaceAll('\uFEFF', '');
+
 export interface TextOptions {
   /** Receives the number of bytes that have been decompressed so far, and throws if they are too many. */
   readonly checkSize?: (bytes: number) => void;
@@ -45,19 +48,18 @@ export async function* streamText(file: AsyncIterable<Buffer>, options: TextOpti
     throw new InvalidValueError(options.encodingHint ? `${problem} (${options.encodingHint})` : problem);
   });
   let size = 0;
-  let followsCarriageReturn = false;
+  let pending = '';
   for await (const chunk of chunks) {
     size += chunk.length;
     options.checkSize?.(size);
-    const text = decode(chunk, false);
-    if (text === '') continue;
-    // A chunk can end between the two characters of a line break.
-    const start = followsCarriageReturn && text.startsWith('\n') ? 1 : 0;
-    followsCarriageReturn = text.endsWith('\r');
-    yield text.slice(start).replace(/\r\n?/g, '\n').replaceAll('\uFEFF', '');
+    const text = pending + decode(chunk, false);
+    // A chunk can end in the middle of a line break.
+    [pending] = /\r*$/.exec(text.slice(-2))!;
+    yield normalise(text.slice(0, text.length - pending.length));
   }
   // The decoder throws if the file ends in the middle of a character.
   decode(new Uint8Array(), true);
+  yield normalise(pending);
 }
 
 async function* decompress(file: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -16,14 +16,14 @@ const layouts = fc.constantFrom<(signals: object[]) => string>(
 type Encoder = (text: string) => Buffer;
 
 const encodeUtf16: Encoder = (text) => Buffer.from(`\uFEFF${text}`, 'utf16le');
-const ENCODERS: Readonly<Record<'utf-8' | 'any', Encoder[]>> = {
-  'utf-8': [(text) => Buffer.from(text)],
-  any: [(text) => Buffer.from(text), encodeUtf16, (text) => encodeUtf16(text).swap16()],
-};
+const encoders = fc.constantFrom<Encoder[]>(
+  (text) => Buffer.from(text),
+  encodeUtf16,
+  (text) => encodeUtf16(text).swap16(),
+);
 
 /** Generates the contents of two files, which together have the signals in any order. */
-export function savedSample(signals: object[], encoding: keyof typeof ENCODERS = 'any'): fc.Arbitrary<Buffer[]> {
-  const encoders = fc.constantFrom(...ENCODERS[encoding]);
+export function savedSample(signals: object[]): fc.Arbitrary<Buffer[]> {
   const writers = fc
     .tuple(layouts, fc.constantFrom('', '\uFEFF', '\n'), fc.constantFrom('\n', '\r\n', '\r'), encoders, fc.boolean())
     .map(([format, prefix, newline, encode, isCompressed]) => (part: object[]): Buffer => {
