@@ -1,7 +1,7 @@
 /** Checks the outcomes of reports against the store's responses, and against the account, which counts independently. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
+import { createSignedLayout, HOUR_MS, type SignedLayout } from '@secagg/schema/internal';
 import * as fc from 'fast-check';
 import { describeOutcomes } from '../../src/monitoring/report-outcomes';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
@@ -28,11 +28,15 @@ let accepted: number;
 
 jest.setTimeout(300_000);
 
-async function open(quotas = false): Promise<void> {
+function open(quotas = false): Promise<void> {
   const layout = createSignedLayout({
     input: quotas ? 'requests' : 'signals',
     pairs: { models: ['a', 'b'], maxRequests: PAIR_LIMIT, quotas, proofs: false },
   });
+  return openWith(layout);
+}
+
+async function openWith(layout: SignedLayout): Promise<void> {
   const cluster = { layout, privacy_units: ['request' as const], periods: { min_ms: PERIOD_MS } };
   store = new SharingStore(mkdtempSync(join(directory(), 'store-')), cluster);
   startMs = store.nowMs;
@@ -217,6 +221,24 @@ describe('with one store', () => {
       await joinRound();
       expect(await readOutcomes()).toEqual({ counted: 3 });
     });
+  });
+});
+
+describe('when only the rounds list the pairs', () => {
+  beforeEach(async () => {
+    await openWith(createSignedLayout({ input: 'signals' }));
+    await joinRound();
+    await report('a', 3);
+    await report('private', 2);
+  });
+  afterEach(() => store.service.close());
+
+  it.each([
+    ['a round', () => joinRound(), { counted: 3, unlisted: 2 }],
+    ['retention', expire, { counted: 0, expired: 3, unlisted: 2 }],
+  ])('still shows unlisted requests after %s deletes them', async (_, deleteRows, expected) => {
+    await deleteRows();
+    expect([await readAccount(), await readOutcomes()]).toEqual([expected, expected]);
   });
 });
 

@@ -88,6 +88,7 @@ export class Account {
   ) {
     this.stored = new StoredRequests(tables, sources.names);
     this.open = new OpenPeriods(tables, this.stored, sources.verified);
+    tables.tally.names = sources.names;
   }
 
   /** Counts the claimed rows now. After they are assigned, the status or the settlement would have to read them all. */
@@ -180,7 +181,7 @@ export class Account {
       // If the round aborts, the next one may still start earlier.
       .map((rows) => relabelRows(rows, 'period_restarted', 'in_round'));
     const periods = [{ ...current, limit: expected }, ...skipped, ...claimed];
-    return tally.describe(periods, (key) => this.sources.names.isListed(key));
+    return tally.describe(periods);
   }
 
   /** Ends with the current period. */

@@ -27,11 +27,17 @@ interface RowNames {
 /** `claim` is the key of the round to which the row is assigned. */
 export type DeletedRow = readonly [id: number, key: string, servedKey: string | null, claim: string | null];
 
-/** A request with an unlisted name could not have entered a round, so it is `unlisted` instead of any of these. */
-const LISTED_OUTCOMES: readonly ReportOutcome[] = ['unsampled', 'expired', 'period_restarted'];
+interface ListedNames {
+  isListed(key: string): boolean;
+}
+
+/** A request outside the signed pairs could not have entered a round, so it is `unlisted` instead of any of these. */
+const LISTED_OUTCOMES: readonly ReportOutcome[] = ['unsampled', 'period_restarted'];
 
 /** A method that changes the tally must run in the transaction that changes the rows. */
 export class ReportTally {
+  /** Decides which rows are listed. The account sets it, because without signed pairs the catalogue decides. */
+  names: ListedNames = { isListed: (key) => !this.buckets.isUnlisted(key) };
   /** The id of the first row since startup, or Infinity if there is none yet. */
   private firstId = Infinity;
   private readonly finished = new Map<ReportOutcome, number>();
@@ -43,8 +49,11 @@ export class ReportTally {
   private readonly settling = new Map<string, readonly PeriodRows[]>();
   /** Has the value 1 for the id of each new row whose request is not a stored request of this tally. */
   private readonly ignoredIds = new Map<number, number>();
-  /** Reverts the changes of the current transaction. Copying the maps instead would slow every commit. */
-  private undoLog: (() => void)[] = [];
+  /**
+   * The value that each changed entry had before the current transaction, by map. Copying the maps instead would slow
+   * every commit, and logging every change would need memory for each row that a new policy discards.
+   */
+  private readonly originals = new Map<Map<unknown, unknown>, Map<unknown, unknown>>();
 
   constructor(
     database: Pick<Database, 'trackMemory'>,
@@ -52,10 +61,10 @@ export class ReportTally {
   ) {
     database.trackMemory(() => {
       const { firstId } = this;
-      this.undoLog = [];
+      this.originals.clear();
       return () => {
         this.firstId = firstId;
-        for (const undo of this.undoLog.toReversed()) undo();
+        for (const [map, entries] of this.originals) for (const [key, value] of entries) assign(map, key, value);
       };
     });
   }
@@ -82,8 +91,11 @@ export class ReportTally {
       if (this.ignoredIds.has(id)) this.set(this.ignoredIds, id, undefined);
       if (!isCounted) continue;
       this.changeStored(key, servedKey, -1);
-      if (claim === null) this.addDiscarded(outcome, servedKey ?? key);
-      else if (this.buckets.isUnlisted(servedKey ?? key)) this.add(this.finished, 'unlisted', 1);
+      const name = this.buckets.signed ? (servedKey ?? key) : key;
+      // Like the account, a round and retention also consult the catalogue, whereas an eviction does not.
+      if ((claim !== null || outcome === 'expired') && !this.names.isListed(name))
+        this.add(this.finished, 'unlisted', 1);
+      else if (claim === null) this.addDiscarded(outcome, name);
       else this.add(this.deletedByClaim, claim, 1);
     }
   }
@@ -125,10 +137,10 @@ export class ReportTally {
    * Returns the number of requests with each outcome. An outcome can occur more than once.
    * @param periods the rows that wait or belong to an undecided round, latest first
    */
-  describe(periods: readonly PeriodRows[], isListed: (key: string) => boolean): [ReportOutcome, number][] {
+  describe(periods: readonly PeriodRows[]): [ReportOutcome, number][] {
     const stored = { listed: 0, unlisted: 0 };
     for (const [key, rows] of this.buckets.signed ? this.storedByServedKey : this.storedByKey)
-      stored[isListed(key) ? 'listed' : 'unlisted'] += rows;
+      stored[this.names.isListed(key) ? 'listed' : 'unlisted'] += rows;
     for (const rows of this.deletedByClaim.values()) stored.listed += rows;
     const allPeriods = [...periods, ...[...this.settling.values()].flat()];
     return [...this.finished, ['unlisted', stored.unlisted], ...divideRows(stored.listed, allPeriods)];
@@ -149,8 +161,9 @@ export class ReportTally {
   }
 
   private set<Key, Value>(map: Map<Key, Value>, key: Key, value: Value | undefined): void {
-    const previous = map.get(key);
-    this.undoLog.push(() => assign(map, key, previous));
+    let originals = this.originals.get(map);
+    if (!originals) this.originals.set(map, (originals = new Map()));
+    if (!originals.has(key)) originals.set(key, map.get(key));
     assign(map, key, value);
   }
 }
