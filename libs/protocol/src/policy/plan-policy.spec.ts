@@ -4,8 +4,8 @@ import { createAuthority, signPolicy } from '../core/fleet/authority';
 import { getFlag, TERM_LIST } from './all-terms';
 import { listChanges, warnAboutChanges } from './describe-terms';
 import { planPolicy } from './plan-policy';
-import { listDeclined, listMissing } from './protections';
-import { findRequiredRelease } from './releases';
+import { describeAdditions, listDeclined, listMissing } from './protections';
+import { compareReleases, findRequiredRelease } from './releases';
 import { type PolicyChoices } from './choices';
 
 const [EU, US] = ['eu', 'us'].map((id) => createClusterHash(id, '0123456789abcdef'));
@@ -158,4 +158,64 @@ describe('a change of a policy', () => {
   ])('from %j by %j requires the release %s', (first, options, release) => {
     expect(findRequiredRelease(create(first), change(create(first), options))).toBe(release);
   });
+});
+
+describe('a fleet that also has a vector cluster', () => {
+  const first = create({ ...NO_QUOTAS, members: MEMBERS, readers: 'anyone', minRoutersPerPair: 1, input: 'signals' });
+  const policy = planPolicy(first, US, { unit: 'router' }, FACTS).terms;
+
+  it('adds only the round versions that a layout needs', () => {
+    expect(planPolicy(undefined, US, {}, FACTS).terms.protocol_versions).toBeUndefined();
+    expect(policy.protocol_versions).toEqual([1, 3, 4]);
+    expect(change(policy, { minRoutersPerPair: 3 }).protocol_versions).toEqual([1, 3, 4, 5]);
+  });
+
+  it('gives the vector cluster no layout', () => {
+    expect(change(policy, { owners: 'one' }).clusters[1]).toEqual(policy.clusters[1]);
+    expect(planPolicy(policy, US, { quotas: 'off', periods: false }, FACTS).terms.clusters).toEqual(policy.clusters);
+  });
+
+  it.each<PolicyChoices>([{ quotas: 'on' }, { periods: true }, { input: 'signals' }])(
+    'rejects %j for the vector cluster',
+    (options) => expect(() => planPolicy(policy, US, options, FACTS)).toThrow('these options require signed pairs'),
+  );
+
+  it('applies the options of the fleet without a cluster', () => {
+    const { terms } = planPolicy(policy, undefined, { threshold: 1 }, FACTS);
+    expect(terms.clusters.map((cluster) => cluster.min_assumed_colluders)).toEqual([1, 1]);
+    expect(terms.committee.threshold).toBe(1);
+  });
+
+  it('adds a term only to the selected cluster, and checks the release', () => {
+    const other = planPolicy(policy, US, {}, { ...FACTS, added: ['quotas'] }).terms;
+    expect(other.clusters).toEqual(policy.clusters);
+    expect(findRequiredRelease(policy, change(policy, {}, { added: ['quotas'] }))).toBe('0.18.0');
+  });
+
+  it('rejects suites that exclude the proofs of any cluster', () => {
+    expect(() => planPolicy(policy, US, { suites: ['rlwe-4096'] }, FACTS)).toThrow('add pad to --suites');
+  });
+
+  it('states the effects of only those protections that an upgrade adds', () => {
+    const upgraded = change(policy, {}, { added: ['readers', 'quotas'] });
+    expect(describeAdditions(select(policy), select(upgraded))).toEqual([expect.stringContaining('create a login')]);
+    expect(describeAdditions(select(upgraded), select(upgraded))).toEqual([]);
+  });
+});
+
+it('reports the chosen minimum of a round, which periods have raised', () => {
+  const { terms, chosen } = planPolicy(create(), EU, { minParticipants: 3 }, FACTS);
+  expect([chosen.minParticipants, terms.clusters[0].min_participants_per_group]).toEqual([3, 5]);
+});
+
+it('declines only the readers for the whole fleet', () => {
+  const declined = listDeclined({ '--readers': 'anyone', '--quotas': 'off' });
+  expect(declined.map(({ term, appliesToFleet }) => [term, appliesToFleet])).toEqual([
+    ['quotas', false],
+    ['readers', true],
+  ]);
+});
+
+it('compares releases by their numbers', () => {
+  expect(['0.100.0', '0.9.0', '0.18.0'].sort(compareReleases)).toEqual(['0.9.0', '0.18.0', '0.100.0']);
 });
