@@ -1,6 +1,7 @@
 /**
  * A map with a size limit and constant-time eviction. It has two generations: when the current one holds half of the
  * capacity, the previous one is discarded. The `capacity / 2` most recently written entries are always retained.
+ * `lru-cache` would add 21 KiB to this library's bundle for browsers.
  */
 export class BoundedMap<Value> {
   private current = new Map<string, Value>();
