@@ -358,7 +358,7 @@ export { LocalRouter } from './local/local-router';
 export { screenResult } from './local/screen-result';
 export { describeSampling, windowEpsilon } from './stored-rounds/sampled-ledger';
 
-// The declared terms of a policy, and what is derived from them.
+// The declared terms of a policy, and the functions that use them.
 export { getFlag, TERM_LIST } from './policy/all-terms';
 export { type PolicyChoices, type TermOptions } from './policy/choices';
 export { explainConflict } from './policy/conflicts';

@@ -18,7 +18,7 @@ import { type NodeSettings } from '../node/node-directory';
 import { describeOwnLimits } from './own-limits';
 import { type NodeChanges, type NodeSettingName } from '../base/configuration-types';
 
-/** What sums of requests can reveal under any terms. */
+/** Sums of requests have these limits under any terms. */
 const EXPOSURE = {
   full: [
     'If only one or two routers report a measure for a model, their averages can be read: by every member if there is ' +

@@ -15,7 +15,7 @@ export interface SignedCluster {
 /** The minimum of a round that the operator chose for each cluster's hash, before periods raise it. */
 export type ChosenMinimums = Readonly<Record<string, number | 'all'>>;
 
-/** What the caller knows about the fleet, apart from its policy. */
+/** The caller's knowledge of the fleet, apart from its policy. */
 export interface FleetFacts {
   readonly nowMs: number;
   /** The owners that the operator chose earlier. */

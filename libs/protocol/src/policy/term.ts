@@ -1,6 +1,6 @@
 /**
  * The declaration of a term of the policy (docs/design/adr/0317-each-term-is-declared-once.md). The declarations are in
- * `terms`. They only decide what an authority signs and what people read. The roles enforce a signed term on their own.
+ * `terms`. They only decide the signed values and their texts. The roles enforce a signed term on their own.
  */
 import { type ClusterPolicy } from '@secagg/schema';
 import { type PrivacyUnit, type SignedPairs } from '@secagg/schema/internal';

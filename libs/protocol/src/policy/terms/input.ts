@@ -1,4 +1,4 @@
-/** What routers report, and the bounds of precomputed signals (docs/reference/measures.md). */
+/** The kind of data that routers report, and the bounds of precomputed signals (docs/reference/measures.md). */
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, type SignedLayout } from '@secagg/schema/internal';
 import { type Draft } from '../draft';

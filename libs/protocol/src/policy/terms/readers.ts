@@ -1,4 +1,4 @@
-/** Who can read the results (docs/reference/fleet.md, "Who can read"). */
+/** The readers of the results (docs/reference/fleet.md, "Who can read"). */
 import * as z from 'zod';
 import { relyOn, type Term } from '../term';
 
