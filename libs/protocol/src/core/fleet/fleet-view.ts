@@ -128,9 +128,10 @@ function verifyUncached(trustedKey: Bytes, documents: FleetDocuments): FleetView
  * Consecutive rosters differ in only a few of their thousands of certificates.
  */
 function createCertificateLookup(fleet: string, authorityKey: Bytes): (signed: Signed) => Certificate | undefined {
-  const before = [...verified.values()]
-    .reverse()
-    .find((view) => view.fleet === fleet && sameBytes(view.authorityKey, authorityKey));
+  // The cache yields the latest view first.
+  const before = [...verified.values()].find(
+    (view) => view.fleet === fleet && sameBytes(view.authorityKey, authorityKey),
+  );
   const known = new Map<string, PartyId>();
   for (const [id, { signature }] of before?.signedCertificates ?? []) known.set(hex(signature), id);
   return (signed) => {
