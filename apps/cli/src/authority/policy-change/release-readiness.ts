@@ -22,9 +22,11 @@ export async function checkReleaseReadiness(
   directory: FleetDirectory,
   options: PolicyChangeOptions,
 ): Promise<string[]> {
-  const release =
+  const findRelease = (): string | undefined =>
     directory.document('policy') &&
     findRequiredRelease(directory.policy(), prepareChange(directory, options).next.terms);
+  // The lock is released while the command waits for the coordinator, so that the maintainer can continue.
+  const release = options.dryRun ? findRelease() : await directory.withLock(findRelease);
   if (!release) return [];
   const overview = await fetchOverview(directory);
   const nodes = typeof overview === 'string' ? undefined : findOldNodes(overview, release);
