@@ -40,9 +40,10 @@ async function expectSurvival(command: ServiceProcess, ready: RegExp, reaction =
   expect((await command.stop()).signal).not.toBe('SIGHUP');
 }
 
-async function prepareComparison(file: string) {
+async function prepareComparison(file: string, prompts = 1) {
   const gateway = await startMockGateway();
-  writeFileSync(join(directory, file), `prompt\n${createQuestion(1)}\n`);
+  const questions = Array.from({ length: prompts }, (_, index) => createQuestion(index + 1));
+  writeFileSync(join(directory, file), `prompt\n${questions.join('\n')}\n`);
   const models = '--default usual --candidates better --judge judge --max-usd 1';
   return { gateway, line: `compare ${file} --gateway ${gateway.url} ${models}` };
 }
@@ -140,7 +141,8 @@ needsPosix(describe, 'SIGHUP')('when its terminal closes', () => {
   });
 
   it('compare stops as it does after Ctrl-C', async () => {
-    const { gateway, line } = await prepareComparison('attended.csv');
+    // A process can handle responses before a signal that it received earlier, so the job needs several steps.
+    const { gateway, line } = await prepareComparison('attended.csv', 40);
     const started = startOnTerminal(line);
     gateway.override = async () => {
       const { terminal, pid } = await started;
