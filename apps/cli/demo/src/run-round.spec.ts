@@ -140,6 +140,13 @@ describe('the served signal', () => {
   it('is the latest, unless an empty one would replace usable data', () => {
     const served = new ServedSignal();
     const rounds = [signal(1, []), signal(2, []), signal(3, ['m:t']), signal(4, []), signal(5, ['m:t'])];
-    expect(rounds.map((each) => served.after(each).aggregation_round)).toEqual([1, 2, 3, 3, 5]);
+    expect(rounds.map((each) => served.after(each, each).aggregation_round)).toEqual([1, 2, 3, 3, 5]);
+  });
+
+  it('counts a round as usable although no pair has a latency', () => {
+    const served = new ServedSignal();
+    served.after(signal(1, ['m:t']), signal(1, ['m:t']));
+    expect(served.after(signal(2, ['m:t']), signal(2, []))).toEqual(signal(2, []));
+    expect(served.after(signal(3, []), signal(3, []))).toEqual(signal(2, []));
   });
 });

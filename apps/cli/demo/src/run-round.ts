@@ -166,7 +166,7 @@ export async function runRound(
     timestamp: result.signal.timestamp,
   });
   const comparison = compareSignals(result, truth, plan.resolution);
-  const served = demo.served.after(screened.signal);
+  const served = demo.served.after(result.signal, screened.signal);
   const others = [...(await checkCoordinatorSignal(fleet, served)), ...(await checkNodeSignals(fleet, round, served))];
   return {
     ...base,

@@ -56,11 +56,14 @@ const isUsable = (signal: FederatedRewardSignal): boolean => Object.keys(signal.
  * round in which everything is withheld does not replace a usable signal (docs/design/protocol.md, "The signal").
  */
 export class ServedSignal {
-  private latest: FederatedRewardSignal | undefined;
+  private latest: Record<'signed' | 'served', FederatedRewardSignal> | undefined;
 
-  /** @returns the signal to be served after a round that published `signal` */
-  after(signal: FederatedRewardSignal): FederatedRewardSignal {
-    if (this.latest === undefined || isUsable(signal) || !isUsable(this.latest)) this.latest = signal;
-    return this.latest;
+  /**
+   * @param signed decides whether the round is usable, because `served` omits the pairs without a measured latency
+   * @returns the signal to be served after the round
+   */
+  after(signed: FederatedRewardSignal, served: FederatedRewardSignal): FederatedRewardSignal {
+    if (!this.latest || isUsable(signed) || !isUsable(this.latest.signed)) this.latest = { signed, served };
+    return this.latest.served;
   }
 }
