@@ -53,6 +53,10 @@ const boundaries = [
     sourceTag: 'lib:gateway-formats',
     onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:tasks', 'lib:client', 'lib:metrics'],
   },
+  {
+    sourceTag: 'lib:call-logs',
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:host', 'lib:row-files', 'lib:gateway-formats'],
+  },
   { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:host', 'lib:comparison'] },
   {
     sourceTag: 'lib:node-routing',

@@ -30,3 +30,6 @@ export interface Link {
   /** The partner has the same response, so it describes the call better than a failed attempt does. */
   readonly isPreferred?: boolean;
 }
+
+/** The default number of requests whose ids a node remembers. */
+export const DEFAULT_REMEMBERED_REQUESTS = 500_000;

@@ -1,0 +1,121 @@
+/** Accounts for every row of a log. */
+import { type RewardObservation } from '@secagg/schema';
+
+/** Further reasons are counted together, so that the account does not grow with the file. */
+const MAX_REASONS = 20;
+const OTHER_REASONS = 'other reasons';
+
+export interface LoggedCall {
+  /** The call as a round would receive it, before its names are matched to the catalogue. */
+  readonly observation: RewardObservation;
+  /** The call's own time, which is its end if the log has both ends. Undefined if the row has no time. */
+  readonly timeMs: number | undefined;
+}
+
+interface Rejection {
+  readonly reason: string;
+  readonly rows: number;
+  /** The location of the first such row, as in `line 7`. */
+  readonly first: string;
+}
+
+export interface LogAccount {
+  readonly format: 'observations' | 'litellm' | 'otlp';
+  /** The sum of the counted calls, the scores, and the skipped and rejected rows. */
+  readonly rows: number;
+  readonly counted: number;
+  /** The rows that only score another call. */
+  readonly scores: number;
+  /** The number of valid rows that would not enter a round, for each of the node's reasons. */
+  readonly skipped: Readonly<Record<string, number>>;
+  readonly rejected: readonly Rejection[];
+  /** The counted calls that have no time. */
+  readonly untimed: number;
+  readonly firstTimeMs: number | undefined;
+  readonly lastTimeMs: number | undefined;
+  /** What the reader has assumed or ignored. */
+  readonly notes: readonly string[];
+}
+
+/** Receives the outcome of each row in one pass, and passes the counted calls on. */
+export class AccountBuilder {
+  scores = 0;
+  readonly notes = new Set<string>();
+  private counted = 0;
+  private untimed = 0;
+  private firstTimeMs = Infinity;
+  private lastTimeMs = -Infinity;
+  private readonly skipped = new Map<string, number>();
+  private readonly rejected = new Map<string, Rejection>();
+
+  constructor(
+    private readonly format: LogAccount['format'],
+    private readonly onCall: (call: LoggedCall) => void,
+  ) {}
+
+  count(call: LoggedCall): void {
+    this.counted += 1;
+    if (call.timeMs === undefined) this.untimed += 1;
+    else {
+      this.firstTimeMs = Math.min(this.firstTimeMs, call.timeMs);
+      this.lastTimeMs = Math.max(this.lastTimeMs, call.timeMs);
+    }
+    this.onCall(call);
+  }
+
+  skip(reason: string, rows = 1): void {
+    this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + rows);
+  }
+
+  reject(cause: string, place: string, rows = 1): void {
+    const reason = this.rejected.has(cause) || this.rejected.size < MAX_REASONS ? cause : OTHER_REASONS;
+    const earlier = this.rejected.get(reason);
+    this.rejected.set(reason, { reason, rows: (earlier?.rows ?? 0) + rows, first: earlier?.first ?? place });
+  }
+
+  build(): LogAccount {
+    const { format, counted, scores, untimed } = this;
+    const rejected = [...this.rejected.values()];
+    const uncounted = [...this.skipped.values(), ...rejected.map(({ rows }) => rows)];
+    const hasTimes = counted > untimed;
+    return {
+      format,
+      rows: uncounted.reduce((sum, rows) => sum + rows, counted + scores),
+      counted,
+      scores,
+      skipped: Object.fromEntries([...this.skipped].sort(([, a], [, b]) => b - a)),
+      rejected,
+      untimed,
+      firstTimeMs: hasTimes ? this.firstTimeMs : undefined,
+      lastTimeMs: hasTimes ? this.lastTimeMs : undefined,
+      notes: [...this.notes],
+    };
+  }
+}
+
+const FORMAT_NAMES = { observations: 'observations', litellm: "LiteLLM's log", otlp: 'OTLP' } as const;
+
+const formatCount = (count: number): string => count.toLocaleString('en-US');
+
+/** Returns one phrase for the skipped rows, and one for each reason to reject rows. */
+export function describeUncountedRows({ skipped, rejected }: LogAccount): string[] {
+  const reasons = Object.entries(skipped).map(([reason, rows]) => `${formatCount(rows)} ${reason}`);
+  return [
+    ...(reasons.length > 0 ? [`skipped ${reasons.join(', ')}`] : []),
+    ...rejected.map(({ reason, rows, first }) => `rejected ${formatCount(rows)}, starting at ${first}: ${reason}`),
+  ];
+}
+
+/** Returns a summary for a terminal, followed by indented lines with the uncounted rows and the notes. */
+export function describeAccount(account: LogAccount): string[] {
+  const { format, rows, counted, scores, notes } = account;
+  const details = [
+    ...(scores > 0 ? [`read ${formatCount(scores)} as scores of other calls`] : []),
+    ...describeUncountedRows(account),
+    ...notes,
+  ];
+  return [
+    `counted ${formatCount(counted)} of ${formatCount(rows)} ${rows === 1 ? 'row' : 'rows'} (${FORMAT_NAMES[format]})`,
+    ...details.map((line) => `  ${line}`),
+  ];
+}

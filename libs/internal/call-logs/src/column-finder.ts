@@ -1,0 +1,100 @@
+/** Finds the columns of each row, because the rows of a JSON file can have different keys. */
+import { asObject } from '@secagg/gateway-formats/json-values';
+import { InvalidValueError } from '@secagg/host';
+import { GENERAL_TASK } from '@secagg/schema/internal';
+import { quote } from './cell-errors';
+import {
+  type ColumnMap,
+  type Columns,
+  explainMissingFields,
+  listMissingFields,
+  listUnusedColumns,
+  matchColumns,
+} from './columns';
+import { type Cells } from './row-parser';
+
+const MAX_CACHED_SHAPES = 1000;
+const MAX_LISTED_COLUMNS = 20;
+
+interface Shape {
+  readonly names: readonly string[];
+  readonly columns: Columns;
+  /** The reason to reject a row with these keys. */
+  readonly problem: string | undefined;
+}
+
+/** Names the members of nested objects by their paths, as in `usage.prompt_tokens`. */
+function flatten(cells: Cells): Cells {
+  if (!Object.values(cells).some(asObject)) return cells;
+  const entries = Object.entries(cells).flatMap(([name, value]): [string, unknown][] => {
+    const nested = asObject(value);
+    if (!nested) return [[name, value]];
+    return Object.entries(flatten(nested)).map(([member, cell]) => [`${name}.${member}`, cell]);
+  });
+  return Object.fromEntries(entries);
+}
+
+const formatName = (name: string): string => (/^[\w.]{1,60}$/.test(name) ? name : quote(name));
+
+export class ColumnFinder {
+  private latest: Shape | undefined;
+  private readonly shapes = new Map<string, Shape>();
+  private readonly unused = new Set<string>();
+  private readonly usedFields = new Set<string>();
+  private tasklessRows = 0;
+
+  constructor(private readonly map: ColumnMap | undefined) {}
+
+  /**
+   * Returns the row's cells and columns, or the reason to reject it.
+   * @throws InvalidValueError if two of its keys name the same field
+   */
+  find(value: unknown, place: string): { cells: Cells; columns: Columns } | string {
+    const row = asObject(value);
+    if (!row) return 'a row must be an object of at most 4 MiB';
+    const cells = flatten(row);
+    const { columns, problem } = this.findShape(Object.keys(cells), place);
+    if (problem !== undefined) return problem;
+    const task = columns.task === undefined ? '' : (cells[columns.task] ?? '');
+    if (typeof task === 'string' && task.trim() === '') this.tasklessRows += 1;
+    return { cells, columns };
+  }
+
+  /** Reports what the rows so far lack, and which of their columns were ignored. */
+  listNotes(): string[] {
+    const notes: string[] = [];
+    const unused = [...this.unused].map(formatName);
+    if (unused.length > MAX_LISTED_COLUMNS) unused.splice(MAX_LISTED_COLUMNS, Infinity, 'and more');
+    if (unused.length > 0) notes.push(`ignored unused columns: ${unused.join(', ')}`);
+    for (const [field, column] of this.map?.entries ?? [])
+      if (column !== '' && !this.usedFields.has(field))
+        notes.push(`found no column ${formatName(column)} for ${field}`);
+    if (this.tasklessRows > 0)
+      notes.push(`used the task ${GENERAL_TASK} for rows that name none: ${this.tasklessRows.toLocaleString('en-US')}`);
+    return notes;
+  }
+
+  private findShape(names: readonly string[], place: string): Shape {
+    const { latest, shapes } = this;
+    if (latest?.names.length === names.length && latest.names.every((name, i) => name === names[i])) return latest;
+    if (shapes.size >= MAX_CACHED_SHAPES) shapes.clear();
+    const key = JSON.stringify(names);
+    this.latest = shapes.get(key) ?? this.createShape(names, place);
+    shapes.set(key, this.latest);
+    return this.latest;
+  }
+
+  private createShape(names: readonly string[], place: string): Shape {
+    let columns: Columns;
+    try {
+      columns = matchColumns(names, this.map);
+    } catch (error) {
+      throw error instanceof InvalidValueError ? new InvalidValueError(`${error.message} in ${place}`) : error;
+    }
+    for (const field of Object.keys(columns)) this.usedFields.add(field);
+    for (const name of listUnusedColumns(names, columns))
+      if (this.unused.size <= MAX_LISTED_COLUMNS) this.unused.add(name);
+    const missing = listMissingFields(columns);
+    return { names, columns, problem: missing.length > 0 ? explainMissingFields(missing, 'the row') : undefined };
+  }
+}
