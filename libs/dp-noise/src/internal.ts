@@ -35,4 +35,5 @@ export {
 } from './ledger/window';
 
 export { honestQuorum } from './mechanism/plan-noise';
+export { MAX_VARIANCE, MAX_VARIANCE_DENOMINATOR } from './samplers/variance';
 export { roundUpCost } from './round-up';

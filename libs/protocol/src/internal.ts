@@ -355,6 +355,14 @@ export { toEncryptedContribution } from './local/contribution-json';
 export { LocalFleet, type LocalFleetOptions } from './local/local-fleet';
 export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-member';
 export { LocalRouter } from './local/local-router';
+export {
+  addFleetNoise,
+  decodeUnscreened,
+  getFleetVariance,
+  type ModelledRound,
+  openSums,
+  serveRounds,
+} from './local/round-model';
 export { screenResult } from './local/screen-result';
 export { describeSampling, windowEpsilon } from './stored-rounds/sampled-ledger';
 

@@ -2,14 +2,11 @@
  * Predicts an average round of a fleet in which every router has the sample's traffic. The expected sums pass through
  * the code with which a node encodes, the committee opens and the services publish a real round.
  */
-import { listOpenPairs } from '@secagg/protocol/internal';
+import { decodeUnscreened, getFleetVariance, openSums, serveRounds } from '@secagg/protocol/internal';
 import { type DecodedSums, type KeyDetails, type RewardSignal } from '@secagg/schema';
 import {
-  decodeSums,
   encodeAndReport,
-  keyIndex,
   SIGNAL_MEASURES,
-  presentResult,
   readDisplayedValue,
   reportTotals,
   type SignalTotals,
@@ -43,8 +40,6 @@ export interface Prediction {
 const FIELDS: readonly Field[] = ['total_samples', ...SIGNAL_MEASURES.map(({ mean }) => mean)];
 /** A field is borderline if this much noise, in standard deviations, changes whether it is published. */
 const BORDERLINE_DEVIATIONS = 2;
-/** The decoder copies a header into its result, but the prediction does not read it. */
-const HEADER = { aggregation_round: 1, cluster_hash: '', participant_count: 1, timestamp: '' };
 
 /** Replaces a node's random rounding with rounding to the nearest integer, so that the prediction is repeatable. */
 const drawMidpoint = (length: number): Uint8Array => new Uint8Array(length).fill(0x80);
@@ -55,14 +50,14 @@ export function predictRound({ average, quietest, busiest }: RoundTraffic, round
     encodeAndReport(rounds, totals, drawMidpoint).vector.map((units) => units * routers);
   const sums = sumFleet(average);
 
-  const noiseVariance = getNoiseVariance(rounds);
-  const shift = Math.round(BORDERLINE_DEVIATIONS * Math.sqrt(noiseVariance));
+  const shift = Math.round(BORDERLINE_DEVIATIONS * Math.sqrt(getFleetVariance(rounds)));
   const result = publishSums(rounds, sums, 0);
   const lowResult = publishSums(rounds, sumFleet(quietest), -shift);
   const highResult = publishSums(rounds, sumFleet(busiest), shift);
   // The errors of a withheld value show how many rounds must be pooled to publish it.
-  const { details } = decodeSums(layout, sums, { noiseVariance, header: HEADER, withholdBelow: 0 });
-  const isOpen = listOpenPairs(rounds, routers, sums);
+  const details = decodeUnscreened(rounds, sums);
+  const closed = result.withheld.filter(({ reason, measure }) => reason === 'few_routers' && measure === undefined);
+  const closedKeys = new Set(closed.map(({ key }) => key));
 
   const pairs = Object.entries(average.pairs).map(([key, pair]): PairPrediction => {
     const requests = routers * reportTotals(layout, { ...average, pairs: { [key]: pair } }).counted;
@@ -70,26 +65,17 @@ export function predictRound({ average, quietest, busiest }: RoundTraffic, round
     const borderline = FIELDS.filter(
       (field) => isPublished(lowResult, key, field) !== isPublished(highResult, key, field),
     );
-    if (!isOpen[keyIndex(layout, key)]) return { key, requests, outcome: 'encrypted', published, borderline };
+    if (closedKeys.has(key)) return { key, requests, outcome: 'encrypted', published, borderline };
     const outcome = published.length > 0 ? 'published' : 'withheld';
     return { key, requests, outcome, standard_errors: readErrors(details[key]), published, borderline };
   });
   return { pairs: pairs.sort((a, b) => b.requests - a.requests || (a.key < b.key ? -1 : 1)), result };
 }
 
-const getNoiseVariance = ({ routers, privacy }: PlannedRounds): number =>
-  (routers * privacy.noise_variance_numerator) / privacy.noise_variance_denominator;
-
 /** Returns the result that a node serves if every sum has the same noise, in the layout's units. */
 function publishSums(rounds: PlannedRounds, exactSums: Float64Array, noise: number): DecodedSums {
-  const { layout, privacy, routers } = rounds;
   const noisySums = exactSums.map((units) => units + noise);
-  const isOpen = listOpenPairs(rounds, routers, noisySums);
-  const sums = noisySums.map((units, index) => (isOpen[Math.floor(index / layout.fields.length)] ? units : 0));
-  const noiseVariance = getNoiseVariance(rounds);
-  const decoded = decodeSums(layout, sums, { noiseVariance, header: HEADER });
-  const source = { kind: 'sums', sums, noiseVariance } as const;
-  return presentResult({ ...decoded, privacy }, [{ round: 1, timeMs: 0, participants: routers, layout, source }]);
+  return serveRounds(rounds, [openSums(rounds, noisySums)]);
 }
 
 const isPublished = (result: DecodedSums, key: string, field: Field): boolean =>

@@ -1,15 +1,21 @@
 /** Publishes one pair of a round under the terms that `secagg fleet init --owners` signs, but without encryption. */
 import { epsilonToRho } from '@secagg/dp-noise';
+import { MAX_VARIANCE_DENOMINATOR } from '@secagg/dp-noise/internal';
 import { createSignedRoundLayout, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
-import { getPresenceThreshold, type Owners, recommendTerms } from '@secagg/protocol/internal';
+import {
+  addFleetNoise,
+  type ModelledRound,
+  openSums,
+  type Owners,
+  recommendTerms,
+  serveRounds,
+} from '@secagg/protocol/internal';
 import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
 import { planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { sum } from '@secagg/sandbox/statistics';
 import { type RandomBytes, type RoundLayout } from '@secagg/schema';
 import {
-  addRounds,
   createSignedLayout,
-  decodeTotals,
   type DisplayedQuantity,
   type DisplayedValue,
   findPairQuota,
@@ -17,13 +23,11 @@ import {
   listSignedKeys,
   type PairQuota,
   type PoolableRound,
-  presentResult,
   readDisplayedValue,
   type SignedPairs,
   sumPairLimits,
 } from '@secagg/schema/internal';
 import { DELTA_INVERSE } from '../checked-fleet';
-import { HEADER } from './new-fleet';
 
 export interface RecommendedRound {
   readonly layout: RoundLayout;
@@ -78,37 +82,28 @@ export function sumPair({ layout, noise }: RecommendedRound, rows: Rows, counts:
   return sums;
 }
 
-function isOpen(
-  { layout: { fields, pair_minimum: minimum }, routers, shareVariance }: RecommendedRound,
-  sums: Float64Array,
-): boolean {
-  const offset = findPresence(fields);
-  const variance = { numerator: Math.ceil(shareVariance), denominator: 1 };
-  return !minimum || sums[offset] > getPresenceThreshold(minimum, fields[offset].scale, variance, routers);
+const toModel = ({ layout, routers, shareVariance }: RecommendedRound): ModelledRound => ({
+  layout,
+  routers,
+  privacy: {
+    noise_variance_numerator: shareVariance * MAX_VARIANCE_DENOMINATOR,
+    noise_variance_denominator: MAX_VARIANCE_DENOMINATOR,
+  },
+});
+
+function drawRound(round: RecommendedRound, exact: Float64Array, forged?: readonly number[]): PoolableRound {
+  const model = toModel(round);
+  const honest = addFleetNoise(model, exact, round.noise, round.routers - (forged ? 1 : 0));
+  return openSums(
+    model,
+    honest.map((value, f) => value + (forged?.[f] ?? 0)),
+  );
 }
 
-/** Returns undefined if the pair remains encrypted. */
-function drawRound(
-  round: RecommendedRound,
-  exact: Float64Array,
-  forged?: readonly number[],
-): PoolableRound | undefined {
-  const { layout, routers, shareVariance } = round;
-  const noiseVariance = routers * shareVariance;
-  const noise = sumRows(layout, [], noiseVariance - (forged ? shareVariance : 0), round.noise).sums;
-  const sums = exact.map((value, f) => value + noise[f] + (forged?.[f] ?? 0));
-  const source = { kind: 'sums', sums, noiseVariance } as const;
-  return isOpen(round, sums) ? { round: 1, timeMs: 0, participants: routers, layout, source } : undefined;
-}
-
-function display(drawn: readonly (PoolableRound | undefined)[]): Display {
-  const rounds = drawn.filter((round) => round !== undefined);
-  if (rounds.length === 0) return () => undefined;
-  const [{ layout }] = rounds;
-  const decoded = { ...decodeTotals(layout, addRounds(rounds), HEADER), privacy: { unit: 'request' } };
-  const result = presentResult(decoded, rounds);
+function display(round: RecommendedRound, drawn: readonly PoolableRound[]): Display {
+  const result = serveRounds(toModel(round), drawn);
   return (quantity) => {
-    const shown = readDisplayedValue(result, layout.keys[0], quantity);
+    const shown = readDisplayedValue(result, round.layout.keys[0], quantity);
     return shown?.isWithheld ? undefined : shown;
   };
 }
@@ -118,8 +113,11 @@ function display(drawn: readonly (PoolableRound | undefined)[]): Display {
  * @param forged the contribution of one of the routers, which then adds no noise
  */
 export const publishPair = (round: RecommendedRound, exact: Float64Array, forged?: readonly number[]): Display =>
-  display([drawRound(round, exact, forged)]);
+  display(round, [drawRound(round, exact, forged)]);
 
 /** Like {@link publishPair}, but pools several rounds that differ only in their noise. */
 export const publishRounds = (round: RecommendedRound, exact: Float64Array, count: number): Display =>
-  display(Array.from({ length: count }, () => drawRound(round, exact)));
+  display(
+    round,
+    Array.from({ length: count }, () => drawRound(round, exact)),
+  );

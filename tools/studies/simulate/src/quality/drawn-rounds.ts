@@ -1,16 +1,9 @@
 /** Sums the routers' requests as a round does, but draws the noise directly instead of running the protocol. */
-import { planNoise, rhoToBudgetUnits, type Variance } from '@secagg/dp-noise';
+import { planNoise, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createSignedRoundLayout } from '@secagg/fixtures/noisy-round';
-import { listOpenPairs } from '@secagg/protocol/internal';
+import { openSums } from '@secagg/protocol/internal';
 import { type RoundLayout } from '@secagg/schema';
-import {
-  encodeObservation,
-  findPresence,
-  layoutDimension,
-  limitPresence,
-  requestNorm,
-  sumPairLimits,
-} from '@secagg/schema/internal';
+import { encodeObservation, layoutDimension, limitPresence, requestNorm, sumPairLimits } from '@secagg/schema/internal';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { limitBatch } from './limit-batch';
 import { type RequestBatch } from './request-batch';
@@ -59,8 +52,9 @@ export function createDrawnRounds(plan: NoisePlan, random: Uniform): RunRound {
     });
     const sums = new Float64Array(dimension).map(() => Math.round(Math.sqrt(noiseVariance) * gaussian()));
     for (const vector of vectors) for (let i = 0; i < dimension; i++) sums[i] += vector[i];
-    eraseClosedPairs(layout, sums, variance, byRouter.length);
-    return { layout, sums, noiseVariance, vectors };
+    const privacy = { noise_variance_numerator: variance.numerator, noise_variance_denominator: variance.denominator };
+    const { source } = openSums({ layout, privacy, routers: byRouter.length }, sums);
+    return { layout, sums: Float64Array.from(source.sums), noiseVariance, vectors };
   };
 }
 
@@ -83,13 +77,4 @@ function encodeBatch(layout: RoundLayout, batch: RequestBatch): Float64Array {
     if (index >= 0) encoded.forEach((units, field) => (vector[index * encoded.length + field] += count * units));
   }
   return vector;
-}
-
-/** The committee decrypts only the presence of a pair that too few routers have used. */
-function eraseClosedPairs(layout: RoundLayout, sums: Float64Array, variance: Variance, routers: number): void {
-  const privacy = { noise_variance_numerator: variance.numerator, noise_variance_denominator: variance.denominator };
-  const isOpen = listOpenPairs({ layout, privacy }, routers, sums);
-  const { length } = layout.fields;
-  const presence = findPresence(layout.fields);
-  for (let i = 0; i < sums.length; i++) if (!isOpen[Math.floor(i / length)] && i % length !== presence) sums[i] = 0;
 }
