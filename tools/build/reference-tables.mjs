@@ -72,10 +72,10 @@ async function listModeConflicts() {
 }
 
 async function listTerms() {
-  const { getFlag, TERM_LIST } = await importSource('libs/protocol/src/policy/all-terms.ts');
+  const { getFlag, OPTION_TERMS } = await importSource('libs/protocol/src/policy/all-terms.ts');
   const scopes = { fleet: 'The fleet', cluster: 'A cluster', layout: 'Signed pairs' };
   const formatText = (text) => text.replace(/--[a-z-]+( (one|signals|example))?|router-[\w<>-]+/g, '`$&`');
-  const rows = TERM_LIST.map(([, term]) => {
+  const rows = OPTION_TERMS.map(([, term]) => {
     const notes = new Set(term.weaker.map(({ notice = 'terms_weakened' }) => `\`${notice}\``));
     const cells = [
       `\`${getFlag(term)}\``,

@@ -264,8 +264,21 @@ export {
   type VerifiedDecision,
   verifyDecision,
 } from './core/round/decision';
-export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
-export { getPresenceThreshold, listOpenPairs, planPairMinimum, planPairVariance } from './core/round/pair-minimum';
+export {
+  applyMinimums,
+  countOpened,
+  getOpeningHash,
+  limitAudit,
+  listStages,
+  type VerifiedPresence,
+} from './core/round/openings';
+export {
+  getMeasureThreshold,
+  getPresenceThreshold,
+  listOpenPairs,
+  planPairMinimum,
+  planPairVariance,
+} from './core/round/pair-minimum';
 export {
   countRouters,
   describeMissingPeriods,
@@ -367,7 +380,7 @@ export { screenResult } from './local/screen-result';
 export { describeSampling, windowEpsilon } from './stored-rounds/sampled-ledger';
 
 // The declared terms of a policy, and the functions that use them.
-export { getFlag, TERM_LIST } from './policy/all-terms';
+export { getFlag, OPTION_TERMS } from './policy/all-terms';
 export { type PolicyChoices, type TermOptions } from './policy/choices';
 export { explainConflict } from './policy/conflicts';
 export { describeConsent, describePairs, listChanges, warnAboutChanges, warnAboutTerms } from './policy/describe-terms';

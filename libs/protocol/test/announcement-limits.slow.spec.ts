@@ -22,7 +22,7 @@ type Bound = [problem: string | RegExp, change: (excess: number) => Changes];
 
 const PERIOD_MS = 60_000;
 const pairs = { models: ['a'], maxRequests: 100 };
-const minimum = { routers: 3, requests: 40 };
+const minimum = { routers: 3, requests: 40, measures: {} };
 const vectors = { keys: [], fields: [], vector: { length: 4, l2Bound: 1 } };
 /** This much noise widens the words beyond the minimum of the layout's schema. */
 const privacy = { rho: 1e-5 };
@@ -53,7 +53,7 @@ const ROUNDS: Record<string, Round> = {
       input: 'signals',
       latencyBoundSeconds: 30,
       costBoundUsdPerToken: 1e-5,
-      pairs: { ...pairs, minimum },
+      pairs: { ...pairs, minimum, countsClipping: true },
     }),
   ),
   'quotas, a minimum, every measure and watched pairs': createSigned(
@@ -250,6 +250,8 @@ it('covers every optional field of a layout', () => {
     minimum: true,
     quota: true,
     max_scores: true,
+    as_presence: true,
+    counts_clipping: true,
   };
   const used = JSON.stringify(Object.values(ROUNDS).map(({ config, policy }) => [config.layout, policy.layout]));
   expect(Object.keys(optional).filter((name) => !used.includes(`"${name}":`))).toEqual([]);

@@ -11,7 +11,7 @@ import { configHash, epochHash, groupOf, signDocument, transferSeeds, voteAbort 
 import { documentHash } from '../src/core/fleet/freshness';
 import { isReadSigned, parseReadProof, signRead } from '../src/core/fleet/signed-read';
 import { decisionHash, decisionOf, headerHashOf, reportsHash, verifyDecision } from '../src/core/round/decision';
-import { getPresenceHash } from '../src/core/round/openings';
+import { getOpeningHash } from '../src/core/round/openings';
 import { bindToProof } from '../src/core/verified-inputs/contributions';
 import * as bindings from '../src/core/wire/bindings';
 import { isSignedBy, sameBytes } from '../src/core/wire/documents';
@@ -62,7 +62,8 @@ const BINDINGS = {
   }),
   'pad/commitment': binding([a, router, 3 as schema.SubsetMask, b], commitmentOf),
   'piece-sum': binding([a, b, 1, 3, c], (config, ...rest) => bindings.pieceHash({ configHash: config }, ...rest)),
-  'presence-decision': binding([a], getPresenceHash),
+  'presence-decision': binding([a], (hash) => getOpeningHash(hash, 'presence')),
+  'counts-decision': binding([a], (hash) => getOpeningHash(hash, 'counts')),
   reports: binding([a, b, c, d], (...parts) =>
     reportsHash([0, 2].map((i) => ({ body: parts[i], signature: parts[i + 1] }))),
   ),

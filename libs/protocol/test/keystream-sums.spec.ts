@@ -3,7 +3,7 @@ import { wipe } from '@secagg/crypto';
 import { type Bytes, type Decision, type Signed } from '@secagg/schema';
 import { decisionMessage, memberViewsMessage } from '@secagg/schema/internal';
 import { answer, decidedSet, type OpenedViews, openViews, wipeSeeds } from '../src/internal';
-import { MinimumRound } from './support/minimum-round';
+import { createAudit, MinimumRound } from './support/minimum-round';
 import { catchCode } from './support/scenario';
 
 const scenario = new MinimumRound().contribute().openPresence();
@@ -23,7 +23,7 @@ function createAnswer(opened: OpenedViews, opening: 'first' | 'second') {
     proposal?.signed as Signed,
     decisionMessage.encode(decision?.decision as Decision),
   );
-  const audited = { decisionHash: decided.decision.hash, open: verified.config.layout.keys.map(() => true) };
+  const audited = createAudit(decided.decision.hash, verified.dimension, Infinity);
   const wanted = verified.epoch.pieces.map((piece) => ({ group: 0, piece }));
   return answer(state, opened, { ...decided, presence: opening === 'second' ? audited : undefined }, wanted).reply;
 }

@@ -19,6 +19,7 @@ import { askedToAbort, decidedSet, report, voteAbort, voteReady } from '../src/c
 import { roundBinding } from '../src/core/round/verified-round';
 import { commitmentsDigest } from '../src/core/wire/bindings';
 import { createDecidedRound, OTHER_BINDINGS, signChanged } from './support/decided-round';
+import { createAudit } from './support/minimum-round';
 import { catchCode, now, random } from './support/scenario';
 import { flip } from './support/tamper';
 
@@ -173,7 +174,9 @@ describe('an answer', () => {
 
   it("rejects another decision's first opening", () => {
     const check = (decisionHash: Uint8Array) =>
-      catchCode(() => answer(state, opened, { ...decided, presence: { decisionHash, open: [] } }, []));
+      catchCode(() =>
+        answer(state, opened, { ...decided, presence: { ...createAudit(decisionHash), completed: 0 } }, []),
+      );
     expect([decided.decision.hash, hash].map(check)).toEqual([undefined, 'no_decision']);
   });
 

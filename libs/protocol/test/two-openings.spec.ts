@@ -1,62 +1,17 @@
 /** The committee decrypts a model–task pair only if enough routers used it, whatever the coordinator does. */
 import { pack, unpack } from '@secagg/crypto/internal';
-import { type AnswerBody, type Bytes, type Decision, type Transcript, transcriptMessage } from '@secagg/schema';
-import {
-  type Answer,
-  answerBodyMessage,
-  answerMessage,
-  decisionMessage,
-  epochCertificateMessage,
-  findPresence,
-  type WorkItem,
-  workMessage,
-} from '@secagg/schema/internal';
+import { type AnswerBody, type Bytes } from '@secagg/schema';
+import { type Answer, answerBodyMessage, answerMessage, findPresence } from '@secagg/schema/internal';
 import { auditTranscript } from '../src';
 import { evidenceOfLiars, type LocalCoordinator, settleAborted, verifyEvidence } from '../src/internal';
 import { auditAfterPresence, auditPresence, runSteps } from '../src/auditor/audit-round';
-import { checkOf } from '../src/core/checks/check';
 import { getRoundTimings } from '../src/core/coordinator/round-timings';
-import { type CommitteeDesk } from '../src/local/local-member';
 import { MaliciousMember } from './support/malicious-member';
-import { createMinimumFleet, MinimumRound, REQUESTS } from './support/minimum-round';
+import { createAudit, createMinimumFleet, MinimumRound, REQUESTS } from './support/minimum-round';
+import { askForAll, readPresence } from './support/request-pieces';
 import { catchCode, now } from './support/scenario';
 
 const OPEN = ['all', 'three'];
-
-const readPresence = ({ fleet, key }: MinimumRound): Transcript =>
-  transcriptMessage.decode(fleet.coordinator.presence(key));
-
-/** Asks a member for all its pieces, as a malicious coordinator would. Returns the answer or the failed check. */
-function askForAll(round: MinimumRound, member: number, presence?: Transcript): AnswerBody | string | undefined {
-  const { fleet, key, closeMs } = round;
-  const { verified, proposal, decision } = round.round;
-  let answer: AnswerBody | undefined;
-  const item = {
-    kind: 'answer',
-    cluster: verified.config.cluster,
-    round: verified.config.round,
-    announcement: verified.announcement,
-    proposal: proposal?.signed,
-    decision: decisionMessage.encode(decision?.decision as Decision),
-    pieces: verified.epoch.pieces.map((piece) => ({ group: 0, piece })),
-    transfers: [],
-    ...(presence && { presence_opened: true }),
-  } as WorkItem;
-  const work = { items: [item], epoch_certificates: [epochCertificateMessage.encode(verified.epoch.certificate)] };
-  const desk: Partial<CommitteeDesk> = {
-    work: () => workMessage.encode(work),
-    views: (_, index) => fleet.coordinator.views(key, index),
-    presence: () => transcriptMessage.encode(presence as Transcript),
-    takeAnswer: (_, bytes) => void (answer = answerBodyMessage.decode(bytes)),
-  };
-  fleet.members[member].forget(key);
-  try {
-    fleet.members[member].work(desk as CommitteeDesk, closeMs);
-  } catch (error) {
-    return checkOf(error) ?? String(error);
-  }
-  return answer;
-}
 
 /** Raises the presence of the lone pair in a packed vector by adding `units` to its word. */
 function shiftLone({ config: { layout }, dimension }: MinimumRound, packed: Bytes, bits: number, units: number): Bytes {
@@ -203,7 +158,7 @@ describe('the committee', () => {
 
   it('verifies the proofs again unless it has verified them for this decision', () => {
     const round = new MinimumRound().claimPresence(3 * REQUESTS, 'invalid-proof').openPresence();
-    const presence = { decisionHash: new Uint8Array(32), open: [] };
+    const presence = createAudit(new Uint8Array(32));
     const steps = auditAfterPresence(round.fleet.authority.publicKey, readPresence(round), presence);
     expect(catchCode(() => runSteps(steps))).toBe('bad_proof');
   });

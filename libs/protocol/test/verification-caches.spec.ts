@@ -11,6 +11,7 @@ import { authorityOfRecord, updateFleet } from '../src/core/fleet/update-fleet';
 import { headersRoot } from '../src/core/round/decision';
 import { listAccepted, listAlterations } from './support/alterations';
 import { getMemberIndex, getViews, openedBy } from './support/open-round';
+import { createAudit } from './support/minimum-round';
 import { catchCode, now, quietFleet, Scenario } from './support/scenario';
 
 const fleet = quietFleet(3, 2, 3);
@@ -124,7 +125,7 @@ describe("a member's earlier checks", () => {
   });
 
   it('do not validate altered contributions after the first opening', () => {
-    const presence = { decisionHash: scenario.audit().decision.hash, open: [] };
+    const presence = createAudit(scenario.audit().decision.hash);
     const audit = (entry: (typeof transcript.contributions)[number]) => {
       const contributions = transcript.contributions.with(0, entry);
       return runSteps(auditAfterPresence(authority.publicKey, { ...transcript, contributions }, presence));

@@ -46,7 +46,7 @@ export const maintainerFailing = defineCondition({
 
 interface MissingProtections {
   readonly cluster: string;
-  readonly missing: readonly { readonly name: string; readonly declinedBy: string }[];
+  readonly missing: readonly { readonly name: string; readonly declinedBy: string | null }[];
 }
 
 export const protectionsMissing = defineCondition({
@@ -57,11 +57,9 @@ export const protectionsMissing = defineCondition({
   severity: 'due',
   detail: ({ cluster, missing }: MissingProtections) =>
     `the cluster ${cluster} lacks these recommended protections: ${missing.map(({ name }) => name).join(', ')}`,
-  remedies: ({ cluster, missing }) => [
-    {
-      actor: 'authority',
-      text: `add them, or decline one by also passing ${missing.map(({ declinedBy }) => declinedBy).join(' or ')}`,
-      command: ['fleet', 'upgrade', '--cluster', cluster],
-    },
-  ],
+  remedies({ cluster, missing }) {
+    const options = missing.flatMap(({ declinedBy }) => declinedBy ?? []);
+    const text = options.length > 0 ? `add them, or decline one by also passing ${options.join(' or ')}` : 'add them';
+    return [{ actor: 'authority', text, command: ['fleet', 'upgrade', '--cluster', cluster] }];
+  },
 });

@@ -23,7 +23,7 @@ export const EVENT_MESSAGES: Readonly<Record<LoggedEventType, string>> = {
   'vote-received': 'a committee member voted',
   'transfer-received': 'a committee member transferred its pieces',
   'answer-received': 'a committee member sent its answer',
-  'presence-opened': 'checked which pairs have enough routers',
+  'presence-opened': 'checked which pairs or measures have enough routers',
   'round-published': 'result published',
   'outcome-attested': 'a committee member attested the outcome',
   'round-undecided': 'the committee reached no decision',

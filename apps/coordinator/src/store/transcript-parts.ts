@@ -81,7 +81,7 @@ export async function* fillOutline(
 }
 
 /**
- * Streams the transcript of a round's first opening from the stored contributions. It is never stored as a whole,
+ * Streams the transcript of an opening before the last from the stored contributions. It is never stored as a whole,
  * because members need it only until the round is published.
  * @throws SecaggError `no_decision` if the round has no completed first opening
  */

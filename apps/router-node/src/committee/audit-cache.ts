@@ -21,6 +21,8 @@ const getName = ({ configHash }: Announced): string => Buffer.from(configHash).t
 export class AuditCache<T> {
   private readonly outcomes = new Map<string, { readonly value: T } | FailedAudit>();
 
+  constructor(private readonly capacity = MAX_CACHED_AUDITS) {}
+
   /** Returns the result of a successful audit, if it is cached. */
   find(round: Announced): T | undefined {
     const outcome = this.outcomes.get(getName(round));
@@ -47,7 +49,7 @@ export class AuditCache<T> {
       }
       this.outcomes.set(name, outcome);
       const [oldest] = this.outcomes.keys();
-      if (this.outcomes.size > MAX_CACHED_AUDITS && oldest !== undefined) this.outcomes.delete(oldest);
+      if (this.outcomes.size > this.capacity && oldest !== undefined) this.outcomes.delete(oldest);
     }
     if ('error' in outcome) throw outcome.error;
     return outcome.value;

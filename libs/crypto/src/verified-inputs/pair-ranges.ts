@@ -78,7 +78,7 @@ function listInequalities(fields: readonly FieldSpec[], f: number): Terms[] {
     ];
   }
   const histogram = findHistogram(fields, name.replace(/_knot$/, ''));
-  if (name === 'samples' || name === 'presence' || (histogram && histogram.offset !== f)) return [];
+  if (name === 'samples' || name.endsWith('presence') || (histogram && histogram.offset !== f)) return [];
   const total = Array.from({ length: histogram?.knots.length ?? 1 }, (_, i) => [f + i, -RESOLUTION] as const);
   return [[...boundByCount(fields, isOfSuccesses ? 'successes' : 'samples', scale), ...total]];
 }
@@ -100,13 +100,18 @@ function widen({ terms, low, high }: Interval, tail: number): Range {
   return { terms, low: low - margin, high: high + margin, allowance };
 }
 
+/** Returns the most requests or values that a router counts in a field of presence. */
+function findCap({ pair_minimum: minimum }: PairLayout, field: string): number | undefined {
+  if (field === 'presence') return minimum?.requests;
+  return Object.entries(minimum?.measures ?? {}).find(([measure]) => field === `${measure}_presence`)?.[1];
+}
+
 function listKeyRanges(layout: PairLayout, key: string, tail: number): Range[] {
   const isComparison = isWatchKey(key) && separatesComparisons(layout.fields);
   const fields = getKeyFields(layout.fields, key);
   const coordinates = fields.map(({ name, bound_units: bound, centre_units: centre }, f): Interval => {
-    const limit = (name === 'presence' && layout.pair_minimum?.requests) || getPairLimit(layout, key);
-    const otherRows = isComparison ? 0 : limit;
-    const rows = name.startsWith('quality') ? getScoreLimit(layout, key) : otherRows;
+    const otherRows = isComparison ? 0 : (findCap(layout, name) ?? getPairLimit(layout, key));
+    const rows = name === 'quality' || name === 'quality_samples' ? getScoreLimit(layout, key) : otherRows;
     return { terms: [[f, 1]], low: -rows * centre, high: rows * (bound - centre) };
   });
   const inequalities = fields

@@ -2,7 +2,7 @@
  * Audits a published round using only the fleet authority's public key (docs/design/protocol.md,
  * "Publishing and auditing").
  */
-import { holds, WordSum } from '@secagg/crypto/internal';
+import { type CiphertextSum, holds, type KeystreamSum, WordSum } from '@secagg/crypto/internal';
 import { type Bytes, SecaggError, type Signed, type Transcript } from '@secagg/schema';
 import { type Answer, answerMessage, checkBytes, createTypeError } from '@secagg/schema/internal';
 import { ensure } from '../core/checks/check';
@@ -22,17 +22,20 @@ import {
   headersRoot,
   openReport,
   readyBody,
+  type VerifiedDecision,
   verifyDecision,
 } from '../core/round/decision';
 import {
   eraseClosed,
+  eraseMasked,
+  findNamedOpening,
   getOpening,
+  getOpeningHash,
   hasPairMinimum,
-  type Opening,
-  readOpenPairs,
+  listStages,
+  readSum,
   type VerifiedPresence,
 } from '../core/round/openings';
-import { listOpenPairs } from '../core/round/pair-minimum';
 import { roundCost } from '../core/round/privacy';
 import { openOnDecision } from '../core/round/statements';
 import { agreement, openAnnouncement, type VerifiedRound, verifyAnnouncement } from '../core/round/verified-round';
@@ -42,6 +45,19 @@ import { blameFleet, checkSum, inPart } from '../core/wire/transcript-part';
 import { type AuditedRound, type OpenedRound } from '../core/result/audited-round';
 
 type OpenedSum = OpenedRound['sums'][number];
+
+interface AuditOptions {
+  /** False for the transcript of an opening before the last. */
+  readonly isPublished: boolean;
+  /** This party's audit of an earlier opening. */
+  readonly presence?: VerifiedPresence | undefined;
+}
+
+interface AuditedOpening {
+  readonly audited: AuditedRound;
+  /** The state for the next opening. Present unless the round was aborted or published. */
+  readonly presence?: VerifiedPresence;
+}
 
 /**
  * Verifies every part of a transcript and recomputes the sums.
@@ -78,20 +94,25 @@ export function runSteps<T>(steps: Generator<void, T, void>): T {
  * contributions, so use this in a process that must stay responsive.
  */
 export function* auditInSteps(authorityKey: Bytes, transcript: Transcript): Generator<void, AuditedRound, void> {
-  return yield* auditOpening(authorityKey, transcript, { isFirst: false });
+  return yield* auditAfterPresence(authorityKey, transcript, undefined);
 }
 
 /**
- * Audits the transcript of a first opening, and returns the pairs that the second opening may reveal.
- * @throws SecaggError if any check fails, or `no_decision` if the round has no first opening.
+ * Audits the transcript of an opening before the last, and returns the counts that decide what the next may reveal.
+ * @param earlier This party's audit of an earlier opening. With it, the transcript needs no ciphertexts.
+ * @throws SecaggError if any check fails, or `no_decision` if the round has no such opening.
  */
-export function* auditPresence(authorityKey: Bytes, transcript: Transcript): Generator<void, VerifiedPresence, void> {
-  const audited = yield* auditOpening(authorityKey, transcript, { isFirst: true });
-  const { round, decision } = audited;
-  const isOpened = audited.kind === 'opened' && hasPairMinimum(round);
-  ensure('presence.audited', isOpened, 'no_decision', 'the round has no first opening', round.at);
-  const [{ size, values }] = audited.sums;
-  return { decisionHash: decision.hash, open: listOpenPairs(round.config, size, values) };
+export function* auditPresence(
+  authorityKey: Bytes,
+  transcript: Transcript,
+  earlier?: VerifiedPresence,
+): Generator<void, VerifiedPresence, void> {
+  const { audited, presence } = yield* auditOpening(authorityKey, transcript, {
+    isPublished: false,
+    presence: earlier,
+  });
+  ensure('presence.audited', presence !== undefined, 'no_decision', 'the round has no first opening', audited.round.at);
+  return presence as VerifiedPresence;
 }
 
 /** Like {@link auditInSteps}, but does not verify the proofs again that {@link auditPresence} has verified. */
@@ -100,14 +121,14 @@ export function* auditAfterPresence(
   transcript: Transcript,
   presence: VerifiedPresence | undefined,
 ): Generator<void, AuditedRound, void> {
-  return yield* auditOpening(authorityKey, transcript, { isFirst: false, presence });
+  return (yield* auditOpening(authorityKey, transcript, { isPublished: true, presence })).audited;
 }
 
 function* auditOpening(
   authorityKey: Bytes,
   transcript: Transcript,
-  { isFirst, presence }: { readonly isFirst: boolean; readonly presence?: VerifiedPresence | undefined },
-): Generator<void, AuditedRound, void> {
+  { isPublished, presence }: AuditOptions,
+): Generator<void, AuditedOpening, void> {
   checkBytes('authorityKey', authorityKey);
   const view = inPart(
     () => blameFleet(authorityKey, transcript),
@@ -122,7 +143,7 @@ function* auditOpening(
     const { contributions, reports, answers, pieces, sums } = transcript;
     if ([contributions, reports, answers, pieces, sums].some((part) => part.length > 0))
       throw new SecaggError('invalid', 'the transcript of an aborted round must contain nothing beyond the decision');
-    return { kind: 'aborted', view, round, decision };
+    return { audited: { kind: 'aborted', view, round, decision } };
   }
 
   const headers = yield* inSteps(transcript.contributions, (entry, i) =>
@@ -142,24 +163,31 @@ function* auditOpening(
   const ciphertexts = new Map<string, Bytes>();
   // The decision commits to the headers of its set, and each header commits to its ciphertext and proof.
   const isProven = presence !== undefined && sameBytes(presence.decisionHash, decision.hash);
+  const knownSum = isProven && !isPublished ? presence.ciphertextSum : undefined;
   yield* inSteps(headers, (entry, i) => {
     const { ciphertext } = transcript.contributions[i];
     const { router: party } = entry.header;
     inPart(`contributions[${i}].ciphertext`, () => {
       if (ciphertext !== undefined)
         ciphertexts.set(party, checkedCiphertext(round, entry, ciphertext, isProven && decided.has(party)));
-      else if (decided.has(party))
+      else if (decided.has(party) && !knownSum)
         throw new SecaggError('not_found', `the ciphertext from ${party} is missing`, { party });
     });
   });
-  const opening = isFirst ? getOpening(round, decision, undefined) : { hash: decision.hash };
+  const completed = locateOpening(round, decision.hash, isPublished ? undefined : transcript.answers);
+  const opening = { completed, hash: getOpeningHash(decision.hash, listStages(round.config.layout)[completed]) };
   const answers = yield* inSteps(transcript.answers, (signed, i) =>
     inPart(`answers[${i}]`, () => checkedAnswer(round, opening, signed)),
   );
   const agreed = agreedHashes(round, answers);
   const sums: OpenedSum[] = [];
-  for (const group of set.groups)
-    sums.push(yield* recomputeSum(round, opening, group, ciphertexts, agreed, transcript));
+  let ciphertextSum: CiphertextSum | undefined;
+  for (const group of set.groups) {
+    const packed = knownSum ? [knownSum] : group.members.map(({ header }) => ciphertexts.get(header.router) as Bytes);
+    ciphertextSum = yield* addCiphertexts(round, packed);
+    const pads = yield* addPieces(round, opening.hash, group, agreed, transcript);
+    sums.push(recomputeSum(round, { decision, completed, group }, ciphertextSum, pads, transcript));
+  }
   const surplus =
     transcript.pieces.length !== set.groups.length * round.epoch.pieces.length ||
     transcript.sums.length !== set.groups.length;
@@ -167,7 +195,25 @@ function* auditOpening(
     throw new SecaggError('invalid', 'the transcript contains pieces or sums that the decision does not cover');
   const sizes = set.groups.map((group) => group.members.length);
   const cost = roundCost(round.config, sizes);
-  return { kind: 'opened', view, round, decision, set, sums, cost, hashOf: headerHash };
+  const audited: OpenedRound = { kind: 'opened', view, round, decision, set, sums, cost, hashOf: headerHash };
+  if (isPublished || !hasPairMinimum(round) || !ciphertextSum) return { audited };
+  // A round with a minimum has a single group.
+  const [{ size, values }] = sums;
+  const next = { decisionHash: decision.hash, completed: completed + 1, ciphertextSum: ciphertextSum.toPacked() };
+  return { audited, presence: { ...next, size, values } };
+}
+
+/**
+ * Returns the number of openings that precede a transcript's.
+ * @param answers Given for an opening before the last. The first answer names that opening, and all are checked against it.
+ */
+function locateOpening(round: VerifiedRound, decisionHash: Bytes, answers: readonly Signed[] | undefined): number {
+  const { layout } = round.config;
+  const last = listStages(layout).length - 1;
+  if (!answers) return last;
+  const named = answers.length > 0 ? inPart('answers[0]', () => answerMessage.decode(answers[0].body)) : undefined;
+  const position = named ? findNamedOpening(layout, decisionHash, named.decision_hash) : 0;
+  return position < 0 || position === last ? 0 : position;
 }
 
 function* inSteps<T, U>(entries: readonly T[], check: (entry: T, index: number) => U): Generator<void, U[], void> {
@@ -207,7 +253,7 @@ function agreedHashes(round: VerifiedRound, answers: readonly Answer[]): Map<str
   return agreed;
 }
 
-function checkedAnswer(round: VerifiedRound, opening: Opening, signed: Signed): Answer {
+function checkedAnswer(round: VerifiedRound, opening: { readonly hash: Bytes }, signed: Signed): Answer {
   const answer = openOnDecision('answer.signed', answerMessage, round, opening, signed);
   const party = round.epoch.body.members[answer.member].id;
   if (answer.hashes.some(({ piece }) => !holds(answer.member, piece)))
@@ -215,27 +261,28 @@ function checkedAnswer(round: VerifiedRound, opening: Opening, signed: Signed): 
   return answer;
 }
 
-/** @param opening If it does not list the open pairs, they follow from the presence in the recomputed sum. */
-function* recomputeSum(
-  round: VerifiedRound,
-  opening: Opening,
-  group: DecidedGroup,
-  ciphertexts: ReadonlyMap<string, Bytes>,
-  agreed: ReadonlyMap<string, string>,
-  transcript: Transcript,
-): Generator<void, OpenedSum, void> {
-  const cipher = round.cipher();
-  const ciphertextSum = cipher.newSum();
-  for (const { header } of group.members) {
-    ciphertextSum.addPacked(ciphertexts.get(header.router) as Bytes);
+function* addCiphertexts(round: VerifiedRound, ciphertexts: readonly Bytes[]): Generator<void, CiphertextSum, void> {
+  const sum = round.cipher().newSum();
+  for (const ciphertext of ciphertexts) {
+    sum.addPacked(ciphertext);
     yield;
   }
-  const pads = cipher.newKeystreamSum();
+  return sum;
+}
+
+function* addPieces(
+  round: VerifiedRound,
+  openingHash: Bytes,
+  group: DecidedGroup,
+  agreed: ReadonlyMap<string, string>,
+  transcript: Transcript,
+): Generator<void, KeystreamSum, void> {
+  const pads = round.cipher().newKeystreamSum();
   for (const piece of round.epoch.pieces) {
     const index = transcript.pieces.findIndex((entry) => entry.group === group.group && entry.piece === piece);
     if (index < 0) throw new SecaggError('recovery_failed', `piece ${piece} of group ${group.group} is missing`);
     const { words } = transcript.pieces[index];
-    const hash = hex(pieceHash(round, opening.hash, group.group, piece, words));
+    const hash = hex(pieceHash(round, openingHash, group.group, piece, words));
     const isAgreed = agreed.get(pieceKey(group.group, piece)) === hash;
     const problem =
       `piece ${piece} of group ${group.group} ` + `does not match a hash signed by ${round.epoch.threshold} holders`;
@@ -243,31 +290,47 @@ function* recomputeSum(
     pads.addPacked(words);
     yield;
   }
+  return pads;
+}
+
+interface GroupOpening {
+  readonly decision: VerifiedDecision;
+  /** The number of earlier openings. */
+  readonly completed: number;
+  readonly group: DecidedGroup;
+}
+
+function recomputeSum(
+  round: VerifiedRound,
+  opening: GroupOpening,
+  ciphertexts: CiphertextSum,
+  pads: KeystreamSum,
+  transcript: Transcript,
+): OpenedSum {
+  const { group, members } = opening.group;
+  const words = round.cipher().open(ciphertexts, pads, members.length);
+  if (hasPairMinimum(round)) checkClosed(round, opening, words, transcript.pieces);
   const sum = new WordSum(round.dimension, round.config.layout.word_bits);
-  const size = group.members.length;
-  const words = cipher.open(ciphertextSum, pads, size);
-  sum.addPacked(hasPairMinimum(round) ? checkClosed(round, opening, { size, words }, transcript.pieces) : words);
-  checkSum(sum, group.group, transcript.sums);
-  return { group: group.group, size, values: sum.toSigned() };
+  sum.addPacked(eraseMasked(round, opening.completed, members.length, words));
+  checkSum(sum, group, transcript.sums);
+  return { group, size: members.length, values: sum.toSigned() };
 }
 
 /**
- * Checks that no piece reveals a closed pair, and returns the sum without the closed pairs, whose words are still
- * masked. A round with a minimum has a single group.
+ * Checks that no piece reveals a closed pair or measure. Each opening repeats the words of the earlier ones, so its own
+ * sum determines what it may reveal. A round with a minimum has a single group.
  */
 function checkClosed(
   round: VerifiedRound,
-  { hash, open }: Opening,
-  { size, words }: { readonly size: number; readonly words: Bytes },
+  { decision, completed, group }: GroupOpening,
+  words: Bytes,
   pieces: Transcript['pieces'],
-): Bytes {
-  const { layout } = round.config;
-  const opening = { hash, open: open ?? readOpenPairs(round, size, words) };
+): void {
+  const opening = getOpening(round, decision, completed, readSum(round, group.members.length, words));
   for (const [index, piece] of pieces.entries()) {
     const part = `pieces[${index}]`;
-    const erased = inPart(part, () => eraseClosed(layout, opening, piece.words, round.cipher().keyBits));
-    const problem = `piece ${piece.piece} reveals a pair that must remain closed`;
+    const erased = inPart(part, () => eraseClosed(opening, piece.words, round.cipher().keyBits));
+    const problem = `piece ${piece.piece} reveals a pair or a measure that must remain closed`;
     ensure('presence.closed', sameBytes(erased, piece.words), 'wrong_answer', problem, { part });
   }
-  return eraseClosed(layout, opening, words, layout.word_bits);
 }

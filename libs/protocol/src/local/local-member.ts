@@ -28,7 +28,7 @@ import { type FleetView } from '../core/fleet/fleet-view';
 import { checkFresh } from '../core/fleet/freshness';
 import { authorityOfRecord } from '../core/fleet/update-fleet';
 import { namedView } from '../core/fleet/view-of-round';
-import { type VerifiedPresence } from '../core/round/openings';
+import { countOpened, limitAudit, type VerifiedPresence } from '../core/round/openings';
 import { roundKey, roundToAbort, type VerifiedRound, verifyAnnouncement } from '../core/round/verified-round';
 import { LocalParty } from './local-party';
 import { type LocalCoordinator } from './local-coordinator';
@@ -93,20 +93,21 @@ export class LocalMember extends LocalParty<MemberState, MemberEvent> {
       const missing = opened.headers.some(({ header }, i) => !opened.seeds[i] && wanted.has(header.router));
       // This member cannot answer until other holders have transferred the missing seeds.
       if (missing) return;
-      const presence = item.presence_opened && this.auditPresence(key, coordinator);
+      const presence = item.presence_opened && this.auditPresence(key, countOpened(item), coordinator);
       const body = this.commit(answer(this.state, opened, { ...decided, presence }, item.pieces));
       coordinator.takeAnswer(key, answerBodyMessage.encode(body), nowMs);
     }
   }
 
-  private auditPresence(key: string, coordinator: CommitteeDesk): VerifiedPresence {
-    const cached = this.presences.get(key);
-    if (cached) return cached;
-    if (!coordinator.presence) throw new SecaggError('not_found', 'the transcript of the first opening is missing');
-    const transcript = transcriptMessage.view(coordinator.presence(key));
-    const presence = runSteps(auditPresence(authorityOfRecord(this.state.view, transcript), transcript));
-    this.presences.set(key, presence);
-    return presence;
+  private auditPresence(key: string, completed: number, coordinator: CommitteeDesk): VerifiedPresence {
+    let presence = this.presences.get(key);
+    if (!presence || presence.completed < completed) {
+      if (!coordinator.presence) throw new SecaggError('not_found', 'the transcript of the first opening is missing');
+      const transcript = transcriptMessage.view(coordinator.presence(key));
+      presence = runSteps(auditPresence(authorityOfRecord(this.state.view, transcript), transcript, presence));
+      this.presences.set(key, presence);
+    }
+    return limitAudit(presence, completed);
   }
 
   /** Audits a published round and attests its sums. */

@@ -1,10 +1,12 @@
 /** Lists the terms of a policy. To add one, declare it in `terms`, and name it here and in choices.ts. */
 import { type Term } from './term';
 import { budgetDays, budgetEpsilon, budgetProtects, unit } from './terms/budget';
+import { clipping } from './terms/clipping';
 import { candidates, committee, maxEpochHours, maxPerOrganisation, threshold } from './terms/committee';
 import { sealing, suites } from './terms/cryptography';
 import { clockToleranceS, freshnessGraceHours, freshnessHours, validDays } from './terms/documents';
 import { input, maxLatencyS, maxUsdPerMillionTokens } from './terms/input';
+import { measureMinimum } from './terms/measure-minimum';
 import { measures } from './terms/measures';
 import { misbehaviour, quarantineRounds } from './terms/misbehaviour';
 import { models, tasks } from './terms/names';
@@ -19,7 +21,7 @@ import { epsilon, requireNoise, rounds, unsafeNoNoise } from './terms/round-cost
 import { maxScoresPerPair } from './terms/score-limit';
 import { type TermName, type TermValues } from './choices';
 
-/** Each term has the name of its option, and follows the terms on which its value depends. Texts have the same order. */
+/** A term with an option has that option's name. Each term follows the terms on which its value depends. Texts have the same order. */
 const TERMS: { readonly [Name in TermName]: Term<TermValues[Name]> } = {
   threshold,
   committee,
@@ -55,7 +57,9 @@ const TERMS: { readonly [Name in TermName]: Term<TermValues[Name]> } = {
   quotas,
   requestsPerPair,
   minRoutersPerPair,
+  measureMinimum,
   maxScoresPerPair,
+  clipping,
   periods,
   everyS,
   readers,
@@ -63,5 +67,10 @@ const TERMS: { readonly [Name in TermName]: Term<TermValues[Name]> } = {
 
 export const TERM_LIST = Object.entries(TERMS) as [TermName, Term<unknown>][];
 
+type OptionTerm = Term<unknown> & { readonly option: NonNullable<Term<unknown>['option']> };
+
+/** The terms that an operator can set. */
+export const OPTION_TERMS = TERM_LIST.filter((entry): entry is [TermName, OptionTerm] => entry[1].option !== null);
+
 /** Returns a term's option without its argument, such as `--quotas`. */
-export const getFlag = ({ option }: Term<unknown>): string => option.flags.split(' ')[0];
+export const getFlag = ({ option }: OptionTerm): string => option.flags.split(' ')[0];

@@ -3,7 +3,7 @@ import { type PrivacyUnit, type SignedLayout } from '@secagg/schema/internal';
 import { type PolicyTerms } from '../core/fleet/authority';
 import { type Owners } from '../core/fleet/recommended-terms';
 
-/** The type of each term's option. `TERMS` must have a declaration for every name. */
+/** The type of each term's value. `TERMS` must have a declaration for every name. */
 export interface TermValues {
   threshold: number;
   committee: number;
@@ -39,7 +39,9 @@ export interface TermValues {
   quotas: 'on' | 'off';
   requestsPerPair: number;
   minRoutersPerPair: number;
+  measureMinimum: boolean;
   maxScoresPerPair: number | 'off';
+  clipping: boolean;
   periods: boolean;
   everyS: number;
   readers: 'members' | 'anyone';

@@ -1,7 +1,7 @@
 import { createClusterHash } from '@secagg/schema';
 import { policyMessage } from '@secagg/schema/internal';
 import { createAuthority, signPolicy } from '../core/fleet/authority';
-import { getFlag, TERM_LIST } from './all-terms';
+import { getFlag, OPTION_TERMS } from './all-terms';
 import { listChanges, warnAboutChanges } from './describe-terms';
 import { planPolicy } from './plan-policy';
 import { describeAdditions, listDeclined, listMissing } from './protections';
@@ -19,7 +19,7 @@ const change = (policy: ReturnType<typeof create>, options: PolicyChoices, facts
   planPolicy(policy, EU, options, { ...FACTS, ...facts }).terms;
 const select = (policy: ReturnType<typeof create>) => ({ policy, cluster: policy.clusters[0] });
 
-it.each(TERM_LIST)('lists %s under the name of its option', (name, term) => {
+it.each(OPTION_TERMS)('lists %s under the name of its option', (name, term) => {
   expect(getFlag(term)).toBe(`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`);
 });
 
@@ -69,7 +69,7 @@ describe('a new fleet of several owners', () => {
               tasks: ['general'],
               max_requests: 2500,
               proofs: true,
-              minimum: { routers: 3, requests: 400 },
+              minimum: { routers: 3, requests: 400, measures: { quality: 250, cost: 508, speed: 587 } },
               quota: 12_500,
               max_scores: 250,
             },
@@ -91,6 +91,26 @@ describe('a new fleet of several owners', () => {
   it('rejects a huge committee before it names the candidates', () => {
     expect(() => create({ threshold: 1e12 })).toThrow('a committee has at most 30 members');
   });
+});
+
+describe.each<[string, PolicyChoices]>([
+  ['measureMinimum', { measureMinimum: false }],
+  ['clipping', { input: 'signals', clipping: false }],
+])('a fleet of 0.18.0 without the term %s', (term, options) => {
+  const policy = create(options);
+
+  it('lacks a protection that no option declines', () =>
+    expect(listMissing(select(policy), 'several')).toMatchObject([{ term, declinedBy: null }]));
+
+  it('retains every term in its next policy', () => expect(change(policy, {})).toEqual({ ...policy, version: 2 }));
+});
+
+it('fits the caps to the measures and the limit on scores', () => {
+  const getCaps = (options: PolicyChoices) => change(create(), options).clusters[0].layout?.pairs?.minimum?.measures;
+  expect(getCaps({ measures: ['success', 'latency'], maxScoresPerPair: 'off' })).toEqual({});
+  expect(getCaps({ measures: ['success', 'quality'], maxScoresPerPair: 500 })).toEqual({ quality: 500 });
+  expect(getCaps({ measures: ['success', 'quality'], maxScoresPerPair: 2000 })?.quality).toBeLessThan(500);
+  expect(getCaps({ minRoutersPerPair: 1 })).toBeUndefined();
 });
 
 describe.each<[string, PolicyChoices, string[]]>([

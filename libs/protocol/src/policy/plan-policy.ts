@@ -96,7 +96,7 @@ function writeTerm(draft: Draft, name: TermName, term: Term<unknown>, current: P
   if (term.scope === 'layout' && !draft.hasPairs) {
     if (given === undefined) return;
     // An operator can decline a protection that the cluster could not have anyway.
-    if (given === false || term.protection?.declinedBy.endsWith(` ${String(given)}`)) return term.write(draft, given);
+    if (given === false || term.protection?.declinedBy?.endsWith(` ${String(given)}`)) return term.write(draft, given);
     throw new TermError(
       name,
       'these options require signed pairs; a vector cluster has none, and secagg fleet upgrade gives them to a ' +

@@ -7,7 +7,7 @@ import { type TermName } from './choices';
 export interface NamedProtection {
   readonly term: TermName;
   readonly name: string;
-  readonly declinedBy: string;
+  readonly declinedBy: string | null;
   readonly appliesToFleet: boolean;
 }
 
@@ -16,10 +16,13 @@ const PROTECTIONS = TERM_LIST.flatMap(([term, { protection, scope }]) =>
 );
 
 /** @param options the values of a command's options by flag, in which a flag without a value is `true` */
-export const listDeclined = (options: Readonly<Record<string, string | undefined>>): NamedProtection[] =>
-  PROTECTIONS.filter(({ declinedBy }) => {
+export const listDeclined = (
+  options: Readonly<Record<string, string | undefined>>,
+): (NamedProtection & { readonly declinedBy: string })[] =>
+  PROTECTIONS.flatMap(({ declinedBy, ...protection }) => {
+    if (declinedBy === null) return [];
     const [flag, value = 'true'] = declinedBy.split(' ');
-    return options[flag] === value;
+    return options[flag] === value ? { ...protection, declinedBy } : [];
   });
 
 /** Lists the protections that are recommended for these owners, and that the cluster lacks. */

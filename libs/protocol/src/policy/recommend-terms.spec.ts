@@ -15,11 +15,13 @@ describe('recommendTerms', () => {
 
   it('limits each pair by the number of owners', () => {
     expect(recommendTerms({ owners: 'one', nodes: 6 }).pairs).toEqual({
+      countsClipping: true,
       maxRequests: 100_000,
       proofs: true,
       quotas: true,
     });
     expect(recommendTerms({ owners: 'several', nodes: 6 }).pairs).toEqual({
+      countsClipping: true,
       maxRequests: 2500,
       maxScores: 250,
       proofs: true,

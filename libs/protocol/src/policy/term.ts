@@ -71,21 +71,22 @@ export const relyOn = <Value>(reliance: Reliance<Value>): Reliance<Value> => rel
 interface Protection {
   /** The protection's name in a sentence. */
   readonly name: string;
-  /** The option that declines it, as the operator types it. Fleet directories store this text. */
-  readonly declinedBy: string;
+  /** The option that declines it, as the operator types it, or null if none does. Fleet directories store this text. */
+  readonly declinedBy: string | null;
   isMissing(signed: SignedCluster, owners: Owners): boolean;
   /** States an effect of `secagg fleet upgrade` adding it, apart from those that any change reports. */
   describeAddition?(after: ClusterPolicy): Optional;
 }
 
 interface Declaration<Value> {
+  /** Null if the term only follows from other terms. */
   readonly option: {
     readonly flags: `--${string}`;
     readonly group: HelpGroup;
     readonly help: string;
     /** Null for a flag without a value. */
     readonly parse: ((parsers: OptionParsers) => Parser<Value>) | null;
-  };
+  } | null;
   /** Null if the option does nothing unless it is given. */
   readonly default: {
     readonly text: string;

@@ -87,9 +87,18 @@ it.each([
   expect(listWeakerTerms([active], earlier)).toEqual([]);
 });
 
+it('reports a policy that removes only the minimum per measure', () => {
+  const minimum = { routers: 3, requests: 400 };
+  const [earlier, active] = [{ ...minimum, measures: {} }, minimum].map((terms) => read({ pairs: { minimum: terms } }));
+  expect(listWeakerTerms([earlier], active)).toMatchObject([
+    { change: expect.stringContaining('minimum per measure') },
+  ]);
+  expect(listWeakerTerms([active], earlier)).toEqual([]);
+});
+
 it('records the values under the keys that stored records have', () => {
   expect(Object.keys(read()).sort().join(' ')).toBe(
-    'allows_x25519 assumed_colluders candidates freshness_hours has_proofs has_quotas max_epoch_hours ' +
+    'allows_x25519 assumed_colluders candidates freshness_hours has_measure_minimum has_proofs has_quotas max_epoch_hours ' +
       'max_per_organisation measures measures_speed min_participants min_routers_per_pair period_hours readers ' +
       'requests_per_pair scores_per_pair threshold',
   );

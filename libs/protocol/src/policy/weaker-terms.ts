@@ -1,13 +1,15 @@
 /** Compares the values on which a member's guarantee relies with those of earlier policies. */
 import * as z from 'zod';
-import { getFlag, TERM_LIST } from './all-terms';
+import { getFlag, OPTION_TERMS } from './all-terms';
 import { type Reliance } from './term';
 import { type SignedCluster } from './draft';
 
 /** The relied values by key. A value is absent if it is unknown, as in the records of earlier releases. */
 export type ReliedTerms = Readonly<Record<string, unknown>>;
 
-const RELIANCES = TERM_LIST.flatMap(([, term]) => term.weaker.map((reliance) => ({ reliance, option: getFlag(term) })));
+const RELIANCES = OPTION_TERMS.flatMap(([, term]) =>
+  term.weaker.map((reliance) => ({ reliance, option: getFlag(term) })),
+);
 
 export const reliedTermsSchema: z.ZodType<ReliedTerms> = z.object(
   Object.fromEntries(RELIANCES.map(({ reliance: { key, schema } }) => [key, schema.optional()])),

@@ -2,7 +2,13 @@
 import { type Forgery, unpack } from '@secagg/crypto/internal';
 import { type Bytes } from '@secagg/schema';
 import { accumulate, createSignedLayout } from '@secagg/schema/internal';
-import { buildContribution, type LocalFleet, type LocalRouter, publishedResult } from '../../src/internal';
+import {
+  buildContribution,
+  type LocalFleet,
+  type LocalRouter,
+  publishedResult,
+  type VerifiedPresence,
+} from '../../src/internal';
 import { now, plan, quietFleet, random, Scenario, type Work } from './scenario';
 
 export const REQUESTS = 40;
@@ -14,6 +20,15 @@ const USAGE = {
   tokens: [0, 100, 2, 2, 2],
   two: [0, 100, 100, 0, 0],
 };
+
+/** Stands in for a member's audit of the first opening, in which every word had this value. */
+export const createAudit = (decisionHash: Bytes, dimension = 0, value = 0): VerifiedPresence => ({
+  decisionHash,
+  completed: 1,
+  size: 5,
+  values: new Float64Array(dimension).fill(value),
+  ciphertextSum: new Uint8Array(0),
+});
 
 export function createMinimumFleet(measures = ['success', 'quality']): LocalFleet {
   const pairs = { models: Object.keys(USAGE), maxRequests: 100, minimum: { routers: 3, requests: REQUESTS } };
@@ -52,16 +67,16 @@ export class MinimumRound extends Scenario {
     return this.contribute(others);
   }
 
-  /** Runs the committee until the coordinator has completed the first opening. */
-  openPresence(members: readonly Work[] = this.fleet.members): this {
+  /** Runs the committee until the coordinator has completed this many openings. */
+  openPresence(members: readonly Work[] = this.fleet.members, completed = 1): this {
     const { coordinator } = this.fleet;
     for (let step = 0; step < 40; step++) {
       const atMs = this.closeMs + 250 * step;
       coordinator.tick(atMs);
-      if (this.round.presence) return this;
+      if (this.round.presence?.completed === completed) return this;
       for (const member of members) member.work(coordinator, atMs);
     }
-    throw new Error('the first opening did not complete');
+    throw new Error('the opening did not complete');
   }
 
   listOpenModels(): string[] {

@@ -15,7 +15,7 @@ import {
   readKnotCounts,
 } from './histogram';
 import { layoutDimension, type RoundLayout } from './layout';
-import { isClosed } from './presence';
+import { isClosed, listClosedMeasures } from './presence';
 
 /** By default, a count is published only if it is at least this many times its standard error. */
 export const DEFAULT_WITHHOLD_BELOW = 5;
@@ -68,6 +68,11 @@ export interface KeyDetails {
   readonly cost_range?: { readonly low: number; readonly high: number | null };
   /** Present if `cost_range` has two ends. The requests that cost more than this cause the range. */
   readonly cost_limit_usd_per_token?: number;
+  /**
+   * The means that are only lower bounds, because the routers clipped this share of their values. `raise` names the
+   * options that set the bound. It is not part of `signal.json`.
+   */
+  readonly clipped?: Readonly<Partial<Record<Mean, { readonly share: number; readonly raise: string }>>>;
   /** The estimated median of the output tokens per second. Absent if it is not collected, or hidden by the noise. */
   readonly speed_p50?: number;
   /** The 95% interval of `speed_p50`, which is served like `latency_intervals`. */
@@ -81,23 +86,26 @@ export interface KeyDetails {
  * - `no_samples`: the count rounds to less than 1.
  * - `noise`: the count is too small relative to its standard error.
  * - `few_routers`: too few routers had enough requests for the policy's minimum, so it remained encrypted.
+ * - `few_suppliers`: the pair is open, but its measure remained encrypted, because one router could have supplied it all.
  * - `few_groups`: in a stored round with a robust combination, the count is not usable in a majority of the groups.
  * - `spoiled_groups`: more groups were found to be corrupted than the robust combination tolerates.
  * - `implausible`: honest routers could not have produced the sums.
- * - `lower_bound`: in a served result, the noise could hide so many slow or expensive requests that the mean has no upper bound.
+ * - `lower_bound`: in a served result, the noise could hide so many slow or expensive requests that the mean has no
+ *   upper bound, or the routers clipped some of them.
  * - `range`: in a served result, the cost is known only as the range in the key's details.
  */
 export interface Withheld {
   readonly key: string;
   /**
    * The mean that is withheld, or absent if the whole key is. The format of a signal requires `avg_latency`, so a
-   * withheld latency remains in `signal.json` as a placeholder.
+   * withheld latency remains in `signal.json` as a placeholder. The speed is listed only if it remained encrypted.
    */
-  readonly measure?: Exclude<Mean, 'success_rate'>;
+  readonly measure?: Exclude<Mean, 'success_rate'> | 'speed_p50';
   readonly reason:
     | 'no_samples'
     | 'noise'
     | 'few_routers'
+    | 'few_suppliers'
     | 'few_groups'
     | 'spoiled_groups'
     | 'implausible'
@@ -275,13 +283,17 @@ function readCount({ field, offset }: LocatedField, sums: Float64Array, noise: n
 const readHistogram = (histogram: Histogram, sums: Float64Array, noise: number): HistogramEstimate | undefined =>
   decodeHistogram(histogram.knots, readKnotCounts(histogram, sums, 0), noise / histogram.scale);
 
-/** @param sums This key's coordinates. */
+/**
+ * @param sums This key's coordinates.
+ * @param closed The measures that remained encrypted.
+ */
 function decodeKey(
   key: string,
   positions: KeyPositions,
   sums: Float64Array,
   noise: number,
   withholdBelow: number,
+  closed: readonly MeasureName[],
 ): DecodedKey {
   const samples = positions.samples && readCount(positions.samples, sums, noise);
   const reason = samples === undefined ? 'no_samples' : unusable(samples, withholdBelow);
@@ -291,10 +303,13 @@ function decodeKey(
   for (const { name, mean: measure, sum, denominator, histogram } of positions.measures) {
     const estimate = histogram && readHistogram(histogram, sums, noise);
     if (estimate) published.addPercentiles(name, estimate);
-    // `withheld` lists only the means of a signal.
-    if (!measure) continue;
+    if (!measure) {
+      if (closed.includes(name)) withheld.push({ key, measure: 'speed_p50', reason: 'few_suppliers' });
+      continue;
+    }
     let why: Withheld['reason'] | undefined;
-    if (histogram) {
+    if (closed.includes(name)) why = 'few_suppliers';
+    else if (histogram) {
       if (estimate) published.addHistogram(measure, estimate);
       else why = noise > 0 ? 'noise' : 'no_samples';
     } else if (sum && denominator) {
@@ -338,7 +353,8 @@ export function decodeSums(layout: RoundLayout, sums: Float64Array, options: Dec
     // Such a key has only verdicts, which the format of a signal cannot express.
     if (hasComparisonKeys && isWatchKey(key)) return;
     if (isClosed(layout, sums, k)) return void withheld.push({ key, reason: 'few_routers' });
-    const decoded = decodeKey(key, positions, sums.subarray(k * width, (k + 1) * width), noise, withholdBelow);
+    const coordinates = sums.subarray(k * width, (k + 1) * width);
+    const decoded = decodeKey(key, positions, coordinates, noise, withholdBelow, listClosedMeasures(layout, sums, k));
     withheld.push(...decoded.withheld);
     if (!decoded.published) return;
     entries.push([key, decoded.published.entry]);

@@ -135,7 +135,7 @@ function readMeasure(result: PresentedResult, key: string, entry: Entry, measure
   // With robust aggregation, the variation between groups already includes both noise and sampling error.
   const error = isRate && samples !== undefined && !result.robust ? rateError(value, noise, samples) : noise;
   const low = clamp(value - 2 * error, 0, max);
-  const high = clamp(value + 2 * error, 0, max);
+  const high = isLatency && details.clipped?.avg_latency ? Infinity : clamp(value + 2 * error, 0, max);
   return { value, error, low, high, isWithheld: published === undefined };
 }
 
@@ -181,6 +181,13 @@ const MAX_CLOSED_NAMES = 10;
 
 export const describePairMinimum = ({ routers, requests }: PairMinimum): string =>
   `a pair is decrypted only if about ${routers} routers have ${requests} requests each, or more routers have as many in total`;
+
+/** Returns undefined if the policy has no minimum per measure, or no optional measure. */
+export function describeMeasureMinimum({ measures = {} }: PairMinimum): string | undefined {
+  const caps = Object.entries(measures).map(([name, cap]) => `${cap} for ${name}`);
+  if (caps.length === 0) return undefined;
+  return `an optional measure is decrypted only if its values clearly exceed one router's cap (${caps.sort().join(', ')})`;
+}
 
 /** Returns the models whose pairs all remained encrypted. */
 export function listClosedModels(result: Entries & Pick<DecodedSums, 'withheld'>): string[] {

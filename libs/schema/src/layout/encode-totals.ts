@@ -84,15 +84,17 @@ function createFieldEncoder(
     return (pair, samples) =>
       ((pair.successes ?? 0) + roundedScale * (pair.rounded_successes ?? 0)) * scale - samples * centre;
   const measure = CONTINUOUS_MEASURES.find(
-    ({ name }) => field.name === name || field.name === COUNT_NAMES[name].samples,
+    ({ name }) =>
+      field.name === name || field.name === COUNT_NAMES[name].samples || field.name === COUNT_NAMES[name].clipped,
   );
-  // Totals cannot fill a histogram.
+  // Totals cannot fill a histogram, and `limitPresence` derives the presence of each measure.
   if (!measure) return () => 0;
   const { name } = measure;
   const countName = COUNT_NAMES[name].samples;
   const isSent = sendsMeasure(fields, name, totals);
   const read = (pair: PairTotals, sum: keyof PairTotals): number => (isSent ? (pair[sum] ?? 0) : 0);
-  if (field.name === countName) return (pair) => read(pair, countName) * scale;
+  const count = [countName, COUNT_NAMES[name].clipped].find((candidate) => candidate === field.name);
+  if (count) return (pair) => read(pair, count) * scale;
 
   // The field's bound was rounded to whole units, and a request at the declared bound must not exceed it.
   const bound = totals.bounds[name];

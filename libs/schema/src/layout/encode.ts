@@ -8,6 +8,8 @@ import {
   fieldMagnitude,
   type FieldSpec,
   findScoreLimit,
+  getFieldMeasure,
+  isMeasureCount,
   listRowKinds,
   separatesComparisons,
   toComparisonField,
@@ -19,9 +21,10 @@ import { getPairLimit, getScoreLimit } from './signed-pairs';
 
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
-  const measure = field === 'samples' || field === 'presence' ? 'successes' : field.replace(/_(samples|knot)$/, '');
+  const measure = getFieldMeasure(field);
   const { read, mean } = MEASURES.find(({ name }) => name === measure) as MeasureSpec;
-  return { field, read, mean, isCount: measure !== field, knots: getKnots(field) };
+  const [isCount, isDerived] = [measure !== field, isMeasureCount({ name: field })];
+  return { field, measure, read, mean, isCount, isDerived, knots: getKnots(field) };
 }
 
 /** The latest source at each position. Consecutive calls nearly always have the same layout. */
@@ -36,7 +39,7 @@ export const encodeValue = (field: FieldSpec, value: number): number =>
 /**
  * Encodes a valid observation into `out`, which has one element per field. The elements are integers with a norm of at
  * most `requestNorm`. An element is 0 if the observation lacks the field. Unlike {@link accumulate}, a plain sum of
- * these elements can exceed the layout's limit on `presence`.
+ * these elements can exceed the layout's limit on `presence`, and lacks the presence of measures.
  * @returns The index of the observation's key, or -1 if the key is not in the catalogue, in which case `out` is
  * unchanged.
  */
@@ -50,12 +53,16 @@ export function encodeObservation(layout: RoundLayout, observation: RewardObserv
   return index;
 }
 
+const isClipped = (fields: readonly FieldSpec[], measure: string, value = 0): boolean =>
+  fields.some(({ name, scale, bound_units: bound }) => name === measure && Math.round(value * scale) > bound);
+
 function encodeRequest(fields: readonly FieldSpec[], observation: RewardObservation, out: Float64Array): void {
   for (let f = 0; f < fields.length;) {
     const field = fields[f];
-    const { read, isCount, knots } = getSource(field, f);
+    const { measure, read, isCount, isDerived, knots } = getSource(field, f);
     const value = field.successes_only && !observation.success ? undefined : read(observation);
     if (knots) encodeKnots({ offset: f, scale: field.scale, knots }, value, out);
+    else if (isDerived) out[f] = field.name.endsWith('_clipped') && isClipped(fields, measure, value) ? field.scale : 0;
     else out[f] = value === undefined ? 0 : encodeValue(field, isCount ? 1 : value);
     f += knots?.length ?? 1;
   }
@@ -120,9 +127,9 @@ export function encodeSignal(
     const requests = entry.total_samples * factor;
     const scores = hasScoreLimit ? Math.min(requests, getScoreLimit(layout, key)) : requests;
     layout.fields.forEach((field, f) => {
-      const { mean, isCount, knots } = getSource(field, f);
+      const { mean, isCount, isDerived, knots } = getSource(field, f);
       const value = mean && entry[mean];
-      if (value !== undefined && !knots)
+      if (value !== undefined && !knots && !isDerived)
         vector[start + f] = encodeSum(field, isCount ? 1 : value, mean === 'quality_score' ? scores : requests);
     });
   }

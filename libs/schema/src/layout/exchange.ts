@@ -6,7 +6,7 @@
  * Counts cancel in an exchange, so their weights can rise until an added request is equally far. The more precise
  * counts repay most of the additional noise.
  */
-import { fieldMagnitude, type FieldSpec, findScoreLimit, listRowKinds } from './fields';
+import { fieldMagnitude, type FieldSpec, findScoreLimit, isMeasureCount, listRowKinds } from './fields';
 import { getKnots } from './histogram';
 
 /** Above sqrt(3), losing a signal's latency with its count would be further than crossing the latency's range. */
@@ -72,5 +72,6 @@ export function addScoreLimit(fields: readonly FieldSpec[], maxScores: number): 
  */
 export function coversExchange(fields: readonly FieldSpec[]): boolean {
   // A limit on scores requires a quota.
-  return findScoreLimit(fields) !== undefined || fields[0].scale === getRequestScale(listRowKinds(fields).request);
+  if (findScoreLimit(fields) !== undefined) return true;
+  return fields[0].scale === getRequestScale(listRowKinds(fields).request.filter((field) => !isMeasureCount(field)));
 }

@@ -20,7 +20,8 @@ function hasMeasuredLatency(result: Screened, key: string): boolean {
 /** A linear mean is withheld if it is too close to zero for its error, so omitting it would remove the fastest models. */
 function findUpperEnd(result: Screened, key: string): number | undefined {
   if (result.details[key].highest_knots?.avg_latency !== undefined) return undefined;
-  return readDisplayedValue(result, key, 'avg_latency')?.high;
+  const high = readDisplayedValue(result, key, 'avg_latency')?.high;
+  return high === Infinity ? undefined : high;
 }
 
 /**

@@ -9,7 +9,8 @@ import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
 import { type FieldSpec, omitsFailedLatencies } from './fields';
 import { findHistogram, readKnotCounts } from './histogram';
 import { type RoundLayout } from './layout';
-import { isClosed } from './presence';
+import { isClosed, listClosedMeasures, locateGatedMeasures } from './presence';
+import { estimateSelectionBias } from './selection-bias';
 
 /** A sum has at most 46 bits, so the total of this many rounds is still an exact integer. */
 export const MAX_POOLED_ROUNDS = 100;
@@ -21,9 +22,14 @@ export interface NoisySums {
 }
 
 /** The total of several rounds, in the units of the first. */
-interface PooledSums extends NoisySums {
-  /** The variance of each field. It differs from `noiseVariance` for a count whose weight has changed. */
+export interface PooledSums extends NoisySums {
+  /**
+   * The variance of each field. It differs from `noiseVariance` for a count whose weight has changed, and for a measure
+   * that some rounds did not decrypt.
+   */
   readonly fieldVariances?: ArrayLike<number>;
+  /** The units by which `quality_samples` may be too high, because it decided which rounds decrypted the scores. */
+  readonly scoreBias?: number;
 }
 
 /** A round whose groups were added. The protocol's `roundEvidence` has this shape. */
@@ -42,16 +48,22 @@ export type StoredRound = PoolableRound | { readonly round: number; readonly sou
 
 export const hasSums = (round: StoredRound): round is PoolableRound => round.source?.kind === 'sums';
 
-type SelectSettings = (field: FieldSpec) => Partial<FieldSpec>;
+type SelectSettings = (fields: readonly FieldSpec[]) => readonly Partial<FieldSpec>[];
+
+/** The presence of a measure is never pooled. It is last, so the other fields have the same positions without it. */
+const omitMeasurePresence = (fields: readonly FieldSpec[]): FieldSpec[] =>
+  fields.filter(({ name }) => !name.endsWith('_presence'));
 
 /** Omits what a switch of quotas changes: the weights of the counts, and those of comparisons, which are never pooled. */
-const omitCountWeights: SelectSettings = ({ comparison_scale: _comparisonScale, ...field }) =>
-  field.name.endsWith('samples') || field.name === 'presence' ? { name: field.name } : field;
+const omitCountWeights: SelectSettings = (fields) =>
+  omitMeasurePresence(fields).map(({ comparison_scale: _comparisonScale, ...field }) =>
+    /(samples|presence|clipped)$/.test(field.name) ? { name: field.name } : field,
+  );
 
 /** Sampled rounds measure other requests than ordinary rounds do, and a round without noise has no epsilon. */
 const describeSettings = ({ layout, epsilon, drawnEpsilon }: PoolableRound, select: SelectSettings): string =>
   JSON.stringify([
-    layout.fields.map((field) => Object.entries(select(field)).sort(([a], [b]) => (a < b ? -1 : 1))),
+    select(layout.fields).map((field) => Object.entries(field).sort(([a], [b]) => (a < b ? -1 : 1))),
     epsilon === undefined,
     drawnEpsilon === undefined,
   ]);
@@ -65,7 +77,7 @@ function selectLikeLatest(rounds: readonly StoredRound[], select: SelectSettings
 
 /** Returns the rounds whose sums have the units of the first one, including that round. Their catalogues may differ. */
 export const selectCompatible = (rounds: readonly StoredRound[]): PoolableRound[] =>
-  selectLikeLatest(rounds, (field) => field);
+  selectLikeLatest(rounds, (fields) => fields);
 
 /** Like {@link selectCompatible}, but also returns the rounds whose counts {@link addRounds} converts. */
 export const selectPoolable = (rounds: readonly StoredRound[]): PoolableRound[] =>
@@ -73,7 +85,7 @@ export const selectPoolable = (rounds: readonly StoredRound[]): PoolableRound[] 
 
 /**
  * Adds poolable rounds for each model–task pair in the first round's catalogue, except for watched pairs. A
- * round in which a pair was closed adds neither sums nor noise to it.
+ * round in which a pair or a measure was closed adds neither sums nor noise to it.
  * @param getGroup Pairs with the same group are also added to each other.
  */
 export function addRounds(
@@ -82,41 +94,58 @@ export function addRounds(
 ): Map<string, PooledSums> {
   const [{ layout }] = rounds;
   const width = layout.fields.length;
-  const groups = new Map<string, { sums: Float64Array; noiseVariance: number; fieldVariances: Float64Array }>();
+  const groups = new Map<
+    string,
+    Record<'sums' | 'fieldVariances', Float64Array> & Record<'noiseVariance' | 'scoreBias', number>
+  >();
   const byKey: typeof groups = new Map();
   for (const key of layout.keys) {
     if (isWatchKey(key)) continue;
     const total = groups.get(getGroup(key)) ?? {
       sums: new Float64Array(width),
       noiseVariance: 0,
+      scoreBias: 0,
       fieldVariances: new Float64Array(width),
     };
     groups.set(getGroup(key), total);
     byKey.set(key, total);
   }
   for (const round of rounds) {
-    const factors = layout.fields.map(({ scale }, i) => scale / round.layout.fields[i].scale);
+    const { fields } = round.layout;
+    const { sums, noiseVariance } = round.source;
+    const factors = omitMeasurePresence(layout.fields).map(({ scale }, i) => scale / fields[i].scale);
+    const scores = fields.findIndex((field) => field.as_presence);
     round.layout.keys.forEach((key, k) => {
       const total = byKey.get(key);
-      if (!total || isClosed(round.layout, round.source.sums, k)) return;
-      total.noiseVariance += round.source.noiseVariance;
-      for (let i = 0; i < width; i++) {
-        total.sums[i] += Math.round(factors[i] * round.source.sums[k * width + i]);
-        total.fieldVariances[i] += factors[i] * factors[i] * round.source.noiseVariance;
-      }
+      if (!total || isClosed(round.layout, sums, k)) return;
+      const start = k * fields.length;
+      const closed = listClosedMeasures(round.layout, sums, k);
+      const erased = locateGatedMeasures(fields).flatMap(({ name, offsets }) => (closed.includes(name) ? offsets : []));
+      total.noiseVariance += noiseVariance;
+      factors.forEach((factor, i) => {
+        total.sums[i] += Math.round(factor * sums[start + i]);
+        if (!erased.includes(i)) total.fieldVariances[i] += factor * factor * noiseVariance;
+      });
+      if (scores >= 0 && !erased.includes(scores))
+        total.scoreBias += factors[scores] * estimateSelectionBias(fields[scores], sums[start + scores], noiseVariance);
     });
   }
   return groups;
 }
 
-/** Converts each count to the unit in which its noise has `noiseVariance`, because the decoder assumes equal noise. */
+/** Converts each field to the unit in which its noise has `noiseVariance`, because the decoder assumes equal noise. */
 function equaliseNoise(
   fields: readonly FieldSpec[],
   { sums, noiseVariance, fieldVariances }: PooledSums,
 ): { readonly fields: FieldSpec[]; readonly sums: Float64Array } {
   const factors = fields.map((_, i) => (fieldVariances?.[i] ? Math.sqrt(noiseVariance / fieldVariances[i]) : 1));
   return {
-    fields: fields.map((field, i) => ({ ...field, scale: factors[i] * field.scale })),
+    fields: fields.map((field, i) => ({
+      ...field,
+      scale: factors[i] * field.scale,
+      bound_units: factors[i] * field.bound_units,
+      centre_units: factors[i] * field.centre_units,
+    })),
     sums: Float64Array.from(sums, (sum, i) => (factors[i] === 1 ? sum : Math.round(factors[i] * sum))),
   };
 }
@@ -140,6 +169,10 @@ export function decodeTotals(
   };
 }
 
+/** Returns the standard deviation of the noise on one field of a total, in units. */
+const getFieldNoise = ({ fieldVariances, noiseVariance }: PooledSums, offset: number): number =>
+  Math.sqrt(fieldVariances?.[offset] ?? noiseVariance);
+
 export interface KnotTotals {
   /** The noisy number of requests at each knot. */
   readonly counts: readonly number[];
@@ -150,15 +183,18 @@ export interface KnotTotals {
 /** Returns a measure's histogram in each total. The map is empty if the layout has no such histogram. */
 export function readKnotTotals(
   { fields }: PoolableRound['layout'],
-  totals: ReadonlyMap<string, NoisySums>,
+  totals: ReadonlyMap<string, PooledSums>,
   measure: MeasureName,
 ): Map<string, KnotTotals> {
   const histogram = findHistogram(fields, measure);
   if (!histogram) return new Map();
   return new Map(
-    [...totals].map(([key, { sums, noiseVariance }]) => [
+    [...totals].map(([key, total]) => [
       key,
-      { counts: readKnotCounts(histogram, sums, 0), error: Math.sqrt(noiseVariance) / histogram.scale },
+      {
+        counts: readKnotCounts(histogram, total.sums, 0),
+        error: getFieldNoise(total, histogram.offset) / histogram.scale,
+      },
     ]),
   );
 }
@@ -169,16 +205,21 @@ export interface NoisyCount {
   readonly error: number;
 }
 
+/** Reads one field of a total in its natural unit. The layout must have the field. */
+export function readTotal(
+  fields: readonly FieldSpec[],
+  total: PooledSums,
+  name: FieldSpec['name'],
+): NoisyCount & { readonly centre: number } {
+  const offset = fields.findIndex((field) => field.name === name);
+  const { scale, centre_units: centre } = fields[offset];
+  return { value: total.sums[offset] / scale, error: getFieldNoise(total, offset) / scale, centre: centre / scale };
+}
+
 /** Returns the number of requests in a pair's histogram of latency, according to the fields outside that histogram. */
 export function countTimedRequests({ fields }: PoolableRound['layout'], total: PooledSums): NoisyCount {
-  const read = (name: FieldSpec['name']): NoisyCount & { readonly centre: number } => {
-    const offset = fields.findIndex((field) => field.name === name);
-    const { scale, centre_units: centre } = fields[offset];
-    const variance = total.fieldVariances?.[offset] ?? total.noiseVariance;
-    return { value: total.sums[offset] / scale, error: Math.sqrt(variance) / scale, centre: centre / scale };
-  };
-  const samples = read('samples');
+  const samples = readTotal(fields, total, 'samples');
   if (!omitsFailedLatencies(fields)) return samples;
-  const { value, error, centre } = read('successes');
+  const { value, error, centre } = readTotal(fields, total, 'successes');
   return { value: value + centre * samples.value, error: Math.hypot(error, centre * samples.error) };
 }

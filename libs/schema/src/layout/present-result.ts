@@ -4,6 +4,7 @@
  * Auditors of every release compare the bytes of `signal.json`, so these changes must follow the audit. Regressions and
  * priors read the values before this step, because discarding low estimates would bias them.
  */
+import { markClippedMeans } from './clipped-means';
 import { type DecodedSums } from './decode';
 import { selectMeasuredEntries } from './measured-entries';
 import { type ScreenedResult, withholdNoisyValues } from './noisy-values';
@@ -13,9 +14,9 @@ import { addScoreCounts } from './score-counts';
 import { serveHistograms } from './serve-histograms';
 
 /**
- * Applies {@link addScoreCounts} and {@link serveHistograms}, withholds the values that are mostly noise, and moves the
+ * Applies {@link addScoreCounts}, {@link serveHistograms} and {@link markClippedMeans}, withholds the values that are mostly noise, and moves the
  * pairs without a measured latency out of the signal.
- * @param sources the rounds from which the result was decoded. Without their sums, the first two steps are skipped.
+ * @param sources the rounds from which the result was decoded. Without their sums, the first three steps are skipped.
  */
 export function presentResult<Result extends DecodedSums & { readonly privacy: { readonly unit: string } }>(
   result: Result,
@@ -26,5 +27,6 @@ export function presentResult<Result extends DecodedSums & { readonly privacy: {
   const [{ layout }] = rounds;
   const totals = addRounds(rounds);
   const counted = addScoreCounts(addBounds(result, { fields: layout.fields }), layout, totals);
-  return selectMeasuredEntries(withholdNoisyValues(serveHistograms(counted, layout, totals)));
+  const served = markClippedMeans(serveHistograms(counted, layout, totals), layout, totals);
+  return selectMeasuredEntries(withholdNoisyValues(served));
 }

@@ -33,8 +33,8 @@ const ALIASES = { latencyBound: 'latencyBoundSeconds', costBound: 'costBoundUsdP
 const systemClock = (): number => Date.now();
 
 /**
- * Summarises requests as signals for the privacy unit `request`. It clamps each request's values, counts the scores and
- * costs, omits routed requests, and puts every other request into exactly one signal. Its memory depends only on the
+ * Summarises requests as signals for the privacy unit `request`. It clamps each request's values, counts the scores, the
+ * costs and the clamped values, omits routed requests, and puts every other request into exactly one signal. Its memory depends only on the
  * number of model–task pairs.
  * @example
  * ```ts
@@ -80,9 +80,13 @@ export class SignalAccumulator {
       this.routed++;
       return;
     }
-    this.statistics.of(signalKey(valid.model, valid.task)).add(({ read, bound }) => {
-      const value = read(valid);
-      return value !== undefined && bound ? Math.min(value, this.bounds[bound.declared]) : value;
+    const statistics = this.statistics.of(signalKey(valid.model, valid.task));
+    statistics.add((measure) => {
+      const value = measure.read(valid);
+      const bound = measure.bound ? this.bounds[measure.bound.declared] : Infinity;
+      if (value === undefined || value <= bound) return value;
+      statistics.countClipped(measure);
+      return bound;
     }, 1);
   }
 

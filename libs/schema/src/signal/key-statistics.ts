@@ -7,6 +7,8 @@ import { type RewardSignal } from './signal';
 class KeyStatistics {
   private readonly means = SIGNAL_MEASURES.map((measure) => ({ measure, values: new WeightedMean() }));
 
+  private readonly clipped: Record<string, number> = {};
+
   /** Adds `samples` requests with the means that `read` returns. Undefined means are skipped. */
   add(read: (measure: SignalMeasure) => number | undefined, samples: number): void {
     for (const { measure, values } of this.means) {
@@ -15,10 +17,15 @@ class KeyStatistics {
     }
   }
 
-  /** Returns the number of requests behind each optional mean that is present. */
+  countClipped({ name }: SignalMeasure): void {
+    this.clipped[`${name}_clipped`] = (this.clipped[`${name}_clipped`] ?? 0) + 1;
+  }
+
+  /** Returns the number of requests behind each optional mean that is present, and of any clipped values. */
   getOptionalCounts(): Record<string, number> {
     const present = this.means.filter(({ measure, values }) => measure.count !== 'samples' && values.weight > 0);
-    return Object.fromEntries(present.map(({ measure, values }) => [measure.count, values.weight]));
+    const counts = present.map(({ measure, values }) => [measure.count, values.weight] as const);
+    return { ...Object.fromEntries(counts), ...this.clipped };
   }
 
   /** Returns the signal entry. Requires at least one `add`. Throws `invalid` if the samples exceed 2^53 - 1. */

@@ -18,6 +18,11 @@ interface CommonDeclaration {
   readonly isLowerBetter: boolean;
   /** Converts a value from the unit of a signal to the unit of the tables and the CSV. */
   readonly factor: number;
+  /**
+   * The weight of the count that decides whether the measure opens, as a percentage of the squared norm of the other
+   * fields. A kind of layout in which every request supplies the measure has none.
+   */
+  readonly presenceShares: Readonly<Partial<Record<SignedLayoutKind, number>>>;
   /** The values that people see, in the order of their columns. */
   readonly quantities: readonly [QuantityDeclaration, ...QuantityDeclaration[]];
 }
@@ -56,6 +61,10 @@ interface Bound {
   readonly option: string;
   /** The bound's name in a signal's `request_bounds`. */
   readonly declared: string;
+  /** The option of `secagg fleet policy` that sets the bound. */
+  readonly flag: string;
+  /** The weight of the count of clipped values, in the unit of `presenceShares`. */
+  readonly clippedShare: number;
   readonly default: number;
   readonly min: number;
   /** A mean with at most this standard error is informative even if it is close to zero. */

@@ -25,6 +25,7 @@ export const MEASURES = [
     bound: undefined,
     weights: { requests: { sum: 1, count: 1 }, signals: { sum: 1, count: 1 } },
     histogram: undefined,
+    presenceShares: {},
     quantities: [
       {
         name: 'success_rate',
@@ -45,9 +46,18 @@ export const MEASURES = [
     factor: 1,
     mean: 'avg_latency',
     count: 'samples',
-    bound: { option: 'latencyBoundSeconds', declared: 'latency_s', default: 60, min: 1e-3, negligibleError: 0.05 },
+    bound: {
+      option: 'latencyBoundSeconds',
+      declared: 'latency_s',
+      flag: '--max-latency-s',
+      clippedShare: 3,
+      default: 60,
+      min: 1e-3,
+      negligibleError: 0.05,
+    },
     weights: { requests: undefined, signals: { sum: 1.06, count: 1.06 } },
     histogram: { knots: listKnots(1 / 16, 17), weight: 1.5, omitsFailures: true },
+    presenceShares: { signals: 2 },
     // The median precedes the mean, because a minority of false requests cannot move the median far.
     quantities: [
       {
@@ -93,6 +103,8 @@ export const MEASURES = [
     bound: undefined,
     weights: { requests: { sum: 1, count: 0.75 }, signals: { sum: 1, count: 0.75 } },
     histogram: undefined,
+    // Few requests have a score, so this count needs the least noise.
+    presenceShares: { requests: 5, signals: 10 },
     quantities: [
       {
         name: 'quality_score',
@@ -116,12 +128,15 @@ export const MEASURES = [
     bound: {
       option: 'costBoundUsdPerToken',
       declared: 'cost_usd_per_token',
+      flag: '--max-usd-per-million-tokens',
+      clippedShare: 2,
       default: 1e-4,
       min: 1e-9,
       negligibleError: 1e-7,
     },
     weights: { requests: undefined, signals: { sum: 0.53, count: 0.53 } },
     histogram: { knots: listKnots(1e-6 / 64, 16), weight: 0.75, omitsFailures: false },
+    presenceShares: { requests: 4, signals: 3 },
     quantities: [
       {
         name: 'cost_efficiency',
@@ -144,6 +159,7 @@ export const MEASURES = [
     mean: undefined,
     count: undefined,
     histogram: { knots: listKnots(1, 13), weight: 0.75, omitsFailures: true },
+    presenceShares: { requests: 3 },
     quantities: [
       {
         name: 'speed_p50',
@@ -162,6 +178,7 @@ export const MEASURES = [
 export type MeasureSpec = (typeof MEASURES)[number];
 export type MeasureName = MeasureSpec['name'];
 export type SignalMeasure = Exclude<MeasureSpec, { mean: undefined }>;
+export type PresenceMeasureName = Exclude<MeasureName, 'successes'>;
 export type ContinuousMeasure = Exclude<SignalMeasure, { name: 'successes' }>;
 
 /** The measures whose mean is a field of a signal. Only these can have linear fields. */
@@ -170,6 +187,8 @@ export const SIGNAL_MEASURES = MEASURES.filter((measure) => measure.mean !== und
 export const CONTINUOUS_MEASURES = SIGNAL_MEASURES.filter((measure) => measure.name !== 'successes');
 export const OPTIONAL_MEASURES = SIGNAL_MEASURES.filter((measure) => measure.count !== 'samples');
 export const BOUNDED_MEASURES = SIGNAL_MEASURES.filter((measure) => measure.bound !== undefined);
+/** The measures that can have a minimum of routers, because a request can lack them. */
+export const PRESENCE_MEASURES = MEASURES.filter((measure) => measure.name !== 'successes');
 export const HISTOGRAM_MEASURES = MEASURES.filter((measure) => measure.histogram !== undefined);
 
 /** The measures that every input and every version of the signed layout supports. */

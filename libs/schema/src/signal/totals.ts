@@ -1,6 +1,6 @@
 /** Converts the means of a signal to sums, which can be added up over periods without a loss. */
 import { BOUNDED_MEASURES, CONTINUOUS_MEASURES, type ContinuousMeasure, toRecord } from './measures';
-import { type RequestSignal, type SignalEntry } from './request-signal';
+import { type ClippedName, type RequestSignal, type SignalEntry } from './request-signal';
 
 type Sum =
   /** The requests as the router reported them. */
@@ -13,6 +13,8 @@ type Sum =
   | 'rounded_successes'
   | Name
   | `${Name}_samples`
+  /** The requests whose value the producer lowered to its declared bound. */
+  | `${Name}_clipped`
   /** The requests of the entries whose mean was discarded, because one request has an unbounded effect on it. */
   | `${Name}_withheld`;
 
@@ -23,7 +25,7 @@ export type PairTotals = Partial<Record<Sum, number>>;
 /** The names of each measure's counts. Building a property name for every pair costs more than the arithmetic. */
 export const COUNT_NAMES = toRecord(CONTINUOUS_MEASURES, ({ name }) => [
   name,
-  { samples: `${name}_samples`, withheld: `${name}_withheld` } as const,
+  { samples: `${name}_samples`, clipped: `${name}_clipped`, withheld: `${name}_withheld` } as const,
 ]);
 
 /** The sums of one or more signals. Nodes store this type as JSON. */
@@ -67,6 +69,8 @@ export function sumEntries(
       else {
         sums[measure.name] = Math.min(mean * count, Number.MAX_SAFE_INTEGER);
         sums[COUNT_NAMES[measure.name].samples] = count;
+        const clipped = measure.bound && entry[COUNT_NAMES[measure.name].clipped as ClippedName];
+        if (clipped) sums[COUNT_NAMES[measure.name].clipped] = Math.min(clipped, count);
       }
     }
     return sums;

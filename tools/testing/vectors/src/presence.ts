@@ -1,5 +1,5 @@
 /** Generates the test vectors of docs/design/protocol.md, "A minimum of routers per pair". */
-import { getPresenceHash, getPresenceThreshold } from '@secagg/protocol/internal';
+import { getOpeningHash, getPresenceThreshold } from '@secagg/protocol/internal';
 import { type PairMinimum } from '@secagg/schema/internal';
 import { type Hex, type VectorFile } from './formats';
 
@@ -32,7 +32,7 @@ export const generatePresenceVectors = (): PresenceVectors => ({
     'docs/design/protocol.md, "A minimum of routers per pair". A pair is open if its sum of presence exceeds ' +
     '`threshold`. `size` is the number of contributions in the decided set',
   decision_hash: Buffer.from(DECISION_HASH).toString('hex'),
-  presence_hash: Buffer.from(getPresenceHash(DECISION_HASH)).toString('hex'),
+  presence_hash: Buffer.from(getOpeningHash(DECISION_HASH, 'presence')).toString('hex'),
   scale: SCALE,
   cases: CASES.map(([routers, requests, size, numerator, denominator]) => ({
     pair_minimum: { routers, requests },

@@ -1,5 +1,5 @@
 /** Groups the options in `fleet init --help`, with those of the recommended fleet first. */
-import { getFlag, type HelpGroup, TERM_LIST } from '@secagg/protocol/internal';
+import { getFlag, type HelpGroup, OPTION_TERMS } from '@secagg/protocol/internal';
 import { type Command, Help, type Option } from 'commander';
 
 /** The options that are not terms of the policy. A term declares its own group. */
@@ -16,7 +16,9 @@ const OTHER_OPTIONS: Readonly<Record<HelpGroup | 'Detecting regressions' | 'Vect
 };
 
 const GROUPS = Object.entries(OTHER_OPTIONS).map(([group, others]) => {
-  const terms = TERM_LIST.filter(([, { option }]) => option.group === group).map(([, term]) => getFlag(term).slice(2));
+  const terms = OPTION_TERMS.filter(([, { option }]) => option.group === group).map(([, term]) =>
+    getFlag(term).slice(2),
+  );
   return { heading: `${group}:`, names: [...others.split(' '), ...terms] };
 });
 

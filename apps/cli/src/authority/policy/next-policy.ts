@@ -217,7 +217,7 @@ function saveChoices(directory: FleetDirectory, { terms, cluster: selected, owne
       owners: isSelected && terms.version > 1 ? owners : undefined,
       declined: declined
         .filter(({ appliesToFleet }) => isSelected || appliesToFleet)
-        .map(({ declinedBy }) => declinedBy),
+        .flatMap(({ declinedBy }) => declinedBy ?? []),
     });
   }
 }

@@ -1,6 +1,6 @@
 /** Adds the options of the declared terms to a command, and those that select a cluster or its defaults. */
 import { type OptionsOf } from '@secagg/host';
-import { type Owners, type Term, TERM_LIST, type TermOptions } from '@secagg/protocol/internal';
+import { type Owners, type Term, OPTION_TERMS, type TermOptions } from '@secagg/protocol/internal';
 import { type Command as Commander, Option } from 'commander';
 import { type Command } from '../../base/output';
 import * as parsers from '../../base/parse';
@@ -31,7 +31,7 @@ export function addTermOptions<Result, Arguments extends unknown[], Options, Tar
   present: (term: Term<unknown>) => Presentation | undefined,
 ): Command<Result, Arguments, Options & Omit<TermOptions, keyof Options>, Target> {
   const declared = (command as unknown as Commander).options.map((option) => option.attributeName());
-  for (const [name, term] of TERM_LIST) {
+  for (const [name, term] of OPTION_TERMS) {
     const presentation = present(term);
     if (!presentation || declared.includes(name)) continue;
     const { heading } = presentation;

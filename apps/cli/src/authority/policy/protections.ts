@@ -48,5 +48,5 @@ export function listMissingProtections(
   owners: Owners,
 ): NamedProtection[] {
   const declined = readDeclined(directory, signed.cluster);
-  return listMissing(signed, owners).filter(({ declinedBy }) => !declined.includes(declinedBy));
+  return listMissing(signed, owners).filter(({ declinedBy }) => declinedBy === null || !declined.includes(declinedBy));
 }

@@ -183,6 +183,7 @@ function chooseFromReservoir(tables: Tables, reservoir: Reservoir, config: Round
   const { vector, rows, comparisons } = sumObservations(tables, config, selected);
   if (uncounted)
     addExtraScores(layout, vector, readUncountedScores(tables.observations, uncounted), rules.scoresPerPair ?? 0);
+  limitPresence(layout, vector);
   const warnings = warning ? [warning] : [];
   const own = vector.slice();
   return {
@@ -240,6 +241,5 @@ function chooseVector(tables: Tables, layout: VectorLayout, round: number, rules
 function sumObservations({ observations }: Tables, config: RoundConfig, { ids, names }: Sample): RowSum {
   const sum = new RowSum(config);
   sum.add(observations.read(ids, names));
-  limitPresence(config.layout, sum.vector);
   return sum;
 }

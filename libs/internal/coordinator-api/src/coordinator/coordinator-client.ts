@@ -282,9 +282,14 @@ export class CoordinatorClient extends PartyClient {
     return viewTranscript(await this.download(path, transcriptMessage.maxBytes, call));
   }
 
-  /** Fetches the transcript of the first opening of a round with a minimum of routers per pair, without verifying it. */
-  async presence(cluster: string, round: number, call?: CallOptions): Promise<Transcript> {
-    const path = `${roundPath(cluster, round)}/presence`;
+  /** Fetches the transcript of a round's latest opening before the last, without verifying it. */
+  async presence(
+    cluster: string,
+    round: number,
+    call?: CallOptions,
+    { omitCiphertexts = false } = {},
+  ): Promise<Transcript> {
+    const path = `${roundPath(cluster, round)}/presence${omitCiphertexts ? '?omit_ciphertexts=true' : ''}`;
     return viewTranscript(await this.download(path, transcriptMessage.maxBytes, call));
   }
 

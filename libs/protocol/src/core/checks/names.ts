@@ -106,8 +106,9 @@ export const checks = {
   'answer.once': 'a member gives only one answer to a decision',
   'answer.words': 'the words of a piece match the hash that the member signed',
   'piece.agreed': 't holders signed the same hash for each piece',
-  'presence.audited': 'a member opens a pair only after it has audited the first opening of the same decision',
-  'presence.closed': 'no piece reveals the mask of a pair that too few routers used',
+  'presence.audited':
+    'a member opens a pair or a measure only after it has audited the earlier openings of the same decision',
+  'presence.closed': 'no piece reveals the mask of a pair or a measure that too few routers supplied',
   'transfer.commitments': "seeds transferred after the decision match the router's commitments",
   'sum.recomputed': 'the published sum equals the sum of the ciphertexts minus the pieces',
   'outcome.signed': 'a member of the epoch signed the outcome for this decision',

@@ -21,7 +21,7 @@ import { type Answer, answerBodyMessage, answerMessage, checkBytes, transferMess
 import { ensure } from '../checks/check';
 import { type Step } from '../role';
 import { type VerifiedDecision } from '../round/decision';
-import { eraseClosed, getOpening, getPresenceHash, hasPairMinimum, readOpenPairs } from '../round/openings';
+import { eraseMasked, findNamedOpening, getOpeningHash, listStages } from '../round/openings';
 import { openOnDecision } from '../round/statements';
 import { agreement, type VerifiedRound } from '../round/verified-round';
 import { pieceHash, pieceKey, sumsHash } from '../wire/bindings';
@@ -73,13 +73,13 @@ export function receiveAnswer(
   const decision = readyDecision(round);
   // The piece sums are only checked here, so do not copy them.
   const body = answerBodyMessage.view(bytes);
-  const isFirst = isFirstAnswer(round, decision, body.answer);
-  const hash = isFirst ? getPresenceHash(decision.hash) : decision.hash;
+  const opening = selectOpening(round, decision, body.answer);
+  const hash = getOpeningHash(decision.hash, listStages(round.verified.config.layout)[opening]);
   const answer = openOnDecision('answer.signed', answerMessage, round.verified, { hash }, body.answer);
   const { member } = answer;
   const party = getMemberId(round, member);
   checkCoverage(round, answer, party);
-  if (isFirst && round.presence) return noChange;
+  if (opening < countOpenings(round)) return noChange;
   const isSame = isRepeated(round, 'two-answers', member, round.answers.get(member)?.body.answer, body.answer);
   checkWords(round, hash, body, indexHashes(answer), party);
   if (round.phase !== 'answering') return noChange;
@@ -90,10 +90,16 @@ export function receiveAnswer(
   return { events: [{ type: 'answer-received', key, bytes, atMs: nowMs }], reply: undefined };
 }
 
-/** Returns whether an answer must be checked against the first opening, for which it may arrive too late. */
-const isFirstAnswer = ({ verified, presence }: RoundState, decision: VerifiedDecision, { body }: Signed): boolean =>
-  hasPairMinimum(verified) &&
-  (!presence || sameBytes(answerMessage.decode(body).decision_hash, getPresenceHash(decision.hash)));
+/** Returns the number of completed openings before the last one. */
+const countOpenings = ({ presence }: RoundState): number => presence?.completed ?? 0;
+
+/** Returns the position of the opening against which an answer is checked. It may arrive too late for an earlier one. */
+function selectOpening(round: RoundState, decision: VerifiedDecision, { body }: Signed): number {
+  const due = countOpenings(round);
+  if (due === 0) return due;
+  const named = findNamedOpening(round.verified.config.layout, decision.hash, answerMessage.decode(body).decision_hash);
+  return named < 0 ? due : Math.min(named, due);
+}
 
 function checkCoverage(round: RoundState, { member, hashes }: Answer, party: string): void {
   const expected = [...decidedPieces(round)]
@@ -210,7 +216,7 @@ const hashHex = (round: VerifiedRound, decisionHash: Bytes, group: number, piece
 
 /**
  * Returns the number of answer grace periods since the decision, which selects the holder that is asked for each
- * missing piece. A second opening starts again at zero.
+ * missing piece. Each further opening starts again at zero.
  */
 export const answerTurn = (round: RoundState, context: CoordinatorContext, nowMs: number): number =>
   Math.floor(
@@ -234,7 +240,7 @@ export const leftOut = ({ proposal }: RoundState): PartyId[] =>
 
 /**
  * Opens the sums of a round and returns the event that publishes them. Returns no event if the round cannot be opened
- * yet. After a first opening, the event only records the presence sums.
+ * yet. After an opening before the last, the event only records the counts that it revealed.
  * @param stored The contributions of the {@link leftOut} routers, which are subtracted from the sums.
  * @param sums The sum of all accepted ciphertexts in each group. Defaults to the running sums in the state, which exist
  * if contributions are stored in the journal.
@@ -247,7 +253,8 @@ export function publishRound(
 ): readonly CoordinatorEvent[] {
   const round = roundOf(state, key);
   if (!sums || !isOpenable(round)) return [];
-  const type = hasPairMinimum(round.verified) && !round.presence ? 'presence-opened' : 'round-published';
+  const isLast = listStages(round.verified.config.layout)[countOpenings(round)] === 'values';
+  const type = isLast ? 'round-published' : 'presence-opened';
   return [{ type, key, sums: openSums(round, sums, stored) }];
 }
 
@@ -272,14 +279,8 @@ function openSums(
     }
     const keystreams = cipher.newKeystreamSum();
     for (const piece of round.verified.epoch.pieces) keystreams.addPacked(resolvedWords(round, group, piece) as Bytes);
-    const { verified, presence } = round;
-    const { layout } = verified.config;
-    const open = presence && readOpenPairs(verified, members.length, presence.parts.sums[0].words);
-    const opening = getOpening(verified, readyDecision(round), open);
-    return {
-      group,
-      words: eraseClosed(layout, opening, cipher.open(sum, keystreams, members.length), layout.word_bits),
-    };
+    const opened = cipher.open(sum, keystreams, members.length);
+    return { group, words: eraseMasked(round.verified, countOpenings(round), members.length, opened) };
   });
 }
 

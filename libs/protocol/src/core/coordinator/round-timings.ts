@@ -10,7 +10,7 @@ export function getRoundTimings(
   if (factor === 1 && !presence) return timings;
   return {
     reportGraceMs: factor * timings.reportGraceMs,
-    // Before its second answer, a member also downloads and audits the first opening.
+    // Before each later answer, a member also downloads and audits the previous opening.
     answerGraceMs: (presence ? 2 : 1) * factor * timings.answerGraceMs,
     proposalTimeoutMs: factor * timings.proposalTimeoutMs,
     // The proposal and the votes each have one proposal timeout.

@@ -112,10 +112,12 @@ export interface RoundState {
   /** The members that signed a hash contradicted by t others. */
   readonly liars: Set<MemberIndex>;
   /**
-   * The completed first opening of a round with a minimum of routers per pair. Once it is set, `answers` and `pieces`
-   * belong to the second opening.
+   * The latest completed opening of a round with a minimum of routers per pair, other than the last. Once it is set,
+   * `answers` and `pieces` belong to the next opening.
    */
   presence?: {
+    /** The number of completed openings. */
+    readonly completed: number;
     readonly parts: Pick<Transcript, 'answers' | 'pieces' | 'sums'>;
     /** The members that answered correctly, in the order of their answers. */
     readonly answerers: readonly MemberIndex[];
@@ -312,7 +314,7 @@ export type CoordinatorEvent =
   | {
       readonly type: 'presence-opened';
       readonly key: string;
-      /** The time from which members are asked for their second answers. */
+      /** The time from which members are asked for their next answers. */
       readonly atMs?: number;
       readonly sums: readonly { readonly group: number; readonly words: Bytes }[];
     }

@@ -1,6 +1,6 @@
 /**
- * Builds the transcripts of a finished round and of a first opening (docs/design/protocol.md, "Publishing and auditing"
- * and "A minimum of routers per pair").
+ * Builds the transcripts of a finished round and of its earlier openings (docs/design/protocol.md, "Publishing and auditing"
+ * and "The sequence of openings").
  */
 import { type Bytes, type PartyId, SecaggError, type Transcript } from '@secagg/schema';
 import { type VerifiedDecision } from '../round/decision';
@@ -48,13 +48,13 @@ const listDocuments = ({ documents, verified }: RoundState, { decision }: Verifi
 
 function listContributions(
   round: RoundState,
-  getCiphertext: (router: PartyId) => Bytes,
+  getCiphertext: ((router: PartyId) => Bytes) | undefined,
 ): Pick<Transcript, 'contributions' | 'reports'> {
   const decided = new Set(decidedRouters(round));
   return {
     contributions: round.headers.map(({ signed, header: { router } }) => ({
       header: signed,
-      ...(decided.has(router) ? { ciphertext: getCiphertext(router) } : {}),
+      ...(getCiphertext && decided.has(router) ? { ciphertext: getCiphertext(router) } : {}),
     })),
     reports: round.proposal?.proposal.reports ?? [],
   };
@@ -70,9 +70,10 @@ function listAnswers(round: RoundState): Pick<Transcript, 'answers' | 'pieces'> 
   };
 }
 
-/** Retains the first opening for its transcript, and starts the second opening without any answers. */
+/** Retains an opening for its transcript, and starts the next opening without any answers. */
 export function applyPresence(round: RoundState, event: Extract<CoordinatorEvent, { type: 'presence-opened' }>): void {
   round.presence = {
+    completed: (round.presence?.completed ?? 0) + 1,
     parts: { ...listAnswers(round), sums: [...event.sums] },
     answerers: [...round.answers.keys()].filter((member) => !round.liars.has(member)),
     atMs: event.atMs,
@@ -82,14 +83,15 @@ export function applyPresence(round: RoundState, event: Extract<CoordinatorEvent
 }
 
 /**
- * Builds the transcript of a first opening, which members audit before their second answer.
- * @param getCiphertext Called for each decided router, in the transcript's order.
+ * Builds the transcript of the latest opening before the last, which members audit before their next answer.
+ * @param getCiphertext Called for each decided router, in the transcript's order. A member that has audited an earlier
+ * opening needs no ciphertexts.
  * @throws SecaggError `no_decision` if the round has no completed first opening.
  */
 export function assemblePresence(
   state: CoordinatorState,
   key: string,
-  getCiphertext: (router: PartyId) => Bytes,
+  getCiphertext: ((router: PartyId) => Bytes) | undefined,
 ): Transcript {
   const round = roundOf(state, key);
   if (!round.presence)

@@ -97,7 +97,15 @@ function roundWork(
       const transfers = [...round.transfers.values()]
         .filter(({ transfer }) => transfer.to === member)
         .map(({ signed }) => signed);
-      items.push({ kind: 'answer', ...decided, pieces, transfers, ...(round.presence && { presence_opened: true }) });
+      const { completed = 0 } = round.presence ?? {};
+      items.push({
+        kind: 'answer',
+        ...decided,
+        pieces,
+        transfers,
+        ...(completed > 0 && { presence_opened: true }),
+        ...(completed > 1 && { counts_opened: true }),
+      });
     }
   }
   if (outcomes && isToAttest(round, member)) items.push({ kind: 'attest', ...at });
@@ -107,8 +115,8 @@ function roundWork(
 /**
  * Returns the first 2t-1 members that voted `ready`, which are known to be online. Any 2t-1 members hold every piece t
  * times, so they are enough to open the round. The other members are asked only if the answer grace period elapses, or
- * if a box was unusable and its member has to wait for seeds. A second opening prefers the members that answered the
- * first.
+ * if a box was unusable and its member has to wait for seeds. A later opening prefers the members that answered the
+ * previous one.
  */
 function selectFirstAnswerers(round: RoundState): ReadonlySet<MemberIndex> {
   const voters = [...round.votes].flatMap(([member, { body }]) => (body.kind === 'ready' ? [member] : []));

@@ -163,8 +163,8 @@ function readTransferredSeeds(
  * Computes the member's answer: signed hashes of the keystream sums for every decided group and every piece that it
  * holds, plus the requested sums. The answer is deterministic, so it can be recomputed and resent safely. A member
  * answers only one decision per round, even if more than t-1 corrupt members produce a second.
- * @param decided If the round has a minimum of routers per pair, the answer reveals only presence, unless `presence`
- * holds this member's own audit of the first opening.
+ * @param decided If the round has a minimum of routers per pair, the answer belongs to the opening that follows
+ * `presence`, which must be this member's own audit. Without an audit, the answer reveals only presence.
  * @throws SecaggError `recovery_failed`, naming a router whose seeds are still missing, `already_voted` for a second
  * decision, or `no_decision` if `presence` belongs to another decision.
  */
@@ -180,15 +180,15 @@ export function answer(
   ensureOnce('answer.one_decision', one, 'answered a different decision in this round', round.at);
   const { decision, presence } = decided;
   const isAudited = !presence || sameBytes(presence.decisionHash, decision.hash);
-  ensure('presence.audited', isAudited, 'no_decision', 'the first opening belongs to a different decision', round.at);
-  const opening = getOpening(round, decision, presence?.open);
+  ensure('presence.audited', isAudited, 'no_decision', 'the audited opening belongs to a different decision', round.at);
+  const opening = getOpening(round, decision, presence?.completed ?? 0, presence);
   const asked = new Set(wanted.map(({ group, piece }) => pieceKey(group, piece)));
   const hashes: Answer['hashes'] = [];
   const pieces: PieceSum[] = [];
   for (const group of decided.set.groups) {
     for (const [piece, masks] of getKeystreamSums(opened, decision.hash, group)) {
-      // Erase before hashing. A hash of the full sum would let the coordinator test guesses of a closed pair's values.
-      const words = eraseClosed(round.config.layout, opening, masks, round.cipher().keyBits);
+      // Erase before hashing. A hash of the full sum would let the coordinator test guesses of the closed values.
+      const words = eraseClosed(opening, masks, round.cipher().keyBits);
       const hash = pieceHash(round, opening.hash, group.group, piece, words);
       hashes.push({ group: group.group, piece, hash });
       if (asked.has(pieceKey(group.group, piece))) pieces.push({ group: group.group, piece, words });

@@ -1,4 +1,4 @@
-/** Adds up the keystreams of a decided group, once for both openings of a round. */
+/** Adds up the keystreams of a decided group, once for all openings of a round. */
 import { wipe } from '@secagg/crypto';
 import { holds } from '@secagg/crypto/internal';
 import { type Bytes, SecaggError, type SubsetMask } from '@secagg/schema';

@@ -75,15 +75,16 @@ describe('planPairMinimum', () => {
     return planPairMinimum(cluster, k, { routers, costUnits: toUnits(plannedEpsilon) });
   }
 
-  /** One router's noise in requests, for a squared sensitivity of 7.375. */
+  /** One router's noise in requests, for a squared sensitivity of 7.375, plus 9% for the counts of quality and cost. */
   const getNoise = (epsilon: number, honest: number): number =>
-    Math.sqrt(7.375 / (2 * epsilonToRho(epsilon, 1e-6) * honest));
+    Math.sqrt((1.09 * 7.375) / (2 * epsilonToRho(epsilon, 1e-6) * honest));
 
-  it('needs about 1,070 requests in the recommended fleet of six', () => {
+  it('needs about 1,120 requests in a fleet of six without quotas', () => {
     expect(plan({})).toEqual({
-      minimum: { routers: 3, requests: 403 },
-      neededRequests: 1076,
-      lowestCap: 336,
+      minimum: { routers: 3, requests: 421, measures: { quality: 459, cost: 513 } },
+      neededRequests: 1124,
+      neededValues: { quality: 689, cost: 770 },
+      lowestCap: 351,
       problem: undefined,
     });
   });
@@ -95,9 +96,20 @@ describe('planPairMinimum', () => {
   ])('follows the noise for k = %i at epsilon %d', (k, epsilon, routers, participants) => {
     const expected = getNoise(epsilon, participants - 2) * (10 * (k - 2) + 8 * Math.sqrt(routers));
     const { requests } = plan({ k, epsilon, routers, participants }).minimum;
-    // The sampler rounds the variance up.
-    expect(requests).toBeGreaterThanOrEqual(expected);
+    // The sampler rounds the variance up, and the counts' scales are rounded down.
+    expect(requests).toBeGreaterThanOrEqual(0.9999 * expected);
     expect(requests).toBeLessThan(1.001 * expected + 1);
+  });
+
+  it('gives each measure a cap of eight deviations of its count', () => {
+    const deviation = (share: number) => getNoise(0.5, 3) * Math.sqrt(6 / (share * 7.375));
+    const { quality = 0, cost = 0 } = plan({}).minimum.measures ?? {};
+    expect([quality / deviation(0.05), cost / deviation(0.04)]).toEqual([expect.closeTo(8, 1), expect.closeTo(8, 1)]);
+  });
+
+  it('bounds the caps of the measures by 100 and the limit', () => {
+    expect(plan({ epsilon: 8 }).minimum.measures).toEqual({ quality: 100, cost: 100 });
+    expect(plan({ limit: 450 }).minimum.measures).toEqual({ quality: 450, cost: 450 });
   });
 
   it('uses the planned cost if it is below the signed limit', () => {

@@ -1,6 +1,7 @@
 /**
- * Decides which model–task pairs the committee may decrypt, and derives the terms of that rule for a policy
- * (docs/design/protocol.md, "A minimum of routers per pair"). Wilson et al., "Differentially Private SQL with Bounded
+ * Decides which model–task pairs and measures the committee may decrypt, and derives the terms of that rule for a
+ * policy (docs/design/protocol.md, "A minimum of routers per pair" and "A minimum per measure").
+ * Wilson et al., "Differentially Private SQL with Bounded
  * User Contribution" (PETS 2020), also publish a partition only if a noisy count of its contributors passes a
  * threshold.
  */
@@ -10,28 +11,38 @@ import { type ClusterPolicy, type FieldSpec, type RoundConfig } from '@secagg/sc
 import {
   buildSignedFields,
   findPresence,
+  fitMeasureCaps,
   isWatchKey,
+  locateGatedMeasures,
   type PairMinimum,
+  type PresenceMeasureName,
   requestNorm,
   type SignedLayout,
   type SignedPairs,
+  THRESHOLD_DEVIATIONS,
+  toRecord,
 } from '@secagg/schema/internal';
 import { withPrivacyErrors } from './privacy';
 
-/** Noise exceeds this many standard deviations with a probability of about 3e-5. */
-const THRESHOLD_DEVIATIONS = 4;
 /** With this margin, exactly k routers open a pair as reliably as k - 1 routers leave it closed. */
 const PLANNED_DEVIATIONS = 2 * THRESHOLD_DEVIATIONS;
 /** With this margin, exactly k routers still open a pair in 98% of rounds. */
 const MIN_DEVIATIONS = THRESHOLD_DEVIATIONS + 2;
 /** A lower cap would let a router with very little traffic count in full, although it hides nothing. */
 const DEFAULT_REQUESTS = 400;
+/** The same applies to the values of a measure, although fewer requests have them. */
+const DEFAULT_VALUES = 100;
 
 type Variance = InputTerms['variance'];
 
-interface RoundTerms extends Pick<RoundConfig, 'layout'> {
+export interface RoundTerms extends Pick<RoundConfig, 'layout'> {
   readonly privacy: Pick<RoundConfig['privacy'], 'noise_variance_numerator' | 'noise_variance_denominator'>;
 }
+
+const readVariance = (privacy: RoundTerms['privacy']): Variance => ({
+  numerator: privacy.noise_variance_numerator,
+  denominator: privacy.noise_variance_denominator,
+});
 
 /** A minimum of k tolerates k - 2 lying routers. A minimum of 2 has the same margin as one of 3. */
 const getMargin = (routers: number, variance: Variance, contributions: number, deviations: number): number =>
@@ -53,9 +64,29 @@ export function listOpenPairs({ layout, privacy }: RoundTerms, size: number, sum
   const { keys, fields, pair_minimum: minimum } = layout;
   if (!minimum) return keys.map(() => true);
   const offset = findPresence(fields);
-  const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
-  const threshold = getPresenceThreshold(minimum, fields[offset].scale, variance, size);
+  const threshold = getPresenceThreshold(minimum, fields[offset].scale, readVariance(privacy), size);
   return keys.map((key, k) => isWatchKey(key) || sums[k * fields.length + offset] > threshold);
+}
+
+/** The margin of a measure covers only noise, because a lying router can open the measure anyway by supplying it. */
+const getNoiseMargin = (variance: Variance, contributions: number, deviations: number): number =>
+  getSumExcess(variance, { contributions, malicious: 0, deviations });
+
+/** Returns the largest sum of a measure's presence, in units, at which the measure remains closed. */
+export const getMeasureThreshold = (cap: number, scale: number, variance: Variance, size: number): number =>
+  cap * scale + getNoiseMargin(variance, size, THRESHOLD_DEVIATIONS);
+
+/**
+ * Returns whether the presence of each key exceeds its threshold, for each measure of `locateGatedMeasures`. The result
+ * applies only to open pairs that are not watched.
+ */
+export function listOpenMeasures({ layout, privacy }: RoundTerms, size: number, sums: Float64Array): boolean[][] {
+  const { keys, fields, pair_minimum: minimum } = layout;
+  return locateGatedMeasures(fields).map(({ name, presence }) => {
+    const cap = minimum?.measures?.[name] ?? Infinity;
+    const threshold = getMeasureThreshold(cap, fields[presence].scale, readVariance(privacy), size);
+    return keys.map((_, k) => sums[k * fields.length + presence] > threshold);
+  });
 }
 
 export interface ExpectedRound {
@@ -71,6 +102,8 @@ export interface PlannedMinimum {
   readonly minimum: PairMinimum;
   /** A pair opens above this many requests, of which each router supplies at most `minimum.requests`. */
   readonly neededRequests: number;
+  /** Each measure opens above this many values, of which each router supplies at most the measure's cap. */
+  readonly neededValues: NonNullable<PairMinimum['measures']>;
   /** The lowest cap with which exactly k routers reliably open a pair. */
   readonly lowestCap: number;
   /** Explains why exactly k routers would not reliably open a pair. Undefined if they would. */
@@ -99,19 +132,33 @@ export function planPairVariance(cluster: MinimumTerms, fields: FieldSpec[], cos
 }
 
 /**
- * Derives the cap T for a minimum of `routers`, from the noise of a round at the policy's minimum of participants.
+ * Derives the cap T for a minimum of `routers`, and the caps of the measures, from the noise of a round at the policy's
+ * minimum of participants. A signed minimum without caps of measures gets none.
  * @throws SecaggError `policy` if the sampler does not support that noise.
  */
 export function planPairMinimum(cluster: MinimumTerms, routers: number, expected: ExpectedRound): PlannedMinimum {
   const { layout, min_participants_per_group: participants } = cluster;
-  const limit = layout.pairs.max_requests;
-  const fields = buildSignedFields({ ...layout, pairs: { ...layout.pairs, minimum: { routers, requests: limit } } });
+  const { max_requests: limit, minimum: signed } = layout.pairs;
+  const fitCaps = (wanted: PlannedMinimum['neededValues']): Pick<PairMinimum, 'measures'> =>
+    signed && !signed.measures ? {} : { measures: fitMeasureCaps(layout, layout.pairs, wanted) };
+  const widest = { routers, requests: limit, ...fitCaps({}) };
+  const fields = buildSignedFields({ ...layout, pairs: { ...layout.pairs, minimum: widest } });
   const { scale } = fields[findPresence(fields)];
   const variance = planPairVariance(cluster, fields, expected.costUnits);
   const size = Math.max(expected.routers, participants);
   const countRequests = (deviations: number): number =>
     Math.ceil(getMargin(routers, variance, size, deviations) / scale);
-  const minimum = { routers, requests: Math.min(limit, Math.max(DEFAULT_REQUESTS, countRequests(PLANNED_DEVIATIONS))) };
+  const countValues = (deviations: number, add: (name: PresenceMeasureName, values: number) => number) =>
+    toRecord(locateGatedMeasures(fields), ({ name, presence }) => [
+      name,
+      add(name, Math.ceil(getNoiseMargin(variance, size, deviations) / fields[presence].scale)),
+    ]);
+  const minimum: PairMinimum = {
+    routers,
+    requests: Math.min(limit, Math.max(DEFAULT_REQUESTS, countRequests(PLANNED_DEVIATIONS))),
+    ...fitCaps(countValues(PLANNED_DEVIATIONS, (_, values) => Math.max(DEFAULT_VALUES, values))),
+  };
+  const neededValues = countValues(THRESHOLD_DEVIATIONS, (name, values) => (minimum.measures?.[name] ?? 0) + values);
   const neededRequests = Math.ceil(getPresenceThreshold(minimum, scale, variance, size) / scale);
   const lowestCap = countRequests(MIN_DEVIATIONS);
   const problem =
@@ -123,6 +170,7 @@ export function planPairMinimum(cluster: MinimumTerms, routers: number, expected
   return {
     minimum,
     neededRequests,
+    neededValues,
     lowestCap,
     problem: problem && `${routers} routers could not open a pair: ${problem}`,
   };

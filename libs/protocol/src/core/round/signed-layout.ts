@@ -33,7 +33,13 @@ export function applySignedLayout<Plan extends LayoutPlan>(policy: ClusterPolicy
 }
 
 const formatMinimum = (minimum: PairMinimum | undefined): string =>
-  minimum ? `${minimum.routers} routers with ${minimum.requests} requests` : 'none';
+  minimum
+    ? `${minimum.routers} routers with ${minimum.requests} requests` +
+      Object.entries(minimum.measures ?? {})
+        .map(([name, cap]) => `, ${cap} for ${name}`)
+        .sort()
+        .join('')
+    : 'none';
 
 /** Throws `policy` unless the round has exactly the layout that the policy signs. */
 export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: RoundConfig): void {

@@ -13,6 +13,7 @@ import { type ExpectedRound, type PlannedMinimum, planPairMinimum } from '../../
 import { type Draft, type SignedCluster } from '../draft';
 import { type Consent, type OptionParsers, relyOn, type Term, TermError } from '../term';
 import { countNoun, POOLING_ENDS } from '../wording';
+import { MEASURE_RELIANCE } from './measure-minimum';
 
 /** Returns 1 if the cluster has no minimum. */
 const getRouters = ({ layout }: ClusterPolicy): number => layout?.pairs?.minimum?.routers ?? 1;
@@ -139,6 +140,7 @@ export const minRoutersPerPair: Term<number> = {
             "routers can read this node's totals for a model"),
       notice: 'minimum_lowered',
     }),
+    MEASURE_RELIANCE,
   ],
 };
 

@@ -1,4 +1,4 @@
-import { decisionHash, getPresenceHash } from '@secagg/protocol/internal';
+import { decisionHash, getOpeningHash } from '@secagg/protocol/internal';
 import { type Signed } from '@secagg/schema';
 import {
   type Answer,
@@ -46,10 +46,10 @@ describe('Witness', () => {
     };
     const hash = decisionHash(new Uint8Array([1]));
     witness.onRequest({ method: 'POST', path: `${path}/votes`, body: vote(1) });
-    sendAnswer(getPresenceHash(hash), 1);
+    sendAnswer(getOpeningHash(hash, 'presence'), 1);
     sendAnswer(hash, 2);
     expect(problems).toEqual([]);
-    sendAnswer(getPresenceHash(hash), 3);
+    sendAnswer(getOpeningHash(hash, 'presence'), 3);
     sendAnswer(digest, 2);
     expect(problems).toEqual([expect.stringContaining('first opening'), expect.stringContaining('decision that')]);
   });

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { type ProxiedAnswer, type ProxiedRequest } from '@secagg/fixtures/proxy';
-import { decisionHash, getPresenceHash, hex } from '@secagg/protocol/internal';
+import { decisionHash, getOpeningHash, hex } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import {
   answerBodyMessage,
@@ -73,7 +73,8 @@ export class Witness {
       case 'votes': {
         const vote = voteMessage.decode(body);
         const hash = decisionHash(vote.body);
-        this.firstOpenings.set(hex(getPresenceHash(hash)), hex(hash));
+        for (const stage of ['presence', 'counts'] as const)
+          this.firstOpenings.set(hex(getOpeningHash(hash, stage)), hex(hash));
         return this.record(`vote of member ${vote.member} in round ${round}`, sha256(vote.body));
       }
       case 'answers': {
