@@ -53,6 +53,14 @@ describe('a table', () => {
     expect(calls[0].observation).toMatchObject({ model: 'm', latency_s: 0.005, tokens: 7 });
   });
 
+  it('reads full-width digits', async () => {
+    expect((await readLog(withColumn('tokens', '１２'))).calls[0].observation.tokens).toBe(12);
+  });
+
+  it("rejects only the row with a spreadsheet's error", async () => {
+    expect((await readLog(withColumn('cost_usd', '#DIV/0!', '1'))).account).toMatchObject({ rows: 2, counted: 1 });
+  });
+
   it('derives the latency from the start and the end', async () => {
     const { calls } = await readLog('model,success,start,end\nm,1,2026-01-31 12:00:00Z,2026-01-31 12:00:01.25Z');
     expect(calls).toMatchObject([{ observation: { latency_s: 1.25 }, timeMs: Date.UTC(2026, 0, 31, 12, 0, 1, 250) }]);
@@ -156,6 +164,7 @@ describe('an unusable file', () => {
     ['only a header', PLAIN[0], 'contains no rows'],
     ['no header', 'a,b\n1,2', 'has no header with the columns model, success and latency_s'],
     ['a missing column', 'Title\nmodel,task,success\nm,t,1', 'has no column for latency_s in line 2'],
+    ['a comment before JSON', `// calls\n${JSON_ROWS[0]}`, 'has other text before the JSON in line 2'],
     ['missing keys', '{"llm":"m","success":1,"latency_s":1}', 'pass --columns model=COLUMN'],
     ['a repeated column', withColumn('Model', 'n'), 'two columns named model in line 1'],
     ['two spellings of a column', withColumn('latencyS', '2'), 'has the columns "latency_s" and "latencys"'],

@@ -1,8 +1,11 @@
 /** Opens a log, and selects the reader for its format. */
-import { createReadStream, statSync } from 'node:fs';
+import { createReadStream, type ReadStream, statSync } from 'node:fs';
 import { InvalidValueError } from '@secagg/host';
+import { streamText } from '@secagg/row-files';
 import { AccountBuilder, describeUncountedRows, type LogAccount, type LoggedCall } from './account';
 import { type ColumnMap } from './columns';
+import { readGatewayLog } from './gateway-reader';
+import { detectFormat } from './log-format';
 import { TableReader } from './table-reader';
 
 export interface LogOptions {
@@ -26,24 +29,33 @@ type ProgressListener = (bytesRead: number, fileBytes: number) => void;
  */
 export class CallLog {
   private readonly table: TableReader;
+  /** A reader that stops early leaves its stream open. */
+  private readonly streams: ReadStream[] = [];
+  private format: LogAccount['format'] | undefined;
   /** Every pass reads this many bytes, because a gateway may still be appending to the file. */
   private fileBytes: number | undefined;
 
   constructor(
     readonly path: string,
-    options: LogOptions,
+    private readonly options: LogOptions,
   ) {
     this.table = new TableReader(() => this.open(), options.columns);
   }
 
   /**
-   * Reads the whole file. Every pass yields the same calls in the same order, which need not be that of their times.
+   * Reads the whole file. Passes must not overlap. Every pass yields the same calls in the same order, which need not be that of their times.
    * @throws LogError if the file is unreadable or ambiguous, or has no call that counts. `onCall` may have run by then.
    */
   async read(onCall: (call: LoggedCall) => void, onProgress?: ProgressListener): Promise<LogAccount> {
     try {
-      const builder = new AccountBuilder('observations', onCall);
-      await this.table.read(this.open(onProgress), builder);
+      const format = (this.format ??= await detectFormat(this.openText()));
+      const builder = new AccountBuilder(format, onCall);
+      if (format === 'observations') await this.table.read(this.open(onProgress), builder);
+      else {
+        const { listedTasks, findNodeProgram } = this.options;
+        const log = { format, listedTasks, nodeProgram: findNodeProgram(), text: this.openText(onProgress) };
+        await readGatewayLog(log, builder);
+      }
       const account = builder.build();
       if (account.rows === 0) throw new InvalidValueError('contains no rows');
       if (account.counted > 0) return account;
@@ -56,7 +68,13 @@ export class CallLog {
       if (path !== this.path) throw error;
       const problem = code === 'ENOENT' ? 'no such file' : `cannot read the file (${code})`;
       throw new LogError(`${this.path}: ${problem}`, { cause: error });
+    } finally {
+      for (const stream of this.streams.splice(0)) stream.destroy();
     }
+  }
+
+  private openText(onProgress?: ProgressListener): AsyncIterable<string> {
+    return streamText(this.open(onProgress), { encodingHint: 'in Excel, choose "CSV UTF-8"' });
   }
 
   private async *open(onProgress?: ProgressListener): AsyncGenerator<Buffer> {
@@ -67,7 +85,9 @@ export class CallLog {
     if (stats.size < this.fileBytes) throw new InvalidValueError('has become shorter; copy it, and pass the copy');
     if (this.fileBytes === 0) return;
     let bytesRead = 0;
-    for await (const chunk of createReadStream(this.path, { end: this.fileBytes - 1 }) as AsyncIterable<Buffer>) {
+    const stream = createReadStream(this.path, { end: this.fileBytes - 1 });
+    this.streams.push(stream);
+    for await (const chunk of stream as AsyncIterable<Buffer>) {
       bytesRead += chunk.length;
       onProgress?.(bytesRead, this.fileBytes);
       yield chunk;

@@ -146,6 +146,8 @@ export function selectHeader(candidates: readonly HeaderCandidate[], map: Column
     if (missing.length === 0) return { ...candidate, usedColumns };
     if (usedColumns.length > (closest?.width ?? 1)) closest = { ...candidate, missing, width: usedColumns.length };
   }
+  const json = candidates.find(({ names }) => /^\[?\{/.test(names[0]));
+  if (json) throw new InvalidValueError(`has other text before the JSON in line ${json.line}; remove that text`);
   if (closest) throw new InvalidValueError(explainMissingFields(closest.missing, `line ${closest.line}`));
   throw new InvalidValueError(
     'has no header with the columns model, success and latency_s, separated by commas, semicolons, tabs or bars; ' +

@@ -28,6 +28,9 @@ const UNITS_PER_SECOND: ReadonlyMap<string, number> = new Map([
 /** A duration as PostgreSQL, Python and pandas write it. */
 const INTERVAL = /^(?:0 days )?(\d\d?):([0-5]\d):([0-5]\d(?:\.\d+)?)$/;
 const DOLLARS = ['$', 'usd', 'us$'];
+const CURRENCY = /\p{Sc}|^(?:[a-z]{3}|ct|cents?)$/u;
+/** East Asian keyboards type digits and punctuation in this form. */
+const FULL_WIDTH = /[\uff01-\uff5e]/;
 const COUNT_FIELDS = [
   'tokens',
   'input_tokens',
@@ -104,7 +107,8 @@ export class RowParser {
     if (typeof value !== 'string') return value as number | boolean | undefined;
     const text = value.trim();
     if (text.length > MAX_CELL_LENGTH) throw new InvalidCellError(`must not exceed ${MAX_CELL_LENGTH} characters`);
-    return text === '' || (!isName && MISSING.test(text)) ? undefined : text;
+    if (text === '' || (!isName && MISSING.test(text))) return undefined;
+    return !isName && FULL_WIDTH.test(text) ? text.normalize('NFKC') : text;
   }
 
   private readText(field: Field): string | undefined {
@@ -170,6 +174,7 @@ export class RowParser {
     const field = 'cost' in this.columns ? 'cost' : 'cost_usd';
     const [cost, unit = ''] = this.readQuantity(field) ?? [];
     if (cost === undefined || DOLLARS.includes(unit) || (unit === '' && field === 'cost_usd')) return cost;
+    if (unit !== '' && !CURRENCY.test(unit)) throw new InvalidCellError('must be a number');
     const cell = quote(this.readText(field) ?? '');
     const ignore = 'ignore costs with --columns cost_usd=';
     throw new AmbiguousCellError(

@@ -17,9 +17,6 @@ interface TableRow {
   readonly columns: Columns;
 }
 
-/** Opens the file again, and closes it when the iteration ends. */
-export type OpenFile = () => AsyncIterable<Buffer>;
-
 export class TableReader {
   private readonly parser: RowParser;
   private readonly searched = new Set<AmbiguousCellError['evidence']>();
@@ -27,7 +24,7 @@ export class TableReader {
   private delimiter: string | undefined;
 
   constructor(
-    private readonly open: OpenFile,
+    private readonly open: () => AsyncIterable<Buffer>,
     private readonly map: ColumnMap | undefined,
   ) {
     this.parser = new RowParser(map?.dateOrder);

@@ -68,7 +68,7 @@ export class Claims {
     ensure('round.once', isNew, 'stale_round', 'this node has already selected its data for the round');
     const omitted = coverage ? this.discards.omitted : 0;
     this.discards.addOmitted(-omitted);
-    if (coverage) this.database.run('UPDATE state SET claimed_until_id = ?', coverage.until);
+    if (coverage) this.markClaimedUntil(coverage.until);
     if (coverage) this.places.claim(roundKey);
     const claim = {
       round_key: roundKey,
@@ -82,6 +82,11 @@ export class Claims {
     // A conflict is possible only in the adversary tests, which disable the check above.
     const onConflict = 'ON CONFLICT (round_key) DO UPDATE SET observations = observations + excluded.observations';
     this.database.insert('claim', claim, onConflict);
+  }
+
+  /** Records that a round may have used every request up to this id, so that no later report replaces one of them. */
+  markClaimedUntil(id: number): void {
+    this.database.run('UPDATE state SET claimed_until_id = ?', id);
   }
 
   /** Replaces the estimates of a claim whose rows were read after it was recorded, in the caller's transaction. */
