@@ -1,6 +1,7 @@
 /** Runs the demo: creates a fleet, starts its processes, runs the rounds and reports the result. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { describeAccount } from '@secagg/call-logs';
 import { getErrorMessage, getInstalledCommand, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol/internal';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
@@ -8,7 +9,7 @@ import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/test-support/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';
-import { OBSERVATION_COLUMNS, parseRow, readTable } from '@secagg/sandbox/rows-file';
+import { loadLog } from '@secagg/sandbox/observation-file';
 import { splitKey } from '@secagg/schema/internal';
 import { DemoFleet } from './demo-fleet';
 import { generateTraffic } from './input/generate-traffic';
@@ -35,20 +36,21 @@ type Timings = Record<string, number>;
 
 /** Reads the input file, or generates traffic if there is none. */
 export async function loadRows(
-  { input, routers }: DemoOptions,
-  print: ToolContext['print'],
+  { input, columns, routers }: DemoOptions,
+  { scripts, print }: ToolContext,
 ): Promise<RewardObservation[]> {
   if (input === undefined) return generateTraffic(GENERATED_ROWS, routers);
-  const rows = await readTable(input, () => OBSERVATION_COLUMNS, parseRow, { tell: print });
-  if (rows.length === 0) throw new Error(`${input} contains no rows`);
-  return rows;
+  const { observations, account } = await loadLog(input, { columns, routerNode: scripts.routerNode });
+  const lines = describeAccount(account);
+  if (lines.length > 1) print(`${input}: ${lines.join('\n')}`);
+  return observations;
 }
 
 /** Returns the exit status, which is 0 only if everything was verified. */
 export async function runDemo(options: DemoOptions, { scripts, print }: ToolContext): Promise<number> {
   const startedAt = Date.now();
   if (options.transcript !== undefined) checkTranscriptDirectory(options.transcript);
-  const rows = await loadRows(options, print);
+  const rows = await loadRows(options, { scripts, print });
   const isFullTour = options.input === undefined;
   const fleet = new DemoFleet(options, makePlan(rows, options), scripts);
   const logProgress = createProgressPrinter(print, startedAt);

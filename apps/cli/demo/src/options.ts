@@ -1,9 +1,19 @@
+import { type ColumnMap, COLUMNS_OPTION, parseColumnMap } from '@secagg/call-logs';
 import { tolerance } from '@secagg/crypto/internal';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { getErrorMessage, getInstalledCommand } from '@secagg/host';
 import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { InvalidArgumentError } from 'commander';
 
 export type DemoOptions = ReturnType<typeof parseOptions>;
+
+function parseColumns(text: string, previous?: ColumnMap): ColumnMap {
+  try {
+    return parseColumnMap(text, previous);
+  } catch (error) {
+    throw new InvalidArgumentError(getErrorMessage(error));
+  }
+}
 
 const command = () =>
   toolCommand(
@@ -37,8 +47,10 @@ const command = () =>
     )
     .option(
       '--input <file>',
-      'observations as .csv, .jsonl or .json; rows are assigned to routers in rotation (default: generated traffic)',
+      'a log in any format that `secagg preview` reads; its calls are assigned to routers in rotation ' +
+        '(default: generated traffic)',
     )
+    .option(COLUMNS_OPTION.flags, `with --input, ${COLUMNS_OPTION.help}`, parseColumns)
     .option('--epsilon <e>', 'privacy cost of one round, per request', numberBetween(0, 1000), 1)
     .option('--delta <d>', 'delta for --epsilon', numberBetween(0, 0.5), DEFAULT_DELTA)
     .option('--rounds <n>', 'number of rounds to divide the rows among', wholeNumber(1, 1000), 1)
@@ -70,7 +82,7 @@ const command = () =>
 
 /** The options that `--malicious` supports. */
 const ATTACK_OPTIONS =
-  'malicious routers committee threshold min-participants assumed-colluders input epsilon delta out'.split(' ');
+  'malicious routers committee threshold min-participants assumed-colluders input columns epsilon delta out'.split(' ');
 
 /** @throws CommanderError after printing the problem */
 export function parseOptions(args: readonly string[]) {
@@ -80,6 +92,7 @@ export function parseOptions(args: readonly string[]) {
   const { routers, committee, threshold, drop, dropCommittee } = given;
   const conflicting = args.find((arg) => arg.startsWith('--') && !ATTACK_OPTIONS.includes(arg.slice(2).split('=')[0]));
   if (given.malicious > 0 && conflicting) reject(`--malicious cannot be used with ${conflicting}`);
+  if (given.columns && given.input === undefined) reject('--columns requires --input');
   if (committee > routers) reject(`a committee of ${committee} needs at least as many routers`);
   if (committee < 2 * threshold - 1)
     reject(`a committee with threshold ${threshold} needs at least ${2 * threshold - 1} members`);

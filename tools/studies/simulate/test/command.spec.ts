@@ -116,7 +116,7 @@ describe('replaying real outcomes', () => {
 
   it.each([
     ['a bad row', [header, ...rows, 'p99,t0,m1,NaN,1,1,1'], 'bad.csv: line 42: score'],
-    ['no rows', [header], 'bad.csv: the file has no data rows'],
+    ['no rows', [header], 'bad.csv: the file contains no rows'],
     ['nothing', [''], 'bad.csv is empty'],
   ])('exits with status 2 and an explanation for %s', (_, lines, message) => {
     expect(replay(file('bad.csv', lines))).toMatchObject({
@@ -157,7 +157,7 @@ describe('the accuracy scenario', () => {
   const header = 'model,task,success,latency_s,cost_usd,tokens';
   it.each([
     ['no file', undefined, 'no such file'],
-    ['no rows', header, 'the file has no data rows'],
+    ['no rows', header, 'contains no rows'],
     [
       'too many rows',
       `${header}\n${'m,t,1,1,1,1\n'.repeat(4 * 4096 + 1)}`,

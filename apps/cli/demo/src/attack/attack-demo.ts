@@ -26,7 +26,7 @@ interface Scenario extends ToolContext {
 /** Returns the exit status, which is 0 only if the proofs stopped the attack and both rounds were verified. */
 export async function runAttackDemo(options: DemoOptions, context: ToolContext, script: string): Promise<number> {
   const { print } = context;
-  const rows = await loadRows(options, print);
+  const rows = await loadRows(options, context);
   const provenPlan = makePlan(rows, options);
   if (!provenPlan.layout.pairs.proofs)
     throw new Error(

@@ -1,13 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { hashSeed, uniform } from '@secagg/test-support/random';
-import {
-  OBSERVATION_COLUMNS,
-  parsePricedRow,
-  parseRow,
-  type PricedObservation,
-  readTable,
-} from '@secagg/sandbox/rows-file';
+import { type PricedObservation, readObservations, readPricedObservations } from '@secagg/sandbox/observation-file';
 import { publish } from '../publish';
 import { generateTraffic } from './heavy-tails';
 import { formatNewFleet, measureNewFleet } from './new-fleet';
@@ -57,20 +51,13 @@ async function studyUnevenFleet({
 }
 
 async function studyNewFleet({ input, seed = randomUUID(), ...options }: AccuracyOptions) {
-  const rows =
-    input === undefined
-      ? generateTraffic(uniform(hashSeed(seed)))
-      : await readTable(input, () => OBSERVATION_COLUMNS, parseRow);
-  if (rows.length === 0) throw new Error(`${input}: the file has no data rows`);
+  const rows = input === undefined ? generateTraffic(uniform(hashSeed(seed))) : await readObservations(input);
   return measureNewFleet(rows, { ...options, seed });
 }
 
-async function readSweepInput(input: string, routers: number): Promise<PricedObservation[]> {
+function readSweepInput(input: string, routers: number): Promise<PricedObservation[]> {
   const why = `${routers} routers can submit ${MAX_REQUESTS} requests each (raise --routers)`;
-  const limit = { rows: routers * MAX_REQUESTS, why };
-  const rows = await readTable(input, () => OBSERVATION_COLUMNS, parsePricedRow, { limit });
-  if (rows.length === 0) throw new Error(`${input}: the file has no data rows`);
-  return rows;
+  return readPricedObservations(input, { rows: routers * MAX_REQUESTS, why });
 }
 
 const COLOURS = ['#0b5fa5', '#2a9d8f', '#d1495b', '#e9a227'];

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { type Rows } from '@secagg/fixtures/noisy-round';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
-import { OBSERVATION_COLUMNS, parseRow, readTable } from '@secagg/sandbox/rows-file';
+import { readObservations } from '@secagg/sandbox/observation-file';
 import { sum } from '@secagg/sandbox/statistics';
 import { type RewardObservation, splitSignalKey } from '@secagg/schema';
 import { type DrawnRow, getPairLimit, joinKey, ROWS_PER_NODE, selectRows, shareRows } from '@secagg/schema/internal';
@@ -39,9 +39,7 @@ function groupProfiles(rows: readonly RewardObservation[]): TrafficSource['profi
 export async function readTrafficSource(directory: string): Promise<TrafficSource> {
   const volumes = readClientRounds(directory).flatMap(({ requests }) => (requests > 0 ? requests : []));
   if (volumes.length === 0) throw new Error(`${join(directory, 'clients.csv')}: no client has any requests`);
-  const file = join(directory, 'latencies.csv');
-  const rows = await readTable(file, () => OBSERVATION_COLUMNS, parseRow);
-  if (rows.length === 0) throw new Error(`${file}: the file has no data rows`);
+  const rows = await readObservations(join(directory, 'latencies.csv'));
   return { volumes, profiles: groupProfiles(rows) };
 }
 

@@ -115,7 +115,7 @@ it.each([
 });
 
 it.each([header, observedHeader])('rejects a file with only a header', async (text) => {
-  await expect(parseOutcomes(`${text}\n`)).rejects.toThrow('no data rows');
+  await expect(parseOutcomes(`${text}\n`)).rejects.toThrow('contains no rows');
 });
 
 it('rejects a file with only one model', async () => {

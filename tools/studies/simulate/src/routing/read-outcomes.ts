@@ -3,13 +3,8 @@ import { getErrorMessage } from '@secagg/host';
 import { groupBy } from '@secagg/priors/internal';
 import { signalKey } from '@secagg/schema';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
-import {
-  type Columns,
-  OBSERVATION_COLUMNS,
-  parsePricedRow,
-  readTable,
-  type Row as FileRow,
-} from '@secagg/sandbox/rows-file';
+import { type PricedObservation, readPricedObservations } from '@secagg/sandbox/observation-file';
+import { type PromptRow, readPromptTable } from './prompt-table';
 
 export interface Outcomes {
   /** The models are sorted by name. Every prompt serves as traffic and as a test. */
@@ -46,14 +41,11 @@ interface Row {
  * @throws Error naming the file and the invalid line, missing column or missing row
  */
 export async function readOutcomes(path: string, { coarse = false } = {}): Promise<Outcomes> {
-  let isPaired = false;
-  const selectColumns = (names: readonly string[]): Columns => {
-    isPaired = names.includes('prompt');
-    return isPaired ? PAIRED_COLUMNS : OBSERVATION_COLUMNS;
-  };
-  const read = await readTable(path, selectColumns, (row) => (isPaired ? pairedRow(row) : observedRow(row)));
+  const pairedRows = await readPromptTable(path, pairedRow);
+  const isPaired = pairedRows !== undefined;
+  const read = pairedRows ?? (await readPricedObservations(path)).map(observedRow);
   try {
-    if (read.length === 0) throw new Error('the file has no data rows');
+    if (read.length === 0) throw new Error('the file contains no rows');
     const rows = read.map((row) => (coarse ? { ...row, task: row.task.split('_', 1)[0] || row.task } : row));
     const models = distinct(rows.map(({ model }) => model));
     if (models.length < 2) throw new Error('expected at least 2 models to choose between, got 1');
@@ -70,20 +62,8 @@ const MAX_USD_PER_TOKEN = 0.01;
 
 const distinct = (values: readonly string[]): string[] => [...new Set(values)].sort();
 
-const PAIRED_COLUMNS: Columns = {
-  needed: ['prompt', 'task', 'model', 'score', 'input_tokens', 'output_tokens', 'cost_usd'],
-};
-
-function pairedRow(row: FileRow): Row {
-  const text = (column: string): string => {
-    const found = row.value(column);
-    return typeof found === 'string' || typeof found === 'number' ? String(found) : '';
-  };
-  const number = (column: string, max: number, min = 0): number => {
-    const value = row.number(column) ?? NaN;
-    if (value >= min && value <= max) return value;
-    throw new Error(`${column} must be a number from ${min} to ${max}, got ${text(column) || 'an empty cell'}`);
-  };
+function pairedRow(row: PromptRow): Row {
+  const { text, number } = row;
   const prompt = text('prompt');
   const model = text('model');
   const task = text('task').replaceAll(':', '-');
@@ -105,9 +85,9 @@ function pairedRow(row: FileRow): Row {
   };
 }
 
-function observedRow(row: FileRow): Row {
-  const { model, task, success, cost_usd: costUsd, tokens } = parsePricedRow(row);
-  return { place: row.place, model, task, score: Number(success), costUsd, inputTokens: 0, outputTokens: tokens };
+function observedRow({ model, task, success, cost_usd: costUsd, tokens }: PricedObservation, index: number): Row {
+  const place = `call ${index + 1}`;
+  return { place, model, task, score: Number(success), costUsd, inputTokens: 0, outputTokens: tokens };
 }
 
 /** Returns the answers to each prompt, in the order of the models. */
