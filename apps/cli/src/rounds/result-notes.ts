@@ -9,6 +9,7 @@ import {
   formatShortList,
   GENERAL_TASK,
   LIMITED_NOTE,
+  listMeasureNotes,
   listPublishedKeys,
   LOWER_BOUND_NOTE,
   type Quantity,
@@ -46,6 +47,7 @@ export function listResultNotes(served: PublishedSignal, layout: Layout, table: 
     ...suggestPooling(served, withheld),
     ...describeWithheldPairs(withheld),
     ...(closed ? [closed] : []),
+    ...listMeasureNotes(served),
     ...(skipped.length > 0
       ? [`Rounds not pooled because of other settings or missing sums: ${skipped.join(', ')}.`]
       : []),

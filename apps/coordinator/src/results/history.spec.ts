@@ -10,7 +10,7 @@ import {
 import { createRoundSimulator, type Traffic } from '@secagg/fixtures/uneven-rounds';
 import { type DisplayedQuantity, readDisplayedValue } from '@secagg/schema/internal';
 
-const USUAL: Traffic = { requests: 600, success: 0.95, quality: 0.8, latency: 2, cost: 4e-6, scored: 0.1, priced: 1 };
+const USUAL: Traffic = { requests: 600, success: 0.95, quality: 0.8, latency: 2, cost: 4e-6, scored: 0.13, priced: 1 };
 const MONTH = 120;
 const MODELS: Record<string, (round: number) => Partial<Traffic>> = {
   steady: () => ({}),
@@ -31,6 +31,11 @@ const simulate = (input: 'requests' | 'signals', length: number) =>
     ...(task > 0 && { requests: 0 }),
   }));
 const month = simulate('requests', MONTH);
+/** Only a fleet without a minimum per measure decrypts so few scores. */
+const sparse = createRoundSimulator('history', { input: 'requests', owners: 'one' })(MONTH, () => ({
+  ...USUAL,
+  scored: 0.01,
+}));
 const stored = { signal: { cluster_hash: 'ab' }, privacy: { unit: 'request' } } as PublishedSignal;
 
 const build = (model: string, rounds: Iterable<HistorySource> | AsyncIterable<HistorySource> = month) =>
@@ -124,11 +129,14 @@ it('leaves a gap for one missing round', async () => {
 
 it.each([
   ['unscored', undefined],
-  ['rarely-scored', 'week'],
+  ['rarely-scored', undefined],
   ['newly-scored', 'day'],
 ])('gives the quality of the model %s the step %s', async (model, step) =>
   expect((await build(model)).measures.quality_score?.step).toBe(step),
 );
+
+it('gives a sparse quality the step week', async () =>
+  expect((await build('m', sparse)).measures.quality_score?.step).toBe('week'));
 
 it.each([
   ['closed-at-night', 'day'],
@@ -152,15 +160,15 @@ it('combines a year into days', async () => {
 });
 
 describe('if a day or a week has more rounds than a point can combine', () => {
-  const findStep = async (model: string, intervalMs: number) => {
-    const rounds = month.map((entry) => ({ ...entry, timeMs: entry.round * intervalMs }));
+  const findStep = async (model: string, intervalMs: number, source = month) => {
+    const rounds = source.map((entry) => ({ ...entry, timeMs: entry.round * intervalMs }));
     return (await build(model, rounds)).measures.quality_score?.step;
   };
 
   it('does not present two hours as two days', async () => expect(await findStep('steady', 60_000)).toBe('round'));
 
   it('does not present two days as two weeks', async () =>
-    expect(await findStep('rarely-scored', 15 * 60_000)).toBe('day'));
+    expect(await findStep('m', 15 * 60_000, sparse)).toBe('day'));
 });
 
 describe('after the fleet has changed to daily rounds', () => {
@@ -178,7 +186,7 @@ describe('after the fleet has changed to daily rounds', () => {
 });
 
 it('shows the value of the last day if every week withholds it', async () => {
-  const rounds = createRoundSimulator('history', { input: 'requests' })(56, (_router, _task, round) => ({
+  const rounds = createRoundSimulator('history', { input: 'requests', owners: 'one' })(56, (_router, _task, round) => ({
     ...USUAL,
     scored: round > 52 ? 0.05 : 0,
   }));

@@ -8,7 +8,7 @@ import { sumRows } from '@secagg/fixtures/noisy-round';
 import {
   buildContribution,
   type CoordinatorEvent,
-  listOpenPairs,
+  applyMinimums,
   LocalFleet,
   roundKey,
   roundOf,
@@ -16,7 +16,7 @@ import {
   runCommittee,
 } from '@secagg/protocol/internal';
 import { type FleetPolicy, type RandomBytes, type RoundConfig } from '@secagg/schema';
-import { findPresence, isClosed, limitPresence } from '@secagg/schema/internal';
+import { isClosed, limitPresence } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { cluster as clusterSchema, type TriggeredCluster } from '../../src/cluster-config';
 import { listDue } from '../../src/conditions/render';
@@ -190,10 +190,9 @@ export class SimulatedSchedule {
     const variance = (ROUTERS * privacy.noise_variance_numerator) / privacy.noise_variance_denominator;
     const { sums: noise } = sumRows(layout, [], variance, this.random);
     const sums = noise.map((value, i) => vectors.reduce((sum, vector) => sum + vector[i], value));
-    const open = listOpenPairs(config, ROUTERS, sums);
-    const [width, presence] = [layout.fields.length, findPresence(layout.fields)];
+    applyMinimums(config, ROUTERS, sums);
     const words = new WordSum(dimension, layout.word_bits);
-    words.addIntegers(sums.map((sum, i) => (open[Math.floor(i / width)] || i % width === presence ? sum : 0)));
+    words.addIntegers(sums);
     const set = { groups: [{ group: 0, members: this.fleet.routers }] };
     Object.assign(round, { phase: 'answering', proposal: { set } });
     const events = [{ type: 'round-published', key, sums: [{ group: 0, words: words.toPacked() }] }] as const;

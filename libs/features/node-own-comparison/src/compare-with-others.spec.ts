@@ -5,6 +5,7 @@ import {
   createSignedLayout,
   defaultFields,
   findPresence,
+  locateGatedMeasures,
   ownComparisonSchema,
   type PoolableRound,
 } from '@secagg/schema/internal';
@@ -85,6 +86,19 @@ it('marks only the latency if longer answers arrive at the same speed', () => {
   const others = drawAnswers(12_500, 4, 200);
   expect(listClear(createRound(drawAnswers(500, 12, 600), others, { fields }))).toEqual(['latency_p50']);
   expect(listClear(createRound(drawAnswers(500, 12, 200), others, { fields }))).toEqual(['latency_p50', 'speed_p50']);
+});
+
+it('compares a measure only in the rounds that decrypted it', () => {
+  const fields = buildSignedFields(
+    createSignedLayout({ pairs: { ...pairs, minimum: { ...pairs.minimum, measures: {} } } }),
+  );
+  const [closed, open] = [2, 1].map((round) => createRound(drawRequests(500), drawRequests(5000), { round, fields }));
+  for (const { offsets } of locateGatedMeasures(fields))
+    for (const offset of offsets) (closed.source.sums as Float64Array)[fields.length + offset] = 0;
+  expect(Object.keys(compare(closed).differences)).toEqual(['success_rate', 'latency_p50']);
+  const [both, alone] = [compare(closed, open), compare(open)];
+  for (const name of ['quality_score', 'cost_efficiency'])
+    expect(both.differences[name]).toEqual(alone.differences[name]);
 });
 
 it('compares the mean latency if the rounds have no histogram', () => {

@@ -3,6 +3,8 @@
  * members' totals have all of the noise and the gateway's have none (docs/design/adr/0177).
  */
 import {
+  estimateScoreBias,
+  listClosedOffsets,
   type CommonValues,
   computeBonferroniLimit,
   type DisplayedQuantity,
@@ -154,15 +156,19 @@ function measureStrata(
   return { commonMix, differences };
 }
 
+/** A measure that remained encrypted is absent on both sides, because the gateway's part cannot be subtracted from it. */
 function listStrata(model: string, round: PoolableRound, part: Float64Array | undefined): Stratum[] {
-  const { sums, noiseVariance } = round.source;
-  return listOwnPairs(round, part, model).map(({ task, own, start }) => ({
-    round: round.round,
-    task,
-    own,
-    others: own.map((units, f) => sums[start + f] - units),
-    noiseVariance,
-  }));
+  const { layout, source } = round;
+  const { sums, noiseVariance } = source;
+  const scores = layout.fields.findIndex(({ name }) => name === 'quality_samples');
+  return listOwnPairs(round, part, model).map(({ task, own: contributed, start }) => {
+    const index = start / layout.fields.length;
+    const closed = listClosedOffsets(layout, sums, index);
+    const own = contributed.map((units, f) => (closed.includes(f) ? 0 : units));
+    const others = own.map((units, f) => sums[start + f] - units);
+    if (scores >= 0) others[scores] -= Math.round(estimateScoreBias(layout, source, index));
+    return { round: round.round, task, own, others, noiseVariance };
+  });
 }
 
 const isUnreported = ({ profile }: Side, measure: MeasureName): boolean =>

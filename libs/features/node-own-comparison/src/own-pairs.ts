@@ -51,6 +51,8 @@ export function decodeModel(
   sums: Float64Array,
   noiseVariance: number,
 ): ModelProfile | undefined {
-  const layout = { keys: [joinKey(model, 'all')], fields: round.layout.fields };
+  // These sums are not those that the threshold of quality has selected.
+  const fields = round.layout.fields.map(({ as_presence: _isSelected, ...field }) => field);
+  const layout = { keys: [joinKey(model, 'all')], fields };
   return profileModels([{ ...round, layout, source: { kind: 'sums', sums, noiseVariance } }], HEADER).at(0);
 }

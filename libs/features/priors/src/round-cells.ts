@@ -3,7 +3,14 @@
  * noisy sums or as its published result. Both are converted to noisy ratios, without the router's own requests.
  */
 import { type KeyDetails, type RoundLayout, type Withheld } from '@secagg/schema';
-import { DEFAULT_WITHHOLD_BELOW, getDenominator, isClosed, isPlaceholder, keyIndex } from '@secagg/schema/internal';
+import {
+  DEFAULT_WITHHOLD_BELOW,
+  getDenominator,
+  isClosed,
+  isMeasureClosed,
+  isPlaceholder,
+  keyIndex,
+} from '@secagg/schema/internal';
 import {
   type CellEvidence,
   type Measure,
@@ -14,7 +21,7 @@ import {
   type SummedRound,
 } from './evidence';
 
-/** Reads one measure of the pair at an index of the catalogue. The caller must skip closed pairs. */
+/** Reads one measure of the pair at an index of the catalogue. The caller must skip closed pairs and measures. */
 type RatioReader = (index: number) => NoisyRatio;
 type MeasureReaders = readonly { readonly measure: Measure; readonly read: RatioReader }[];
 
@@ -81,7 +88,8 @@ export function readCellFromSums(round: SummedRound, key: string): MeasuredCell 
   const index = keyIndex(layout as RoundLayout, key);
   if (index < 0 || isClosed(layout, sums, index)) return undefined;
   const ratios: Partial<Record<Measure, NoisyRatio>> = {};
-  for (const { measure, read } of getReaders(round)) ratios[measure] = read(index);
+  for (const { measure, read } of getReaders(round))
+    if (!isMeasureClosed(layout, sums, index, measure)) ratios[measure] = read(index);
   // Every layout has a successes field, and its denominator is the sample count.
   const { count, countVariance } = ratios.success as NoisyRatio;
 
@@ -93,8 +101,7 @@ export function readCellFromSums(round: SummedRound, key: string): MeasuredCell 
 
   const samples = { value: count, variance: countVariance };
   const cell: MeasuredCell = { kind: 'measured', samples, ratios, isWithheld };
-  // Histograms are the last fields of a layout.
-  const hasHistogram = layout.fields.at(-1)?.name.endsWith('_knot');
+  const hasHistogram = layout.fields.some(({ name }) => name.endsWith('_knot'));
   return hasHistogram ? { ...cell, histogramStart: start } : cell;
 }
 

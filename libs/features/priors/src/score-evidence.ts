@@ -1,6 +1,13 @@
 /** Adds up the quality scores of one model–task pair across rounds and local requests. */
-import { type RoundLayout } from '@secagg/schema';
-import { clamp, DEFAULT_WITHHOLD_BELOW, isClosed, keyIndex, TOTALS } from '@secagg/schema/internal';
+import { type FieldSpec, type RoundLayout } from '@secagg/schema';
+import {
+  clamp,
+  DEFAULT_WITHHOLD_BELOW,
+  estimateScoreBias,
+  isMeasureClosed,
+  keyIndex,
+  TOTALS,
+} from '@secagg/schema/internal';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence } from './evidence';
 import { isExact } from './likelihood';
 import { type PriorOptions } from './prior';
@@ -64,7 +71,7 @@ export function listScoredRounds(
     });
 }
 
-function createScoreReader({ source }: RoundEvidence): ScoredRound['read'] | undefined {
+function createScoreReader({ cluster, source }: RoundEvidence): ScoredRound['read'] | undefined {
   if (source.kind === 'result')
     return (key) => {
       const cell = readCellFromResult(source, key);
@@ -72,11 +79,24 @@ function createScoreReader({ source }: RoundEvidence): ScoredRound['read'] | und
     };
   const read = createReader(source, 'quality');
   if (!read) return undefined;
+  const { layout, sums } = source;
+  const { scale } = layout.fields.find(({ name }) => name === 'quality_samples') as FieldSpec;
   return (key) => {
-    const index = keyIndex(source.layout as RoundLayout, key);
-    return index < 0 || isClosed(source.layout, source.sums, index) ? undefined : read(index);
+    const index = keyIndex(layout as RoundLayout, key);
+    if (index < 0 || isMeasureClosed(layout, sums, index, 'quality')) return undefined;
+    // A total does not show how close each of its rounds was to the threshold.
+    return removeCount(read(index), cluster === TOTALS ? 0 : estimateScoreBias(layout, source, index) / scale);
   };
 }
+
+/** Corrects a count that is too high. Each score adds one half to the sum through its centre. */
+const removeCount = (ratio: NoisyRatio, excess: number): NoisyRatio => ({
+  sum: ratio.sum - excess / 2,
+  count: ratio.count - excess,
+  sumVariance: ratio.sumVariance + excess ** 2 / 4,
+  countVariance: ratio.countVariance + excess ** 2,
+  covariance: ratio.covariance + excess ** 2 / 2,
+});
 
 /** @param rounds oldest first */
 export function gatherScores(

@@ -24,6 +24,29 @@ it('treats a closed pair like one that the catalogue lacks', () => {
   expect(JSON.stringify(build(KEYS), omitSummaries)).toBe(JSON.stringify(build(['a:general']), omitSummaries));
 });
 
+describe('with a minimum per measure', () => {
+  const terms = { ...pairs, quotas: true, maxScores: 250, minimum: { ...pairs.minimum, measures: {} } };
+  const layout = { keys: ['a:general'], fields: buildSignedFields(createSignedLayout({ pairs: terms })) };
+
+  /** Four routers have this many scores each. Without scores, quality is closed. */
+  function summariseScores(scores: number): RoundSummary['columns'] {
+    const request = { model: 'a', task: 'general', success: true, latency_s: 2 };
+    const rows = Array.from({ length: 500 }, (_, i) => ({ ...request, ...(i < scores && { quality: 0.8 }) }));
+    const { vector } = accumulate({ ...layout, max_requests_per_router: 5000 } as RoundLayout, rows);
+    const source = { kind: 'sums', sums: vector.map((units) => 4 * units), noiseVariance: 532_000 ** 2 } as const;
+    return summariseRound({ round: 1, timeMs: 1, participants: 5, layout, source }).columns;
+  }
+
+  it('has no count for a closed measure of an open pair', () => {
+    expect(summariseScores(0)).toMatchObject({ success: { counts: [2000] }, quality: { counts: [null] } });
+  });
+
+  it('lowers a count of scores that barely passed the threshold', () => {
+    expect(summariseScores(87).quality?.counts[0]).toBeLessThan(4 * 87 - 48);
+    expect(summariseScores(250).quality?.counts).toEqual([1000]);
+  });
+});
+
 describe('after 20 rounds with an easy and a hard task', () => {
   const layout = { keys: ['a:easy', 'a:hard'], fields, max_requests_per_router: 50_000 } as RoundLayout;
 

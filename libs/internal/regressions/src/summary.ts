@@ -1,10 +1,12 @@
 /** Reduces a published round to the plain JSON that the rule needs, independent of the layout's fixed-point units. */
 import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schema';
 import {
+  estimateScoreBias,
   findHistogram,
   findScoreLimit,
   getDenominator,
   isClosed,
+  isMeasureClosed,
   isPlaceholder,
   isWatchKey,
   omitsFailedLatencies,
@@ -30,7 +32,7 @@ export interface Column {
   readonly centre: number;
   /** The sums of `value - centre`, whose noise is independent of the noise on the counts. */
   readonly sums: readonly number[];
-  /** Noise can make a count negative. Null if the pair was closed, or if a robust round withheld the value. */
+  /** Noise can make a count negative. Null if the pair or the measure was closed, or if a robust round withheld the value. */
   readonly counts: readonly (number | null)[];
   readonly sumVariance: number | readonly number[];
   readonly countVariance: number;
@@ -74,21 +76,24 @@ interface Evidence extends RoundTime {
 /** Shortens the stored text. Adding 0 converts -0 to 0, as JSON does. */
 const shorten = (value: number): number => Math.round(value * 1e5) / 1e5 + 0;
 
-function readSums(
-  { keys, fields }: Layout,
-  { sums, noiseVariance }: Sums,
-  field: FieldSpec,
-  names: MeasureNames,
-): Values {
+function readSums(layout: Layout, source: Sums, field: FieldSpec, { name }: MeasureNames): Values {
+  const { keys, fields } = layout;
+  const { sums, noiseVariance } = source;
   const sumOffset = fields.indexOf(field);
-  const countOffset = fields.findIndex(({ name }) => name === getDenominator(names.name, fields));
-  const { scale } = fields[countOffset];
+  const countOffset = fields.findIndex((count) => count.name === getDenominator(name, fields));
+  const { scale, as_presence: isSelected } = fields[countOffset];
+  // Uncorrected, a pair whose scores approach the threshold would seem to lose quality.
+  const excess = keys.map((_, k) => (isSelected ? estimateScoreBias(layout, source, k) / scale : 0));
+  const sumVariance = noiseVariance / field.bound_units ** 2;
   return {
     sums: keys.map((_, k) => shorten(sums[k * fields.length + sumOffset] / field.bound_units)),
     counts: keys.map((_, k) =>
-      isClosed({ keys, fields }, sums, k) ? null : shorten(sums[k * fields.length + countOffset] / scale),
+      isMeasureClosed(layout, sums, k, name)
+        ? null
+        : shorten(sums[k * fields.length + countOffset] / scale - excess[k]),
     ),
-    sumVariance: noiseVariance / field.bound_units ** 2,
+    // The correction is uncertain by about its own size, and a mean is at most one half from the centre.
+    sumVariance: isSelected ? excess.map((scores) => shorten(sumVariance + scores ** 2 / 4)) : sumVariance,
     countVariance: noiseVariance / scale ** 2,
   };
 }

@@ -11,11 +11,10 @@ import {
   type DecodeOptions,
   decodeSums,
   decodeTotals,
-  findPresence,
   type PoolableRound,
   presentResult,
 } from '@secagg/schema/internal';
-import { listOpenPairs } from '../core/round/pair-minimum';
+import { applyMinimums } from '../core/round/openings';
 
 /** The terms of a round to which every router contributes. */
 export interface ModelledRound extends Pick<RoundConfig, 'layout'> {
@@ -46,9 +45,8 @@ export function addFleetNoise(
 /** Returns the round that the coordinator would publish. The sums that the committee leaves encrypted are zero. */
 export function openSums(round: ModelledRound, noisySums: Float64Array): PoolableRound {
   const { layout, routers } = round;
-  const isOpen = listOpenPairs(round, routers, noisySums);
-  const [width, presence] = [layout.fields.length, findPresence(layout.fields)];
-  const sums = noisySums.map((units, i) => (isOpen[Math.floor(i / width)] || i % width === presence ? units : 0));
+  const sums = noisySums.slice();
+  applyMinimums(round, routers, sums);
   const source = { kind: 'sums', sums, noiseVariance: getFleetVariance(round) } as const;
   return { round: 1, timeMs: 0, participants: routers, layout, source };
 }

@@ -121,7 +121,7 @@ function readMeasure(result: PresentedResult, key: string, entry: Entry, measure
   const published = isLatency && details.latency_withheld ? details.visible_latency_s : entry[measure];
   if (isLatency && decoded.highest_knots?.avg_latency !== undefined)
     return published === undefined ? undefined : readHistogramLatency(details, published);
-  if (isLatency && decoded.latency_withheld) return undefined;
+  if (isLatency && decoded.latency_withheld && published === undefined) return undefined;
   const estimate = published ?? decoded.unclamped[measure];
   if (estimate === undefined) return undefined;
   const range = measure === 'cost_efficiency' ? details.cost_range : undefined;

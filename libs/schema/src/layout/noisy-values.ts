@@ -9,6 +9,7 @@ import { MEASURES, OPTIONAL_MEASURES, type SignalMeasure } from '../signal/measu
 import { type RewardSignal } from '../signal/signal';
 import { type DecodedSums, DEFAULT_WITHHOLD_BELOW, isPlaceholder, type KeyDetails, type Withheld } from './decode';
 import { type RoundLayout } from './layout';
+import { locateGatedMeasures, THRESHOLD_DEVIATIONS } from './presence';
 import { type ResultBounds } from './result-bounds';
 
 /**
@@ -64,7 +65,17 @@ export function countScoresToPublish(fields: RoundLayout['fields'], noiseVarianc
   const maxSlope = Math.max(sum.centre_units, sum.bound_units - sum.centre_units) / count.scale;
   const forAccuracy = (noise * Math.hypot(1, maxSlope)) / (MAX_RATE_ERROR * sum.scale);
   // Both thresholds apply to the noisy count, so add two of its standard errors.
-  return Math.ceil(Math.max(DEFAULT_WITHHOLD_BELOW * countError, forAccuracy) + 2 * countError);
+  const forDecoding = Math.max(DEFAULT_WITHHOLD_BELOW * countError, forAccuracy) + 2 * countError;
+  return Math.ceil(Math.max(forDecoding, countScoresToOpen(fields, noise)));
+}
+
+/** The fields do not state the cap of a separate count, which a policy sets to about twice the margin of the noise. */
+function countScoresToOpen(fields: RoundLayout['fields'], noise: number): number {
+  const quality = locateGatedMeasures(fields).find(({ name }) => name === 'quality');
+  if (!quality) return 0;
+  const { scale, max_scores: cap } = fields[quality.presence];
+  const margin = (THRESHOLD_DEVIATIONS * noise) / scale;
+  return (cap ?? 2 * margin) + margin + (2 * noise) / scale;
 }
 
 /** Returns a latency that no entry exceeds. A result that an earlier release stored does not state its bound. */

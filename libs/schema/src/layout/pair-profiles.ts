@@ -6,7 +6,7 @@ import { findEntry, readDisplayedValue } from './displayed-values';
 import { getDenominator } from './fields';
 import { decodeDistribution, modelProfileSchema } from './model-profiles';
 import { addRounds, decodeTotals, type PoolableRound, readKnotTotals } from './pool-rounds';
-import { isClosed } from './presence';
+import { isClosed, listClosedMeasures } from './presence';
 import { presentResult } from './present-result';
 import { computeTotalErrors } from './total-errors';
 
@@ -16,6 +16,10 @@ export const pairProfileSchema = z.object({
     .array(z.int())
     .optional()
     .describe('The other pooled rounds, latest first. Absent if there are none.'),
+  measure_rounds: z
+    .record(z.string(), z.int())
+    .optional()
+    .describe('For each measure that only some of `rounds` decrypted, the number of those rounds.'),
   total_errors: z
     .record(z.string(), z.number())
     .optional()
@@ -68,9 +72,11 @@ export function profilePairs(
     const distribution = isPublished && decodeDistribution(histograms.get(key));
     const included = new Set(open.map(({ round }) => round));
     const missingRounds = rounds.filter((round) => !included.has(round)).map(({ round }) => round);
+    const partial = countMeasureRounds(open);
     profiles[key] = {
       rounds: open.length,
       ...(missingRounds.length > 0 && { missing_rounds: missingRounds }),
+      ...(partial.length > 0 && { measure_rounds: Object.fromEntries(partial) }),
       ...(isPublished && { total_errors: errors.get(key) }),
       ...(distribution && { latency_distribution: distribution }),
       ...(singles.length > 0 && { single_rounds: Object.fromEntries(singles) }),
@@ -88,6 +94,14 @@ function listOpenRounds(rounds: readonly PoolableRound[], keys: readonly string[
   return byKey;
 }
 
+/** Lists the measures that were decrypted in some of a pair's open rounds but not in all, with the number of the former. */
+function countMeasureRounds(open: readonly OpenRound[]): [string, number][] {
+  const closed = open.flatMap(({ round, index }) => listClosedMeasures(round.layout, round.source.sums, index));
+  return [...new Set(closed)]
+    .map((name): [string, number] => [name, open.length - closed.filter((other) => other === name).length])
+    .filter(([, rounds]) => rounds > 0);
+}
+
 const hasValue = (result: DecodedSums, key: string, mean: Mean): boolean =>
   readDisplayedValue(result, key, mean)?.isWithheld === false;
 
@@ -99,8 +113,9 @@ function listCandidates(open: readonly OpenRound[], { name }: SignalMeasure): Op
   const { fields } = open[0].round.layout;
   const countName = fields.some((field) => field.name === name) ? getDenominator(name, fields) : `${name}_knot`;
   const offsets = fields.flatMap((field, offset) => (field.name === countName ? offset : []));
-  const countErrors = open.map(({ round: { source }, index }) => {
-    const units = offsets.reduce((max, offset) => Math.max(max, source.sums[index * fields.length + offset]), 0);
+  const countErrors = open.map(({ round: { layout, source }, index }) => {
+    const start = index * layout.fields.length;
+    const units = offsets.reduce((max, offset) => Math.max(max, source.sums[start + offset]), 0);
     return units / Math.max(1, Math.sqrt(source.noiseVariance));
   });
   const latest = countErrors.findIndex((errors) => errors >= MIN_COUNT_ERRORS);

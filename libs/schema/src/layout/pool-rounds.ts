@@ -9,8 +9,8 @@ import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
 import { type FieldSpec, omitsFailedLatencies } from './fields';
 import { findHistogram, readKnotCounts } from './histogram';
 import { type RoundLayout } from './layout';
-import { isClosed, listClosedMeasures, locateGatedMeasures } from './presence';
-import { estimateSelectionBias } from './selection-bias';
+import { isClosed, listClosedOffsets, omitMeasurePresence } from './presence';
+import { estimateScoreBias } from './selection-bias';
 
 /** A sum has at most 46 bits, so the total of this many rounds is still an exact integer. */
 export const MAX_POOLED_ROUNDS = 100;
@@ -49,10 +49,6 @@ export type StoredRound = PoolableRound | { readonly round: number; readonly sou
 export const hasSums = (round: StoredRound): round is PoolableRound => round.source?.kind === 'sums';
 
 type SelectSettings = (fields: readonly FieldSpec[]) => readonly Partial<FieldSpec>[];
-
-/** The presence of a measure is never pooled. It is last, so the other fields have the same positions without it. */
-const omitMeasurePresence = (fields: readonly FieldSpec[]): FieldSpec[] =>
-  fields.filter(({ name }) => !name.endsWith('_presence'));
 
 /** Omits what a switch of quotas changes: the weights of the counts, and those of comparisons, which are never pooled. */
 const omitCountWeights: SelectSettings = (fields) =>
@@ -119,15 +115,13 @@ export function addRounds(
       const total = byKey.get(key);
       if (!total || isClosed(round.layout, sums, k)) return;
       const start = k * fields.length;
-      const closed = listClosedMeasures(round.layout, sums, k);
-      const erased = locateGatedMeasures(fields).flatMap(({ name, offsets }) => (closed.includes(name) ? offsets : []));
+      const erased = listClosedOffsets(round.layout, sums, k);
       total.noiseVariance += noiseVariance;
       factors.forEach((factor, i) => {
         total.sums[i] += Math.round(factor * sums[start + i]);
         if (!erased.includes(i)) total.fieldVariances[i] += factor * factor * noiseVariance;
       });
-      if (scores >= 0 && !erased.includes(scores))
-        total.scoreBias += factors[scores] * estimateSelectionBias(fields[scores], sums[start + scores], noiseVariance);
+      if (scores >= 0) total.scoreBias += factors[scores] * estimateScoreBias(round.layout, round.source, k);
     });
   }
   return groups;

@@ -15,7 +15,7 @@ export interface PresenceLayout {
   readonly pair_minimum?: PairMinimum | undefined;
 }
 
-interface KeyedLayout {
+export interface KeyedLayout {
   readonly keys: readonly string[];
   readonly fields: readonly FieldSpec[];
 }
@@ -100,3 +100,17 @@ export function listClosedMeasures(
     .filter(({ offsets }) => offsets.every((f) => sums[k * fields.length + f] === 0))
     .map(({ name }) => name);
 }
+
+/** Returns the positions of the fields of {@link listClosedMeasures}, among a pair's coordinates. */
+export function listClosedOffsets(layout: KeyedLayout, sums: ArrayLike<number>, k: number): number[] {
+  const closed = listClosedMeasures(layout, sums, k);
+  return locateGatedMeasures(layout.fields).flatMap(({ name, offsets }) => (closed.includes(name) ? offsets : []));
+}
+
+/** Returns whether a measure of the key at index `k` cannot be read, because the key or the measure remained closed. */
+export const isMeasureClosed = (layout: KeyedLayout, sums: ArrayLike<number>, k: number, measure: string): boolean =>
+  isClosed(layout, sums, k) || listClosedMeasures(layout, sums, k).some((name) => name === measure);
+
+/** The presence of a measure is never pooled. It is last, so the other fields have the same positions without it. */
+export const omitMeasurePresence = (fields: readonly FieldSpec[]): FieldSpec[] =>
+  fields.filter(({ name }) => !name.endsWith('_presence'));

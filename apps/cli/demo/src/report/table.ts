@@ -1,6 +1,6 @@
 /** Formats a round's result for the demo's output. */
 import { type Measure } from '@secagg/schema';
-import { describeClosedPairs, isPlaceholder } from '@secagg/schema/internal';
+import { describeClosedPairs, isPlaceholder, listMeasureNotes } from '@secagg/schema/internal';
 import { type DemoPlan } from '../plan';
 import { type RoundReport } from '../run-round';
 
@@ -64,6 +64,7 @@ export function table(report: Finished): string[] {
     ...lines,
     ...(rest > 0 ? [`... and ${rest} more model–task pairs`] : []),
     ...(note ? [note] : []),
+    ...listMeasureNotes(result),
   ];
 }
 

@@ -67,6 +67,8 @@ export interface ScoreLimits {
 }
 
 interface SparseScores extends ScoreLimits {
+  /** Whether quality stays encrypted unless more than one router supplies it. */
+  readonly hasMinimum?: boolean;
   readonly round: number;
   /** The pairs without a published quality, and the scores that this node contributed to each. */
   readonly pairs: readonly { readonly key: string; readonly scores: number }[];
@@ -81,9 +83,13 @@ const READ_WEEK: Remedy = {
   text: `read the dashboard's view "Last week", which combines rounds and needs fewer scores in each`,
 };
 const ASK_MEMBERS: Remedy = { actor: 'operator', text: 'ask more members to score these models' };
+const SCORE_MORE: Remedy = { actor: 'gateway_owner', text: "score more of these pairs' requests" };
 
 function adviseOnScores(scores: SparseScores): Remedy[] {
   const { needed, requests, quota = requests, scoresPerPair = 0, maxScores = requests } = scores;
+  // No number of this node's own scores would decrypt the quality, and pooling cannot do so either.
+  if (scores.hasMinimum)
+    return scores.pairs.every((pair) => pair.scores >= maxScores) ? [ASK_MEMBERS] : [ASK_MEMBERS, SCORE_MORE];
   // A node contributes at most one score for each counted request.
   if (needed > requests) return [READ_WEEK, ASK_MEMBERS];
   if (needed > maxScores) {
@@ -109,13 +115,13 @@ export const scoresTooFew = defineCondition<SparseScores>({
     "This node's latest published round withheld the quality of a pair at its limit, whose sample had " +
     '[too few scores](../guide/join-a-fleet.md#score-enough-requests).',
   severity: 'note',
-  detail: ({ round, pairs, needed, maxScores }) => {
+  detail: ({ round, pairs, needed, maxScores, hasMinimum }) => {
     const most = Math.max(...pairs.map(({ scores }) => scores));
     const cause =
       most === maxScores ? 'the policy limits this node to' : "this node's random sample of requests supplied at most";
     return (
       `round ${round} withheld the quality of ${formatList(pairs.map(({ key }) => key))}, because it needs about ` +
-      `${needed} scores per pair from the whole fleet, and ${cause} ${most}`
+      `${needed} scores per pair from ${hasMinimum ? 'at least two routers' : 'the whole fleet'}, and ${cause} ${most}`
     );
   },
   remedies: adviseOnScores,

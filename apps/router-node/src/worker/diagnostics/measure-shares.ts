@@ -22,6 +22,8 @@ import {
   readKnotCounts,
   selectKnots,
   selectPoolable,
+  listClosedOffsets,
+  omitMeasurePresence,
 } from '@secagg/schema/internal';
 import {
   type ContributedPair,
@@ -69,7 +71,7 @@ export function checkMeasureShares(
   if (latestOwn < 0) return [];
   const candidates = rounds.slice(latestOwn, latestOwn + REVIEWED_ROUNDS);
   const reviewed = selectPoolable(candidates) as (PoolableRound & KnownRound)[];
-  const fields = reviewed.at(0)?.layout.fields ?? [];
+  const fields = omitMeasurePresence(reviewed.at(0)?.layout.fields ?? []);
   const totals: RunningTotals = { byPair: new Map(), byModel: new Map() };
   let inLatestRound: Finding[] = [];
   for (const round of reviewed) {
@@ -84,7 +86,7 @@ export function checkMeasureShares(
 }
 
 /**
- * Adds the sums of each pair that a round opened to the totals of that pair and of its model.
+ * Adds the sums of each pair and measure that a round opened to the totals of that pair and of its model.
  * @param fields those of the totals. Quotas and the limit on scores change the weights of the counts.
  */
 function addRound(
@@ -98,13 +100,15 @@ function addRound(
   const ownUnitsByIndex = new Map(ownPairs.map(({ index, units }) => [index, units]));
   for (const [pairIndex, key] of layout.keys.entries()) {
     if (isWatchKey(key) || isClosed(layout, source.sums, pairIndex)) continue;
+    const closed = listClosedOffsets(layout, source.sums, pairIndex);
     const ownUnits = ownUnitsByIndex.get(pairIndex);
     const pairTotals = getOrCreateTotals(byPair, key, width);
     const modelTotals = getOrCreateTotals(byModel, splitSignalKey(key).model, width);
     for (const totals of [pairTotals, modelTotals]) {
       for (const [field, factor] of factors.entries()) {
+        if (closed.includes(field)) continue;
         totals.own[field] += factor * (ownUnits?.[field] ?? 0);
-        totals.all[field] += factor * source.sums[pairIndex * width + field];
+        totals.all[field] += factor * source.sums[pairIndex * layout.fields.length + field];
         totals.noiseVariances[field] += factor * factor * source.noiseVariance;
       }
     }

@@ -74,6 +74,27 @@ it('names the limit on scores if it is below the number that a round needs', () 
   expect(JSON.stringify(remedies)).toContain('raise --max-scores-per-pair from 10');
 });
 
+it.each([
+  [60, 2],
+  [250, 1],
+])('asks for other members if a minimum closed a quality with %i own scores', (scores, remedies) => {
+  const minimum = { ...pairs.minimum, measures: {} };
+  const gated = createSignedRoundLayout(
+    ['a:general'],
+    createSignedLayout({ pairs: { ...pairs, minimum, maxScores: 250 }, measures }),
+  );
+  const own = listUsedPairs(gated, sumRows(gated, createRows(scores), 0, random).sums);
+  const round = {
+    ...createRound([]),
+    layout: gated,
+    source: { ...sumRows(gated, createRows(0), 0, random), noiseVariance: variance, layout: gated },
+  };
+  const [condition] = checkSparseScores([round], { get: () => own }, { getRound: () => undefined }, LIMITS);
+  expect(condition.detail).toMatch(/about 407 scores per pair from at least two routers/);
+  expect(condition.remedies).toHaveLength(remedies);
+  expect(JSON.stringify(condition.remedies)).not.toMatch(/alone|--max-scores|Last week/);
+});
+
 it.each<[string, Situation]>([
   ['other routers supply enough scores', { otherScores: 500 }],
   ['the gateway scores nothing', { scores: 0 }],

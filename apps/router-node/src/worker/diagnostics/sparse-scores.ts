@@ -8,6 +8,7 @@ import {
   decodeTotals,
   findScoreLimit,
   hasSums,
+  locateGatedMeasures,
   type PoolableRound,
   presentResult,
 } from '@secagg/schema/internal';
@@ -39,7 +40,8 @@ export function checkSparseScores(
 
   const withheld = listWithheldQuality(cluster, latest);
   const pairs = sparse.filter(({ key }) => withheld.has(key));
-  return pairs.length > 0 ? [scoresTooFew({ round, pairs, needed, maxScores, ...limits })] : [];
+  const hasMinimum = locateGatedMeasures(layout.fields).some(({ name }) => name === 'quality');
+  return pairs.length > 0 ? [scoresTooFew({ round, pairs, needed, maxScores, hasMinimum, ...limits })] : [];
 }
 
 /** Lists the pairs that the served result has without a quality. It omits closed and watched pairs. */

@@ -3,6 +3,7 @@ import { type PublishedSignal } from '@secagg/coordinator-api';
 import {
   describeClosedPairs,
   listClosedModels,
+  listMeasureNotes,
   LOWER_BOUND_NOTE,
   type RegressionReport,
   splitKey,
@@ -34,6 +35,7 @@ export function describeGaps(
     withheld > 0 && `Model–task pairs with too little data for a row: ${formatCount(withheld)}.`,
     // Each row states its own number of rounds.
     result && describeClosedPairs({ ...result, pooled: undefined }),
+    ...(result ? listMeasureNotes(result) : []),
   ]
     .filter(Boolean)
     .join(' ');
