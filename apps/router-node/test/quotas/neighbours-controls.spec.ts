@@ -33,6 +33,10 @@ describe('the search', () => {
     );
   });
 
+  it('exceeds the charge if the presence of measures has no weight', async () => {
+    expect(await findsNeighbour([], { hasFreeCounts: true }, ({ factor }) => factor > 1)).toBe(true);
+  });
+
   it('changes two pairs with a shared store', async () => {
     expect(await findsNeighbour([], { hasSharedStore: true }, ({ pairs }) => pairs > 1)).toBe(true);
   });

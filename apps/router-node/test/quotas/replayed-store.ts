@@ -63,6 +63,8 @@ export interface PublishedRound {
 
 /** The parts of the design that a control leaves out. */
 export interface Variant {
+  /** Omits the presence of each measure from the norm. */
+  readonly hasFreeCounts?: boolean;
   readonly hasSharedStore?: boolean;
   readonly hasOldNoise?: boolean;
   /** Limits the scores, but retains the weights of a layout without that limit. */
@@ -167,7 +169,7 @@ export class ReplayedStore {
     const pairs = {
       models: this.models,
       maxRequests,
-      minimum: { routers: 3, requests: maxRequests },
+      minimum: { routers: 3, requests: maxRequests, measures: { speed: 1 } },
       quotas,
       maxScores,
     };
@@ -204,7 +206,9 @@ export class ReplayedStore {
       max_requests_per_pair: requestsPerPair,
       max_requests_per_router: sumPairLimits(keys, requestsPerPair),
     };
-    const privacy = { unit: 'request', clip_norm: requestNorm(layout) };
+    const bare = { ...signed, pairs: { ...signed.pairs!, minimum: { routers: 3, requests: requestsPerPair } } };
+    const charged = this.variant.hasFreeCounts ? buildSignedFields(bare) : layout.fields;
+    const privacy = { unit: 'request', clip_norm: requestNorm({ fields: charged }) };
     const config = { layout, start_ms: startMs, privacy } as RoundConfig;
     const { maxRequestsPerRound = Infinity, requestsPerRequester = Number.MAX_SAFE_INTEGER, scoresPerPair } = settings;
     const rules = { maxRequests: maxRequestsPerRound, requestsPerRequester, scoresPerPair, nowMs: this.nowMs };

@@ -43,6 +43,47 @@ describe('with quotas', () => {
   });
 });
 
+const addCounts = (terms: Terms): Terms => ({ ...terms, counts: 'charged' });
+
+describe('with the counts of measures', () => {
+  const scored = REQUEST_TERMS.filter(({ measures }) => measures?.includes('quality')).map((terms) => ({
+    ...terms,
+    maxScores: 2,
+  }));
+  const rowTerms = [...REQUEST_TERMS, ...scored].filter(({ hasMinimum }) => hasMinimum);
+
+  it.each([...rowTerms, ...SIGNAL_TERMS].map(addCounts))('covers all observations under %j', (terms) => {
+    expect(search(terms, createRowScorer(terms, 'added'))).toBeLessThanOrEqual(1);
+    expect(search(terms, createRowScorer(terms, 'exchanged'), 2 * STEPS)).toBeLessThanOrEqual(1);
+  });
+
+  it.each(SIGNAL_TERMS.map(addCounts))('covers exact, rounded and mixed signals under %j', (terms) => {
+    for (const kind of KINDS)
+      for (const change of CHANGES)
+        expect(search(terms, createSignalScorer(terms, kind, change))).toBeLessThanOrEqual(1);
+  });
+
+  it('covers each rounding step of mixed signals', () => {
+    expect(sweepMixedSignals(createRound(addCounts(SIGNAL_TERMS[0]), 2500, 400))).toBeLessThanOrEqual(1);
+  });
+
+  describe.each([
+    ['an added request', REQUEST_TERMS[0], (terms: Terms) => createRowScorer(terms, 'added'), 1.12],
+    ['a request in a signal', SIGNAL_TERMS[0], (terms: Terms) => createSignalScorer(terms, 'exact', 'below'), 1.2],
+  ])('%s', (_, terms, createScorer, unchargedFactor) => {
+    it('uses the whole norm', () => {
+      const factor = search(terms, createScorer(addCounts(terms)), CONTROL_STEPS);
+      expect(factor).toBeGreaterThan(0.99);
+      expect(factor).toBeLessThanOrEqual(1);
+    });
+
+    it('exceeds a norm that omits the counts', () => {
+      const scorer = createScorer({ ...terms, counts: 'uncharged' });
+      expect(search(terms, scorer, CONTROL_STEPS)).toBeCloseTo(unchargedFactor, 2);
+    });
+  });
+});
+
 const SCORED_TERMS = REQUEST_TERMS.filter(({ measures }) => measures?.includes('quality'));
 
 describe.each([1, 2])('with a limit of %i scores', (maxScores) => {

@@ -4,6 +4,7 @@ import {
   accumulate,
   addExtraScores,
   type DrawnRow,
+  limitPresence,
   removeExcessScores,
   type ScoredRow,
   selectRows,
@@ -55,7 +56,7 @@ export function createRowScorer(terms: Terms, change: 'added' | 'exchanged'): (c
       const rows = [...common, ...chooseRow(choices, id)];
       const { selected } = selectRows(round.layout, rows, { maxRequests: Infinity });
       // Like the node, add all scores first. `accumulate` would reject those beyond the limit.
-      const fields = round.layout.fields.map((field) => ({ ...field, max_scores: undefined }));
+      const fields = round.layout.fields.map((field) => ({ ...field, max_scores: undefined, as_presence: undefined }));
       const { vector } = accumulate(
         { ...round.layout, fields },
         selected.map(({ observation }) => observation),
@@ -63,6 +64,7 @@ export function createRowScorer(terms: Terms, change: 'added' | 'exchanged'): (c
       const uncounted = rows.filter((row) => !selected.includes(row));
       removeExcessScores(round.layout, vector, KEY, listScored(selected));
       addExtraScores(round.layout, vector, listScored(uncounted), scoresPerPair);
+      limitPresence(round.layout, vector);
       return vector;
     });
     return (a[0] === b[0]) === (change === 'exchanged') ? getFactor(round, a, b) : 0;

@@ -13,6 +13,8 @@ export interface Terms extends Omit<NonNullable<Parameters<typeof createSignedLa
   readonly maxScores?: number;
   /** Limits the scores, but retains the weights of a layout without that limit. */
   readonly hasOldWeights?: boolean;
+  /** Adds the presence of each measure and the counts of clipped values. `uncharged` omits them from the norm. */
+  readonly counts?: 'charged' | 'uncharged';
 }
 
 export interface Round {
@@ -23,18 +25,22 @@ export interface Round {
 
 /** @param cap the limit on presence, if the terms have a minimum */
 export function createRound(
-  { hasMinimum, quotas, maxScores, hasOldWeights, ...options }: Terms,
+  { hasMinimum, quotas, maxScores, hasOldWeights, counts, ...options }: Terms,
   limit: number,
   cap: number,
 ): Round {
-  const minimum = hasMinimum ? { routers: 3, requests: cap } : undefined;
-  const pairs = { models: [PAIR.model], maxRequests: limit, minimum, quotas };
+  const measures = counts && { latency: cap, quality: cap, cost: cap, speed: cap };
+  const minimum = hasMinimum ? { routers: 3, requests: cap, ...(measures && { measures }) } : undefined;
+  const pairs = { models: [PAIR.model], maxRequests: limit, minimum, quotas, countsClipping: counts !== undefined };
   const signed = createSignedLayout({ ...options, pairs: hasOldWeights ? pairs : { ...pairs, maxScores } });
   const fields = buildSignedFields(signed).map((field) =>
     hasOldWeights && field.name === 'quality_samples' ? { ...field, max_scores: maxScores } : field,
   );
   const limits = { max_requests_per_router: limit, max_requests_per_pair: limit, max_participants: 1, word_bits: 48 };
-  return { layout: { keys: [KEY], fields, pair_minimum: minimum, ...limits }, limit, norm: requestNorm({ fields }) };
+  const bare = { ...pairs, maxScores, countsClipping: false, minimum: minimum && { routers: 3, requests: cap } };
+  const charged = counts === 'uncharged' ? buildSignedFields(createSignedLayout({ ...options, pairs: bare })) : fields;
+  const layout = { keys: [KEY], fields, pair_minimum: signed.pairs?.minimum, ...limits };
+  return { layout, limit, norm: requestNorm({ fields: charged }) };
 }
 
 /** Returns the factor by which two neighbours multiply the rho that a round charges. It must not exceed 1. */

@@ -13,6 +13,9 @@ export type SignalKind = 'exact' | 'rounded' | 'mixed';
 /** Each value is a fraction of its bound. `count` is the number of requests that have the value. */
 type Tally = Record<'success' | 'latency' | 'quality' | 'cost', { readonly count: number; readonly sum: number }>;
 
+/** In the worst case, every value that reaches its bound was clipped. One request changes this number by at most 1. */
+const countClipped = ({ sum }: Tally['cost']): number => Math.floor(sum);
+
 interface Format {
   readonly bounds: { readonly latency_s: number; readonly cost_usd_per_token: number };
   readonly rounding?: { readonly decimals: number; readonly maxEffect: number; readonly cut: (x: number) => number };
@@ -56,6 +59,8 @@ function sumSignal({ success, latency, quality, cost }: Tally, { bounds, roundin
     quality_samples: quality.count,
     cost_efficiency: bounds.cost_usd_per_token * getMean(cost),
     cost_samples: cost.count,
+    latency_clipped: countClipped(latency),
+    cost_clipped: countClipped(cost),
   };
   const entries: Record<string, typeof entry> = success.count > 0 ? { [KEY]: entry } : {};
   return sumRequestSignal({ reward_signals: entries, request_bounds: bounds }, rounding);
