@@ -1,8 +1,9 @@
 /** Measures what consecutive rounds of the recommended fleet cost the coordinator and the committee. */
 import { getCpuSeconds } from '@secagg/fixtures/processes';
 import { auditTranscript } from '@secagg/protocol';
+import { applyMinimums } from '@secagg/protocol/internal';
 import { transcriptMessage } from '@secagg/schema';
-import { findPresence, roundConfigMessage } from '@secagg/schema/internal';
+import { roundConfigMessage } from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';
 import { type BenchFleet } from '../fleet';
 import { prepareContributions } from '../http/contributions';
@@ -47,11 +48,12 @@ async function measureRound(fleet: BenchFleet): Promise<RoundCost> {
   const { api, cluster, routers } = fleet;
   const readCpuSeconds = () => [fleet.coordinator, ...fleet.nodes].map(({ pid }) => getCpuSeconds(pid));
   const { round, ...open } = await fleet.startRound({ force: true });
-  const { keys, fields, pair_minimum: minimum } = roundConfigMessage.decode(open.announcement.body).layout;
+  const config = roundConfigMessage.decode(open.announcement.body);
+  const { keys } = config.layout;
   // No router uses the first pair. With a minimum, its noise must remain masked, except for its presence.
   const traffic = { keys: keys.slice(1), requests: REQUESTS_PER_PAIR * (keys.length - 1) };
   const { bodies, sum } = prepareContributions(fleet.view, open, routers, traffic);
-  if (minimum) sum.fill(0, 0, findPresence(fields)).fill(0, findPresence(fields) + 1, fields.length);
+  applyMinimums(config, routers.length, sum);
   // Exclude the wait for the proofs, which the routers of a real fleet build concurrently.
   const before = readCpuSeconds();
   await Promise.all(bodies.map((body) => api.contribute(cluster, round, body, { timeoutMs: TIMEOUT_MS })));

@@ -62,16 +62,18 @@ export function buildAttacks(layout: RoundLayout, shareVariance: number): Attack
   const getLimit = ({ name }: FieldSpec): number =>
     name.startsWith('quality') ? getScoreLimit(layout, keys[0]) : limit;
   const getMaximum = (field: FieldSpec): number => getLimit(field) * (field.bound_units - field.centre_units);
-  const presence = (layout.pair_minimum?.requests ?? 0) * fields[0].scale;
+  const { requests: cap = 0, measures = {} } = layout.pair_minimum ?? {};
+  const caps: Partial<Record<string, number>> = { '': cap, ...measures };
+  const getPresence = ({ name, scale }: FieldSpec): number => (caps[name.replace(/_?presence$/, '')] ?? 0) * scale;
   const lastKnot = find('latency_knot') + KNOTS.latency.length - 1;
 
   const failures = fields.map((field) => {
-    if (field.name === 'presence') return presence;
+    if (field.name.endsWith('presence')) return getPresence(field);
     if (field.name.endsWith('samples')) return getMaximum(field);
     return field.name.endsWith('_knot') ? 0 : -getLimit(field) * field.centre_units - allowance;
   });
   const successes = fields.map((field) => {
-    if (field.name === 'presence') return presence;
+    if (field.name.endsWith('presence')) return getPresence(field);
     return field.name === 'samples' || field.name === 'successes' ? getMaximum(field) : 0;
   });
   const requests = raise(ranges, successes, [find('samples'), find('successes')]);

@@ -19,7 +19,7 @@ import {
   type DisplayedQuantity,
   type DisplayedValue,
   findPairQuota,
-  findPresence,
+  limitPresence,
   listSignedKeys,
   type PairQuota,
   type PoolableRound,
@@ -76,9 +76,12 @@ export function planRound(
 /** @param counts the number of the rows that each router contributes */
 export function sumPair({ layout, noise }: RecommendedRound, rows: Rows, counts: readonly number[]): Float64Array {
   const { sums } = sumRows(layout, rows, 0, noise);
-  const cap = layout.pair_minimum?.requests;
-  const offset = findPresence(layout.fields);
-  if (cap) sums[offset] = layout.fields[offset].scale * sum(counts.map((count) => Math.min(count, cap)));
+  if (!layout.pair_minimum) return sums;
+  // Each router caps its own part, which is assumed to be proportional to its requests.
+  const parts = counts.map((count) => sums.map((units) => Math.round((units * count) / Math.max(1, sum(counts)))));
+  for (const part of parts) limitPresence(layout, part);
+  for (const [f, { name }] of layout.fields.entries())
+    if (name.endsWith('presence')) sums[f] = sum(parts.map((part) => part[f]));
   return sums;
 }
 

@@ -32,6 +32,8 @@ it('publishes accurate values for generated traffic', async () => {
   const result = await measure('--repetitions', '20');
   expect(result.pairs_published).toBeGreaterThan(0.75);
   expect(result.pairs_dominated).toBe(0);
+  expect(result.quality_published).toBeGreaterThan(0.7);
+  expect(result.lone_quality_published).toBeLessThanOrEqual(0.001);
   expect(result.published_speed_error).toBeLessThan(0.06);
   expect(result.attacked_latency_error).toBeLessThan(100);
   expect(result.success_error_points).toBeLessThan(0.5);
@@ -87,6 +89,7 @@ it('publishes pairs that one router dominates only without a minimum', async () 
   );
   expect(several).toMatchObject({ min_routers_per_pair: 3, pairs_dominated: 0 });
   expect(one.pairs_dominated).toBeGreaterThan(0);
+  expect(one.lone_quality_published).toBeGreaterThan(0.1);
 });
 
 it("states a member's own error by its number of requests", async () => {

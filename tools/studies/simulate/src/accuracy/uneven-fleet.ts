@@ -24,7 +24,7 @@ const MODELS = Array.from({ length: 12 }, (_, m) => `model-${m}`);
 /** A pair is dominated if one router has more than this share of its counted requests or scores. */
 const DOMINANT_SHARE = { requests: 0.9, scores: 0.75 };
 const NOISE_DRAWS = 20;
-const WEEK_ROUNDS = 28;
+const WEEK_ROUNDS = 7;
 /** A mean latency claims to count each latency as at most this many medians. */
 const MAX_MEDIANS = 8;
 
@@ -52,6 +52,8 @@ interface PairSample {
 interface HonestPairSample extends PairSample {
   /** A week of rounds with the same requests, pooled. */
   readonly week: Display;
+  /** The same rounds if only the busiest router had scores. */
+  readonly loneScorer: readonly Display[];
   readonly isDominated: boolean;
   readonly isQualityDominated: boolean;
   /** The values from which the requests were drawn. */
@@ -199,6 +201,10 @@ function summariseHonest(samples: readonly HonestPairSample[]): Figures {
     speed_published: getShare(samples, 'speed_p50'),
     published_speed_error: findQuantile(listPublishedErrors('speed_p50')),
     quality_published: getShare(samples, 'quality_score'),
+    lone_quality_published: getShare(
+      samples.map(({ truth, loneScorer }) => ({ truth, displays: loneScorer })),
+      'quality_score',
+    ),
     published_quality_error_points: findQuantile(listPublishedErrors('quality_score')),
     quality_dominated: getPublishedShare('quality_score', ({ isQualityDominated }) => isQualityDominated),
     quality_interval_coverage: findQuantile([coveredQuality / getShare(samples, 'quality_score')]),
@@ -268,6 +274,8 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
   const scoreRandom = uniform(hashSeed(`${seed}/scores`));
   const shareRandom = uniform(hashSeed(`${seed}/shares`));
   const centsRandom = uniform(hashSeed(`${seed}/cents`));
+  const loneRandom = uniform(hashSeed(`${seed}/lone`));
+  const loneNoise = unsafeSeededRandom(`${seed}/lone`);
   const noise = unsafeSeededRandom(seed);
   const furtherNoise = unsafeSeededRandom(`${seed}/further`);
   const planned = planRound(MODELS, owners, routers, noise, options.maxScoresPerPair);
@@ -297,7 +305,11 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
         const quality = sum(scored.map(({ points }) => points)) / sum(allScores);
         return { truth: computeStatistics(rows, quality), sums, counted, allScores };
       });
+      const lone = all.sums.map((units, f) => (layout.fields[f].name.startsWith('quality') ? 0 : units));
+      const busiest = requests[all.counted.indexOf(Math.max(...all.counted))];
+      addRouterScores(round.layout, lone, busiest, { share: busiest.share, scoresPerPair }, loneRandom);
       honest.push({
+        loneScorer: Array.from({ length: NOISE_DRAWS }, () => publishPair({ ...round, noise: loneNoise }, lone)),
         truth: all.truth,
         isDominated: hasDominant(all.counted, DOMINANT_SHARE.requests),
         isQualityDominated: hasDominant(all.allScores, DOMINANT_SHARE.scores),

@@ -1,7 +1,13 @@
 /** Draws the scores of the study's routers, and selects them by the node's rules. */
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { type RoundLayout } from '@secagg/schema';
-import { addExtraScores, findScoreLimit, removeExcessScores, type ScoredRow } from '@secagg/schema/internal';
+import {
+  addExtraScores,
+  findScoreLimit,
+  limitPresence,
+  removeExcessScores,
+  type ScoredRow,
+} from '@secagg/schema/internal';
 import { type Uniform } from '@secagg/test-support/random';
 import { GOOD_SHARE, type PairRequests } from './uneven-traffic';
 
@@ -46,7 +52,8 @@ export function addRouterScores(
   vector[count] = rows.length * fields[count].scale;
   removeExcessScores(layout, vector, keys[0], rows);
   addExtraScores(layout, vector, drawRows(uncounted, scoresPerPair), scoresPerPair);
-  for (const f of [sum, count]) sums[f] += vector[f];
+  limitPresence(layout, vector);
+  for (const [f, { name }] of fields.entries()) if (name.startsWith('quality')) sums[f] += vector[f];
   const scores = vector[count] / fields[count].scale;
   return { scores, points: (vector[sum] + scores * fields[sum].centre_units) / fields[sum].scale };
 }

@@ -18,10 +18,12 @@ export const GOOD_SHARE = 0.8;
 const RETAINED_ROWS = Math.ceil((4 / 3) * ROWS_PER_NODE);
 /** The standard deviation of the logarithm of a router's preference for a model. */
 const MIX_SPREAD = 1.5;
-const GENERATED_VOLUMES = { count: 3000, median: 20_000, spread: 2 };
+const GENERATED_VOLUMES = { count: 3000, median: 80_000, spread: 2 };
+/** A recorded round lasts six hours. */
+const ROUNDS_PER_DAY = 4;
 
 export interface TrafficSource {
-  /** The requests of one router in one period. */
+  /** The requests of one router in one day. */
   readonly volumes: readonly number[];
   /** The latencies and costs of each kind of model, in ascending order of latency. */
   readonly profiles: readonly (readonly RewardObservation[])[];
@@ -37,7 +39,12 @@ function groupProfiles(rows: readonly RewardObservation[]): TrafficSource['profi
 }
 
 export async function readTrafficSource(directory: string): Promise<TrafficSource> {
-  const volumes = readClientRounds(directory).flatMap(({ requests }) => (requests > 0 ? requests : []));
+  const days = new Map<string, number>();
+  for (const { model, client, round, requests } of readClientRounds(directory)) {
+    const day = JSON.stringify([model, client, Math.floor(round / ROUNDS_PER_DAY)]);
+    if (requests > 0) days.set(day, (days.get(day) ?? 0) + requests);
+  }
+  const volumes = [...days.values()];
   if (volumes.length === 0) throw new Error(`${join(directory, 'clients.csv')}: no client has any requests`);
   const rows = await readObservations(join(directory, 'latencies.csv'));
   return { volumes, profiles: groupProfiles(rows) };
