@@ -6,6 +6,7 @@ Set ROUTER_NODE_URL, and ROUTER_NODE_TOKEN if the node has a token.
 import json
 import os
 import sys
+from collections import defaultdict
 from datetime import datetime, timezone
 from urllib.error import HTTPError, URLError
 from urllib.request import ProxyHandler, Request, build_opener
@@ -39,18 +40,20 @@ totals = {}
 for i in range(800):  # Replace these invented requests with your router's.
     pair, success, latency_s, quality = PAIR, i % 10 > 0, 4.5, 0.8 if i % 4 == 0 else None
     usd, tokens = 0.012, 1000
-    total = totals.setdefault(pair, {"requests": 0, "successes": 0, "seconds": 0, "scores": 0, "quality": 0, "cost": 0})
+    total = totals.setdefault(pair, defaultdict(int))
     total["requests"] += 1
     total["successes"] += success
     total["seconds"] += min(latency_s, LATENCY_BOUND_S)  # Clamp each request, not the mean.
     total["cost"] += min(usd / tokens, COST_BOUND_USD_PER_TOKEN)
+    total["slow"] += latency_s > LATENCY_BOUND_S  # A result shows if many requests were clamped.
+    total["expensive"] += usd / tokens > COST_BOUND_USD_PER_TOKEN
     total["scores"] += quality is not None
     total["quality"] += quality or 0
 
 entries = {pair: {
     "total_samples": t["requests"], "success_rate": t["successes"] / t["requests"],  # Do not round the rate.
-    "avg_latency": t["seconds"] / t["requests"],
-    "cost_efficiency": t["cost"] / t["requests"], "cost_samples": t["requests"],
+    "avg_latency": t["seconds"] / t["requests"], "latency_clipped": t["slow"],
+    "cost_efficiency": t["cost"] / t["requests"], "cost_samples": t["requests"], "cost_clipped": t["expensive"],
     **({"quality_score": t["quality"] / t["scores"], "quality_samples": t["scores"]} if t["scores"] else {}),
 } for pair, t in totals.items()}
 call("PUT", "/v1/signal", {
