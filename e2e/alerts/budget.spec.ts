@@ -41,7 +41,7 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
     fleet = new MonitoredFleet();
     await fleet.create();
     const { charge_rho: rho } = await readForecast();
-    // With four rounds a day, these budgets last for one round and for twenty days.
+    // With daily rounds, these budgets last for one round and for eighty days.
     setBudget('router-0', 1.1 * rho);
     setBudget('router-1', 80 * rho);
     await fleet.addNodes();

@@ -14,8 +14,8 @@ needsProgram(needsLinux(describe, 'systemd'), 'promtool')('a quiet fleet', () =>
   });
   afterEach(() => month.fleet.close());
 
-  it('raises no alert with periods of four days', async () => {
-    await month.create(`--every-s ${DAY_S}`);
+  it('raises no alert if the default schedule grows to four days', async () => {
+    await month.create('');
     await month.run([75, 75, 75, 75, 75]);
     expect(month.periodHours).toContain(96);
     await month.fleet.recording.expectAlerts([]);

@@ -68,9 +68,9 @@ describe.each(Object.entries(FLEETS))('with the generated configuration of the f
 
   if (name === 'router')
     it('projects the budget from the schedule after a single round', async () => {
-      // The lifetime budget pays for 185 rounds, at four rounds a day.
+      // The lifetime budget pays for 185 daily rounds.
       const runsOut = (await fleet.client.budget(fleet.cluster))?.outlook?.runs_out ?? '';
-      expect(Math.abs((Date.parse(runsOut) - Date.now()) / 86_400_000 - 185 / 4)).toBeLessThan(2);
+      expect(Math.abs((Date.parse(runsOut) - Date.now()) / 86_400_000 - 185)).toBeLessThan(2);
     });
 
   if (name === 'exact')

@@ -125,7 +125,10 @@ describe('fleet init --owners', () => {
   });
 
   it('fits the retention to large proofs, and configures no participant limit', async () => {
-    const { disk } = await initFleet(fleet, `--owners one --nodes ${listNames(100)} --models ${listNames(250)}`);
+    const { disk } = await initFleet(
+      fleet,
+      `--owners one --nodes ${listNames(100)} --models ${listNames(250)} --every-s 21600`,
+    );
     const { clusters, transcriptRetentionMs } = readConfiguration();
     expect(clusters[0].maxParticipants).toBeUndefined();
     expect(disk).toContain(`20 GB to retain them for ${transcriptRetentionMs / 86_400_000} days`);

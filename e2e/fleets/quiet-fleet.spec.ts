@@ -1,4 +1,7 @@
-/** Simulates weeks of rounds with the policy and the plan that `fleet init` writes for six nodes. */
+/**
+ * Simulates weeks of rounds with the policy and the plan that `fleet init` writes for six nodes. Most tests use an
+ * interval of six hours, and the last group uses the default schedule.
+ */
 import {
   coordinatorRole,
   emptyCoordinator,
@@ -14,6 +17,7 @@ import { Fleet } from '../support/fleet';
 
 const fleet = new Fleet();
 let policy: FleetPolicy;
+let defaultPlan: object;
 let plan: { readonly trigger: object };
 
 const everyRouter = (rate: number): number[] => Array.from({ length: 6 }, () => rate);
@@ -27,18 +31,19 @@ const add = (periods: readonly Period[], field: keyof Period): number =>
 const getOpenShare = (periods: readonly Period[]): number => add(periods, 'openRequests') / add(periods, 'requests');
 const createSchedule = (changes: object = {}) => new SimulatedSchedule(policy, { ...plan, ...changes });
 
-function createWithPairs(changes: object): SimulatedSchedule {
+function createWithPairs(changes: object, rounds: object = plan): SimulatedSchedule {
   const [cluster] = policy.clusters;
   const layout = { ...cluster.layout, pairs: { ...cluster.layout?.pairs, ...changes } };
-  return new SimulatedSchedule({ ...policy, clusters: [{ ...cluster, layout }] } as FleetPolicy, plan);
+  return new SimulatedSchedule({ ...policy, clusters: [{ ...cluster, layout }] } as FleetPolicy, rounds);
 }
 
 beforeAll(async () => {
   await fleet.json('fleet init acme --owners several --models a,b,c --nodes n1,n2,n3,n4,n5,n6');
   policy = fleet.directory.policy();
-  [plan] = (
-    readJson(fleet.directory.at('parties/coordinator/coordinator.json')) as { clusters: [typeof plan] }
+  [defaultPlan] = (
+    readJson(fleet.directory.at('parties/coordinator/coordinator.json')) as { clusters: [object] }
   ).clusters;
+  plan = { ...defaultPlan, trigger: { kind: 'interval', everyMs: 21_600_000 } };
 });
 afterAll(() => fleet.close());
 
@@ -234,4 +239,51 @@ it('starts no early round after closed pairs in a fleet without periods', () => 
   const schedule = new SimulatedSchedule({ ...policy, clusters: [cluster] }, { ...plan, minParticipantsPerGroup: 5 });
   expect(listHours(schedule.run(2.25, QUIET)).slice(0, 2)).toEqual([0, 6]);
   expect(getOpenShare(schedule.run(3, QUIET))).toBe(1);
+});
+
+describe('with the default schedule', () => {
+  const createDaily = () => new SimulatedSchedule(policy, defaultPlan);
+
+  it('publishes after six hours, and then daily', () => {
+    const schedule = createDaily();
+    const periods = schedule.run(3.25, BUSY);
+    expect(listHours(periods)).toEqual([6, 24, 24, 24]);
+    expect(getOpenShare(periods)).toBe(1);
+    expect(schedule.listProblems()).toEqual([]);
+  });
+
+  it('reports only a note if six hours had too few requests', () => {
+    const schedule = createDaily();
+    expect(getOpenShare(schedule.run(0.25, QUIET))).toBe(0);
+    expect(schedule.listProblems()).toMatchObject([{ reason: 'low_traffic', severity: 'note' }]);
+    expect(listHours(schedule.run(3, QUIET))).toEqual([24, 24, 24]);
+    expect(schedule.listProblems()).toEqual([]);
+  });
+
+  it('waits one day, and not four, after a thin first period', () => {
+    const schedule = createDaily();
+    schedule.run(0.25, everyModel(everyRouter(5)));
+    expect(listHours(schedule.run(2, BUSY))).toEqual([24, 24]);
+  });
+
+  it('tries every six hours until the gateways are connected', () => {
+    const schedule = createDaily();
+    expect(listHours(schedule.run(0.5, everyModel([])))).toEqual([6, 6]);
+    expect(listHours(schedule.run(1.25, BUSY))).toEqual([6, 24]);
+  });
+
+  it('lengthens the period of a quiet fleet to four days', () => {
+    const schedule = createDaily();
+    const RARE = everyModel(everyRouter(3));
+    schedule.run(6, RARE);
+    const periods = schedule.run(12, RARE);
+    expect(new Set(listHours(periods))).toEqual(new Set([96]));
+    expect(getOpenShare(periods)).toBe(1);
+  });
+
+  it('rarely tries longer periods for models that two routers use', () => {
+    const schedule = createWithPairs({ models: ['a', 'b', 'c', 'd'] }, defaultPlan);
+    const periods = schedule.run(30, { ...everyModel([500, 500]), d: everyRouter(13) });
+    expect(listHours(periods).filter((hours) => hours > 24)).toEqual([48, 96]);
+  });
 });

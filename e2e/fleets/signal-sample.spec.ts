@@ -51,7 +51,11 @@ const createSignal = (router: number, hour: number, endMs: number, change = {}) 
 const createDay = (getChange = (_hour: number): object => ({})) =>
   Array.from({ length: 24 }, (_, hour) => createSignal(0, hour, Date.UTC(2025, 0, 1, hour + 1), getChange(hour)));
 
-function runCheck(signals: readonly object[], ...options: string[]): Promise<{ status: unknown; out: string }> {
+/** Uses six-hour rounds unless the options differ, so that a sample of one day has several rounds. */
+const runCheck = (signals: readonly object[], ...options: string[]) =>
+  runDefaultCheck(signals, '--every-s', '21600', ...options);
+
+function runDefaultCheck(signals: readonly object[], ...options: string[]): Promise<{ status: unknown; out: string }> {
   const commands = readGuideCommands('reward-signals', 'Connect your own router');
   const [, ...args] = String(commands.find((command) => command.includes('check-source'))).split(' ');
   writeFileSync(fleet.at('signals.jsonl'), signals.map((signal) => `${JSON.stringify(signal)}\n`).join(''));
@@ -185,9 +189,20 @@ describe('when every pair would stay encrypted', () => {
   it('fails', async () =>
     expect(await readCheck(day)).toMatchObject({ agrees: false, contradictions: [{ code: 'all_pairs_encrypted' }] }));
 
-  it.each(['--every-s 86400', '--routers 30', '--owners one'])('passes with the advised %s', async (option) => {
+  it.each(['--every-s 345600', '--routers 30', '--owners one'])('passes with the advised %s', async (option) => {
     const { agrees, prediction } = await readCheck(day, ...option.split(' '));
     expect([agrees, prediction.pairs[0].outcome]).toEqual([true, 'published']);
+  });
+});
+
+it('predicts daily rounds by default', async () => {
+  const day = createDay((hour) => ({ success_rate: 1, total_samples: 14 + (hour % 3) }));
+  expect(JSON.parse((await runDefaultCheck(day, '--json')).out)).toMatchObject({
+    agrees: true,
+    prediction: {
+      period_s: 86_400,
+      pairs: expect.arrayContaining([expect.objectContaining({ requests: 6 * 24 * 15 })]),
+    },
   });
 });
 

@@ -64,14 +64,23 @@ describe('the minimum of a cluster with periods', () => {
   });
 });
 
-it('runs cluster watch only after the policy has a daily period', async () => {
-  await start('--nodes a,b,c');
-  const line = `cluster watch m,n --config ${fleet.at('server', 'coordinator.json')}`;
-  const [, remedy] = /run secagg (.*), and then/.exec((await fleet.run(line)).err) ?? [];
-  await fleet.json(remedy);
-  await fleet.json('fleet publish');
-  await fleet.json(line);
-  expect(readCluster().periods).toMatchObject({ min_ms: 86_400_000 });
+describe('cluster watch', () => {
+  const watch = (): string => `cluster watch m,n --config ${fleet.at('server', 'coordinator.json')}`;
+
+  it('switches to daily rounds without changing a shorter signed period', async () => {
+    await start('--nodes a,b,c --every-s 21600');
+    expect(await fleet.json(watch())).toMatchObject({ trigger: { everyMs: 86_400_000 } });
+    expect(readCluster().periods).toMatchObject({ min_ms: 21_600_000 });
+  });
+
+  it('runs only after a longer signed period has been shortened', async () => {
+    await start('--nodes a,b,c --every-s 172800');
+    const [, remedy] = /run secagg (.*), and then/.exec((await fleet.run(watch())).err) ?? [];
+    expect(await fleet.run(remedy)).toMatchObject({ status: 0 });
+    await fleet.json('fleet publish');
+    await fleet.json(watch());
+    expect(readCluster().periods).toMatchObject({ min_ms: 86_400_000 });
+  });
 });
 
 describe('join with --input signals', () => {

@@ -83,8 +83,10 @@ describe('the example of a fleet that detects regressions', () => {
     expect(estimate).not.toContain('too small');
   });
 
-  it('needs the documented number of gateways with the default period', async () => {
-    const estimate = await estimateDetection(`${readGuideCommands('run-a-fleet', 'Choose the policy')[0]} --dry-run`);
+  it('needs the documented number of gateways with six-hour rounds', async () => {
+    const [command] = readGuideCommands('run-a-fleet', 'Choose the policy');
+    expect(await estimateDetection(`${command} --dry-run`)).not.toContain('too small');
+    const estimate = await estimateDetection(`${command} --every-s 21600 --dry-run`);
     const [remedy] = /needs about \d+ gateways/.exec(estimate) ?? [estimate];
     expect(readFileSync(join(workspace, `${SECTION[0]}.md`), 'utf8')).toContain(remedy);
   });

@@ -138,7 +138,7 @@ async function listBoundsWithoutQuotas() {
     [
       'Router',
       'One round',
-      '30 days, with the default round every six hours',
+      '30 days, with the default round every day',
       '30 days, if the node spends its whole budget',
     ],
     ['Below every limit', ...scaleBounds(1)],
@@ -151,10 +151,10 @@ async function listBoundsWithoutQuotas() {
 
 function listStoreLimit() {
   const rows = countRetainedRows(getSampleLimits({ maxRequestsPerRound: ROWS_PER_NODE }));
-  const periodSeconds = DEFAULT_ROUND_PLAN.intervalMs / 1000;
+  const intervalSeconds = DEFAULT_ROUND_PLAN.intervalMs / 1000;
   return [
-    ['Requests that wait for a round', 'Requests per second, with the default period'],
-    [rows.toLocaleString('en-US'), `About ${Math.round(rows / periodSeconds)}`],
+    ['Requests that wait for a round', 'Requests per second, with daily rounds'],
+    [rows.toLocaleString('en-US'), `About ${(rows / intervalSeconds).toFixed(1)}`],
   ];
 }
 

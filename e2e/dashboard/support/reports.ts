@@ -117,7 +117,10 @@ export function simulateThirtyModels(stored: PublishedSignal): Record<string, un
 export function simulateRegression() {
   const [models, rates] = [Object.keys(ACCURACY), Object.values(ACCURACY)];
   const outcomes = { models, kinds: [{ share: 1, both: rates.map((a) => rates.map((b) => Math.min(a, b))) }] };
-  const [comparisons, signals] = [createComparisons(outcomes, models.slice(0, 3)), createSignals(outcomes, '')];
+  const [comparisons, signals] = [
+    createComparisons(outcomes, models.slice(0, 3)),
+    createSignals(outcomes, '', DAY_MS / 4),
+  ];
   const traffic: Traffic = {
     ...comparisons,
     keys: [...comparisons.keys, ...signals.keys],

@@ -40,7 +40,7 @@ export class LongRun {
     return this.fleet.start(this.transcriptDays ? { transcriptRetentionMs: this.transcriptDays * DAY_MS } : {});
   }
 
-  /** Runs the recommended schedule of four rounds a day. */
+  /** Runs the busiest schedule that the default period allows, which is four rounds a day. */
   async runSixHourRounds(untilDay: number): Promise<void> {
     const rounds = 4 * untilDay;
     while (this.roundDays.length < rounds) await this.runScheduledRound(1 / 4);

@@ -67,7 +67,7 @@ export class LongRunningFleet {
   async start(settings: object): Promise<void> {
     const { fleet, database } = this;
     const policy = `--owners several --nodes ${NODES.join()}`;
-    await fleet.initialise({ policy, options: `--models ${MODEL}`, isScheduled: true });
+    await fleet.initialise({ policy, options: `--models ${MODEL} --every-s 21600`, isScheduled: true });
     const storeKeyFile = fleet.at('store.key');
     writeFileSync(storeKeyFile, randomBytes(32), { mode: 0o600 });
     const identityKeyFile = fleet.directory.at('parties', 'coordinator', 'identity.key');

@@ -92,7 +92,7 @@ export function checkSourceCommand(): Commander {
       'with --signals, the highest cost of a request (default: 100)',
       positive,
     )
-    .option('--every-s <n>', 'with --signals, seconds between rounds (default: 6 hours)', positiveCount)
+    .option('--every-s <n>', 'with --signals, seconds between rounds (default: a day)', positiveCount)
     .addOption(fleetDir('with --signals, the fleet directory that the proposed commands must not overwrite'))
     .addHelpText('after', DETAILS)
     .action((words = [], { signals, record, timeoutS, json, ...choices }, output, { fleet }) => {

@@ -20,7 +20,7 @@ const BUDGET_RHO = 1.05236;
 it('plans the rho of a round, and the rounds that fit', async () => {
   expect([ROUND_RHO, BUDGET_RHO].map(toEpsilon)).toEqual([expect.closeTo(0.5, 4), expect.closeTo(8, 3)]);
   const planned = await plan('--owners several');
-  expect(planned).toMatchObject({ rho: expect.closeTo(ROUND_RHO, 6), rounds_in_window: 124 });
+  expect(planned).toMatchObject({ rho: expect.closeTo(ROUND_RHO, 6), rounds_in_window: 31 });
   expect(Math.floor(BUDGET_RHO / planned.rho)).toBe(158);
 });
 
@@ -30,7 +30,7 @@ describe.each([
   ['--owners one', '--owners one --quotas off', 14.75 / 6.9375],
   ['--input signals', '--owners several --input signals --quotas off', 4],
 ])('for a busy router without quotas, with %s', (_label, options, factor) => {
-  const [round, schedule, budget] = [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO].map((rho) => toEpsilon(factor * rho));
+  const [round, schedule, budget] = [ROUND_RHO, 31 * ROUND_RHO, BUDGET_RHO].map((rho) => toEpsilon(factor * rho));
 
   it('plans the epsilon of a round, the schedule and the budget', async () => {
     expect(await plan(options)).toMatchObject({
@@ -39,7 +39,7 @@ describe.each([
       at_limit_epsilon_in_window: expect.closeTo(schedule, 2),
       at_limit_epsilon_of_budget: expect.closeTo(budget, 2),
       at_limit: expect.stringContaining(
-        `${roundUp(schedule, 1)} over 124 rounds, and a budget of 8 stops the rounds at ${roundUp(budget, 1)};`,
+        `${roundUp(schedule, 2)} over 31 rounds, and a budget of 8 stops the rounds at ${roundUp(budget, 1)};`,
       ),
     });
   });
@@ -52,7 +52,7 @@ describe.each(['--owners several', '--owners several --input signals', '--owners
       expect(await plan(options)).toMatchObject({
         quotas: true,
         changed_request_epsilon: expect.closeTo(toEpsilon(2 * ROUND_RHO), 3),
-        at_limit_epsilon_in_window: expect.closeTo(toEpsilon(124 * ROUND_RHO), 2),
+        at_limit_epsilon_in_window: expect.closeTo(toEpsilon(31 * ROUND_RHO), 2),
         at_limit_epsilon_of_budget: expect.closeTo(8, 3),
         warnings: [],
       });
@@ -84,7 +84,7 @@ describe('the option --quotas', () => {
 
 // The factors are derived in docs/design/privacy-analysis.md, "Quotas", and docs/design/annex.md, "A limit per pair".
 it.each([1, 2, 3.45, 4, 9, 16])('converts %d times the rho of a round, schedule and budget', (factor) => {
-  for (const rho of [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO])
+  for (const rho of [ROUND_RHO, 31 * ROUND_RHO, BUDGET_RHO])
     expect(rhoToEpsilon(factor * rho, 1e-6)).toBeCloseTo(toEpsilon(factor * rho), 3);
 });
 

@@ -278,7 +278,7 @@ describe('with five requests per requester', () => {
   const roundRho = epsilonToRho(0.5, 1e-6);
 
   it.each([
-    ['the default schedule', '', 124, 124 * roundRho],
+    ['the default schedule', '', 31, 31 * roundRho],
     ['one round a day for a week', '--rounds-per-day 1 --budget-days 7 --budget-epsilon 8', 8, 8 * roundRho],
     ['more rounds than the budget covers', '--rounds-per-day 24 --budget-epsilon 8', 744, epsilonToRho(8, 1e-6)],
     ['a budget for single requests', '--rounds 500 --budget-epsilon 8 --budget-protects event', 500, 500 * roundRho],

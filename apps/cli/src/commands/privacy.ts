@@ -118,7 +118,7 @@ const planOptions = () =>
     )
     .option(
       '--requests-per-requester <c>',
-      'maximum number of requests per requester that a node includes in a round; without a schedule, the window has four rounds a day',
+      'maximum number of requests per requester that a node includes in a round; without a schedule, the window has one round a day',
       positiveCount,
       1,
     )

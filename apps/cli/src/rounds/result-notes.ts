@@ -27,7 +27,7 @@ interface Table {
 }
 
 /** This is one week at the default interval. */
-const SUGGESTED_ROUNDS = 28;
+const SUGGESTED_ROUNDS = 7;
 const MAX_MODELS_SHOWN = 20;
 
 const isGeneral = (key: string): boolean => splitKey(key).task === GENERAL_TASK;

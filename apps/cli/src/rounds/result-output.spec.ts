@@ -71,7 +71,7 @@ it('shows all four measures with their units and errors', () => {
     'Round 2, verified: 6 routers, epsilon 0.43',
     'model:task  requests  success %  quality     mean latency s  USD/1M tokens',
     'm:chat      4800 ±62  90.0 ±1.2  0.80 ±0.04  4.5 ±0.6        12.0 ±0.4',
-    'Add --rounds 28 to `round result` to pool recent rounds, which withholds fewer values and costs no budget.',
+    'Add --rounds 7 to `round result` to pool recent rounds, which withholds fewer values and costs no budget.',
     '1 model–task pair is withheld: too few requests.',
     'Margins and ranges are 95% intervals.',
     'Cost is a mean over requests, not the bill divided by the tokens.',
@@ -80,7 +80,7 @@ it('shows all four measures with their units and errors', () => {
 
 it('suggests pooling only if a value is withheld', () => {
   expect(formatTable({ ...createResult(), withheld: [] })).not.toContain('--rounds');
-  expect(formatTable({ ...createResult({ quality_score: 3 }), withheld: [] })).toContain('--rounds 28');
+  expect(formatTable({ ...createResult({ quality_score: 3 }), withheld: [] })).toContain('--rounds 7');
 });
 
 describe.each([
@@ -102,7 +102,7 @@ it('omits a pair whose success rate is mostly noise', () => {
       .slice(1),
   ).toEqual([
     "Only the catalogue's models count: idle, m. `secagg names` shows the names that a node has received since its last round.",
-    expect.stringContaining('--rounds 28'),
+    expect.stringContaining('--rounds 7'),
     '2 model–task pairs are withheld: too few requests.',
   ]);
 });

@@ -1,6 +1,6 @@
 /** The conditions of a cluster's routers. A list of names is empty if the caller may not see the names. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { formatDuration, HOUR_MS } from '@secagg/schema/internal';
+import { formatDuration, getRetentionHours } from '@secagg/schema/internal';
 import { formatList, formatMissing, formatNames } from './format';
 
 export const CHECK_NODE_STATUS: Remedy = {
@@ -121,9 +121,6 @@ export const nodesRetainTooLittle = defineCondition({
     },
   ],
 });
-
-/** Returns a retention that covers a period, even if its round is late. */
-export const getRetentionHours = (periodMs: number): number => Math.ceil((2 * periodMs) / HOUR_MS);
 
 export const routersDecline = defineCondition({
   reason: 'routers_decline',

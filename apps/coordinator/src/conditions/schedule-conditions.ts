@@ -1,7 +1,6 @@
 /** The conditions of a cluster's schedule and budget. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { formatDuration } from '@secagg/schema/internal';
-import { getRetentionHours } from './router-conditions';
+import { formatDuration, getRetentionHours } from '@secagg/schema/internal';
 
 interface NextStart {
   readonly cluster: string;

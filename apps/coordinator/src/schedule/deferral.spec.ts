@@ -2,7 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterLedger, coordinatorRole, LocalFleet, pastRounds, runCommittee } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { accumulate, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema/internal';
+import {
+  accumulate,
+  createSignedLayout,
+  decodeCanonical,
+  defaultFields,
+  encodeCanonical,
+} from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { type Interval, nextDue, type Deferral, findDeferral } from './next-round';
 
@@ -91,6 +97,28 @@ it.each<[Scenario, Deferral['reason']]>([
   expect(hours({ ...hourly, maxSkippedIntervals: 0 })).toBe(1);
   round('useful', 60 * HOUR);
   expect(found()).toBeUndefined();
+});
+
+describe('with daily rounds', () => {
+  const daily = { ...hourly, everyMs: 24 * HOUR };
+
+  function listDelays(periodHours: number, why: 'no_decision' | 'too_few_routers'): number[] {
+    const layout = createSignedLayout();
+    const { state, plan } = setUp({}, { periods: { min_ms: periodHours * HOUR }, layout, privacy_units: ['request'] });
+    const situation = { lastMs: start, waiting: { now: 0, atAnnouncement: 0 }, nowMs: start + MINUTE };
+    return [1, 2, 3].map((fruitless) => {
+      const past = { ...pastRounds(state, plan.cluster), awaitsFirstResult: undefined, fruitless, why };
+      state.pastRounds.set(plan.cluster, past);
+      return (nextDue(state, plan, daily, situation).atMs - start) / HOUR;
+    });
+  }
+
+  it.each(['no_decision', 'too_few_routers'] as const)('waits at most a day after rounds with %s', (why) =>
+    expect(listDelays(6, why)).toEqual([12, 24, 24]),
+  );
+
+  it('backs off in days if the signed period is a day', () =>
+    expect(listDelays(24, 'no_decision')).toEqual([48, 96, 96]));
 });
 
 it('caps the delay after any number of unproductive rounds', () => {

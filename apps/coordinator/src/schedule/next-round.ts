@@ -16,13 +16,14 @@ import { availableAt, windowMs } from '@secagg/dp-noise/internal';
 import { type RoundWait } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol/internal';
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
 import { findCluster } from '../fleet/routers';
 import { findRetryTime } from '../planning/adaptive-minimum';
 import { getAccount } from '../planning/budget';
 import { estimateNextCost } from '../planning/round-cost';
 import { waitOfPhase } from '../state/live-rounds';
-import { findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
+import { countRequests, findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
 
 export interface NextRound {
   /** The earliest time that the round starts automatically. Undefined unless the trigger is an interval. */
@@ -101,16 +102,31 @@ const MAX_DOUBLINGS = 30;
 export function nextDue(
   state: CoordinatorState,
   plan: ClusterPlan,
-  interval: Interval,
+  trigger: Interval,
   situation: Situation,
 ): { readonly atMs: number; readonly deferral?: Deferral } {
   const { lastMs, nowMs } = situation;
+  const interval = { ...trigger, everyMs: chooseIntervalMs(state, plan, trigger.everyMs) };
   const retryAtMs = findRetryTime(state, plan, haveRoutersReturned(plan, situation.waiting));
   if (retryAtMs !== undefined) return { atMs: Math.min(retryAtMs, lastMs + interval.everyMs) };
   const earlyMs = getFirstResultDelay(state, plan, interval.everyMs, nowMs);
   if (earlyMs < interval.everyMs) return { atMs: lastMs + earlyMs };
   const deferral = findDeferral(state, plan, interval, situation);
   return deferral ? { atMs: deferral.untilMs, deferral } : { atMs: lastMs + interval.everyMs };
+}
+
+/**
+ * Returns the interval from which the next round is scheduled. A daily interval serves accuracy, so it must not delay
+ * the recovery from a failed round, or the first result of a fleet whose gateways were not yet connected. In those
+ * cases, the schedule uses the signed period, but not less than the default period.
+ */
+function chooseIntervalMs(state: CoordinatorState, plan: ClusterPlan, everyMs: number): number {
+  const periods = findCluster(state.view, plan.cluster)?.periods;
+  const { why, awaitsFirstResult, traffic } = pastRounds(state, plan.cluster);
+  if (!periods || why === undefined) return everyMs;
+  const awaitsGateways = awaitsFirstResult && traffic !== undefined && countRequests(traffic.pairs) === 0;
+  if (why === 'all_withheld' && !awaitsGateways) return everyMs;
+  return Math.min(everyMs, Math.max(periods.min_ms, DEFAULT_ROUND_PLAN.periodMs));
 }
 
 /**

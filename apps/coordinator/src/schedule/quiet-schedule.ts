@@ -39,6 +39,12 @@ interface PeriodChoices {
   readonly isCutShort: boolean;
 }
 
+interface QuietPeriod {
+  readonly lengthMs: number;
+  readonly reason: PutOffReason;
+  readonly detail: string;
+}
+
 /** Returns undefined unless the last round was published with a minimum. */
 function findPeriodChoices(state: CoordinatorState, plan: ClusterPlan, trigger: Interval): PeriodChoices | undefined {
   const { traffic, why, fruitless } = pastRounds(state, plan.cluster);
@@ -62,7 +68,8 @@ function findPeriodChoices(state: CoordinatorState, plan: ClusterPlan, trigger: 
   };
 }
 
-const countRequests = (pairs: readonly PairTraffic[]): number => pairs.reduce((sum, pair) => sum + pair.requests, 0);
+export const countRequests = (pairs: readonly PairTraffic[]): number =>
+  pairs.reduce((sum, pair) => sum + pair.requests, 0);
 
 /** Counts the last round's requests in the pairs that a period of this length would open. */
 const countOpenedRequests = (traffic: Traffic, lengthMs: number, margin?: number): number =>
@@ -85,18 +92,27 @@ export function findQuietPeriod(
   state: CoordinatorState,
   plan: ClusterPlan,
   trigger: Interval,
-): { lengthMs: number; reason: PutOffReason; detail: string } | undefined {
+): QuietPeriod | undefined {
   const choices = findPeriodChoices(state, plan, trigger);
   if (!choices || countRequests(choices.traffic.pairs) === 0) return undefined;
-  const { traffic, shortestMs, longestMs, isAllClosed, isCutShort } = choices;
+  const { traffic, hasPeriods, shortestMs, longestMs, isAllClosed, isCutShort } = choices;
+  // A fleet's first period is shorter than its interval, and its gateways may have connected only near the end. Such a
+  // period is no reason to wait for several days.
+  if (hasPeriods && !isAsLong(traffic.gapMs + traffic.lengthMs, shortestMs))
+    return isAllClosed ? waitForTraffic(shortestMs) : undefined;
   const lengthMs = choosePeriod(choices);
   if (lengthMs === shortestMs) return undefined;
   if (isCutShort) return { lengthMs, reason: 'all_withheld', detail: describeGap(traffic) };
   if (isAllClosed && isAsLong(traffic.lengthMs, longestMs))
     return { lengthMs, reason: 'all_withheld', detail: 'even the longest period left every model–task pair encrypted' };
-  const detail = `a period shorter than ${formatDuration(lengthMs, 'nearest')} would collect too few requests to decrypt most of them`;
-  return { lengthMs, reason: 'low_traffic', detail };
+  return waitForTraffic(lengthMs);
 }
+
+const waitForTraffic = (lengthMs: number): QuietPeriod => ({
+  lengthMs,
+  reason: 'low_traffic',
+  detail: `a period shorter than ${formatDuration(lengthMs, 'nearest')} would collect too few requests to decrypt most of them`,
+});
 
 /**
  * Returns the period after a round without requests, which is never shorter than that round's period. Returns undefined

@@ -1,10 +1,10 @@
 /** The conditions of a node that loses requests because of periods. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
-import { formatDuration, HOUR_MS } from '@secagg/schema/internal';
+import { formatDuration, getRetentionHours, HOUR_MS } from '@secagg/schema/internal';
 
 interface ShortRetention {
   readonly periodMs: number;
-  /** Present if the retention covers the signed period, but not the longer period of a quiet fleet. */
+  /** Present if the retention covers the signed period, but not the longer time between the fleet's rounds. */
   readonly lengthened?: { readonly retentionHours: number };
 }
 
@@ -12,13 +12,13 @@ export const retentionBelowPeriod = defineCondition<ShortRetention>({
   reason: 'retention_below_period',
   summary: 'The node deletes its requests before a period ends.',
   severity: ({ lengthened }) => (lengthened ? 'due' : 'broken'),
-  detail: ({ lengthened }) =>
+  detail: ({ periodMs, lengthened }) =>
     lengthened
-      ? 'the fleet has lengthened its period to collect more requests, but this node deletes them after ' +
+      ? `the fleet collects requests for ${formatDuration(periodMs, 'nearest')}, but this node deletes them after ` +
         formatDuration(lengthened.retentionHours * HOUR_MS)
       : 'this node deletes its data before a period ends, so it cannot take part in rounds',
   remedies: ({ periodMs }) => [
-    { actor: 'node_owner', text: `set observationRetentionHours to at least ${Math.ceil((2 * periodMs) / HOUR_MS)}` },
+    { actor: 'node_owner', text: `set observationRetentionHours to at least ${getRetentionHours(periodMs)}` },
   ],
 });
 

@@ -161,6 +161,37 @@ describe('if the fleet lengthens its period to a day', () => {
   });
 });
 
+describe('with daily rounds and a signed period of six hours', () => {
+  const facts = { ...FACTS, verifiedAtMs: at(0) } as ScheduleFacts;
+  const announce = (nextHours: number, seenHours: number): void =>
+    schedule.recordHint({ round: 3, phase: 'published', next: { at_ms: at(nextHours) } }, at(seenHours), facts);
+
+  it.each([1, 23])('warns about a retention of 12 hours after a hint at hour %d', (hours) => {
+    announce(24, hours);
+    expect(schedule.checkRetention(facts, 12)).toMatchObject([
+      { reason: 'retention_below_period', remedies: [{ text: expect.stringContaining('48') }] },
+    ]);
+    expect(schedule.checkRetention(facts, 48)).toEqual([]);
+  });
+
+  it('states when the missing round was due', () => {
+    announce(24, 1);
+    expect(describeAt(30).is_overdue).toBe(false);
+    expect(describeAt(31)).toMatchObject({ is_overdue: true, next_at: new Date(at(24)).toISOString() });
+  });
+
+  it('expects a day after a result that precedes its hint', () => {
+    announce(24, 1);
+    expect(describeAt(24.1, { verifiedAtMs: at(24), verifiedRound: 4 }).next_at).toBe(new Date(at(48)).toISOString());
+  });
+
+  it('does not mistake a late round for a longer interval', () => {
+    announce(24, 1);
+    announce(60, 58);
+    expect(schedule.checkRetention(facts, 48)).toEqual([]);
+  });
+});
+
 describe("if the coordinator's interval is much longer than the period", () => {
   const announce = (round: number, nextHours: number, seenHours: number, verifiedRound?: number): void =>
     schedule.recordHint({ round, phase: 'published', next: { at_ms: at(nextHours) } }, at(seenHours), {

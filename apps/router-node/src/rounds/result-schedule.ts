@@ -17,8 +17,8 @@ import { retentionBelowPeriod } from '../conditions/period-conditions';
 import { resultOverdue } from '../conditions/round-conditions';
 
 /**
- * By default, a coordinator waits up to four periods after a failed round. A result is overdue one period later, which
- * allows the next round to finish.
+ * By default, rounds are four periods apart, and a coordinator waits at most that long after a failed round. A result is
+ * overdue one period later, which allows the next round to finish.
  */
 const MAX_WAIT_PERIODS = 4;
 /** A round gets at least this long to finish, because it can last longer than a short period. */
@@ -69,7 +69,7 @@ export interface ScheduleFacts {
 }
 
 /** The facts with which the node judges a hint. */
-type HintFacts = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound'>;
+type HintFacts = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound'> & Partial<Pick<ScheduleFacts, 'verifiedAtMs'>>;
 
 /** The coordinator's unsigned description of its latest round, and of the round after it. */
 type Hint = Partial<Pick<LatestRound, 'round' | 'phase' | 'next' | 'manual'>>;
@@ -93,6 +93,8 @@ export class ResultSchedule {
   private hintedRound: number | undefined;
   /** The deferral outlives its hint, because the deferred round still has to finish. */
   private deferral: Deferral | undefined;
+  /** The fleet's regular interval, according to the first hint that followed `round` without a deferral. */
+  private interval: { readonly round: number | undefined; readonly lengthMs: number } | undefined;
   private firstRound: { readonly atMs: number; readonly seenAtMs: number } | undefined;
 
   /** Records when the coordinator expects the cluster's first round. */
@@ -113,6 +115,9 @@ export class ResultSchedule {
     if (!hint || !next || !facts) return;
     if (!this.canPostponeAlert(hint, facts)) return;
     this.deferral = readDeferral(next, facts.periodMs, nowMs) ?? this.deferral;
+    // A later hint for the same round can include the delay of a round that is late.
+    if (!next.put_off && facts.verifiedAtMs !== undefined && this.interval?.round !== hint.round)
+      this.interval = { round: hint.round, lengthMs: next.at_ms - facts.verifiedAtMs };
   }
 
   /** Returns the `results` of the node's status. */
@@ -142,20 +147,21 @@ export class ResultSchedule {
     return Math.max(OLD_RESULT_MS, waitMs + DAY_MS);
   }
 
-  /** Warns if the fleet has lengthened its period to collect more requests, but this node deletes them too early. */
+  /** Warns if the fleet's rounds are further apart than its signed period, and this node deletes requests too early. */
   checkRetention({ periodMs, verifiedAtMs }: ScheduleFacts, retentionHours: number): Condition[] {
     if (periodMs === undefined || verifiedAtMs === undefined) return [];
     const deferral = this.findDeferralUntil(this.hintedAtMs);
-    if (deferral?.purpose !== TO_COLLECT_REQUESTS) return [];
+    const isQuiet = deferral?.purpose === TO_COLLECT_REQUESTS;
+    const waitMs = isQuiet ? deferral.untilMs - verifiedAtMs : (this.interval?.lengthMs ?? 0);
+    if (waitMs <= periodMs + MIN_ROUND_ALLOWANCE_MS && !isQuiet) return [];
 
     const retentionMs = retentionHours * HOUR_MS;
     // A separate check reports a retention that does not even cover the signed period.
     if (retentionMs <= periodMs) return [];
 
-    const lengthenedPeriodMs = deferral.untilMs - verifiedAtMs;
-    const outlastsRound = retentionMs > lengthenedPeriodMs + MIN_ROUND_ALLOWANCE_MS;
+    const outlastsRound = retentionMs > waitMs + MIN_ROUND_ALLOWANCE_MS;
     if (outlastsRound) return [];
-    return [retentionBelowPeriod({ periodMs: lengthenedPeriodMs, lengthened: { retentionHours } })];
+    return [retentionBelowPeriod({ periodMs: waitMs, lengthened: { retentionHours } })];
   }
 
   /**
@@ -193,11 +199,13 @@ export class ResultSchedule {
     return this.findHintedTime(facts) ?? this.findFirstRoundTime(facts) ?? this.findRegularTime(facts);
   }
 
-  /** Returns when the next round is due according to the signed period, or undefined if there is no schedule. */
+  /** Returns when the next round is due according to the regular interval, or undefined if there is no schedule. */
   private findRegularTime(facts: ScheduleFacts): number | undefined {
     const waitStartMs = getWaitStart(facts);
     if (this.isManual || facts.periodMs === undefined || waitStartMs === undefined) return undefined;
-    return waitStartMs + facts.periodMs;
+    // The limit keeps a false hint from moving this time past the point at which the result is overdue.
+    const intervalMs = Math.min(this.interval?.lengthMs ?? 0, MAX_WAIT_PERIODS * facts.periodMs);
+    return waitStartMs + (intervalMs > facts.periodMs + MIN_ROUND_ALLOWANCE_MS ? intervalMs : facts.periodMs);
   }
 
   /**

@@ -179,10 +179,10 @@ groups:
 
       - alert: SecaggBudgetLow
         # Alert on blocked rounds, because a round may cost more than the remaining budget. Nodes have their own
-        # budgets.
+        # budgets. The range bridges the gap between daily rounds.
         expr: |
           max by (cluster) (secure_agg_round_waits_for{reason="budget"}) == 1
-            or increase(secure_agg_failures_total{job="secagg-router-node", reason="budget_exhausted"}[1d]) > 0
+            or increase(secure_agg_failures_total{job="secagg-router-node", reason="budget_exhausted"}[25h]) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:
@@ -260,7 +260,7 @@ groups:
       - alert: SecaggObservationsLost
         expr: |
           router_names_mismatched == 1
-            or increase(router_observations_dropped_total{reason="expired"}[1d]) > 0
+            or increase(router_observations_dropped_total{reason="expired"}[25h]) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:

@@ -9,8 +9,7 @@ type Model = RegressionReport['models'][number];
 export const MAX_SMALL_FLEET = 10;
 /** If a week is needed to detect this loss, one round cannot show an outage of 10 points. */
 const NOISY_LOSS_POINTS = 3;
-export const SMALL_FLEET_ADVICE =
-  'In a fleet of this size, noise can hide short outages; fewer tasks help, and daily rounds help with lasting losses.';
+export const SMALL_FLEET_ADVICE = 'In a fleet of this size, noise can hide short outages; fewer tasks help.';
 const WITHOUT_ALARM = 'Cost and speed have no alarm.';
 
 const SIGNAL_MEASURES = ['success', 'quality', 'latency'] as const;

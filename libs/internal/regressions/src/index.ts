@@ -16,3 +16,4 @@ export { describeRoundJump } from './round-jump';
 export { type RoundSummary, summariseRound, summariseUnusedRound } from './summary';
 export { type RegressionState, RETAINED_ROUNDS, trackRegressions } from './track';
 export { type PairSeries, toPairSeries } from './history';
+export { MIN_BASELINE_ROUNDS } from './windows';

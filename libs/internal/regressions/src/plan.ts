@@ -73,6 +73,8 @@ interface FleetPlan {
   readonly models: number;
   readonly tasks: number;
   readonly fields: readonly FieldSpec[];
+  /** The most requests of one gateway and model–task pair that a round counts. By default, there is no limit. */
+  readonly requestsPerPair?: number | undefined;
   /** The noise variance of one coordinate of the fleet's sum, in squared units. */
   readonly noiseVariance: number;
   readonly intervalMs: number;
@@ -102,11 +104,11 @@ interface AssumedSeries {
 }
 
 function assumeSeries(
-  { watchedModels, models, tasks }: FleetPlan,
+  { watchedModels, models, tasks, requestsPerPair = Infinity, intervalMs }: FleetPlan,
   measure: DetectionEstimate['measure'],
 ): AssumedSeries {
   if (measure === 'success') {
-    const dailyCount = ASSUMED.requestsPerDay / models;
+    const dailyCount = Math.min(ASSUMED.requestsPerDay / models, (tasks * requestsPerPair * DAY_MS) / intervalMs);
     return {
       sumName: 'successes',
       countName: 'samples',
@@ -154,7 +156,8 @@ function estimatePoints(plan: FleetPlan, measure: DetectionEstimate['measure']):
 export function estimateDetection(plan: FleetPlan): DetectionEstimate {
   const measure = plan.watchedModels >= 2 ? 'comparison' : 'success';
   const points = estimatePoints(plan, measure);
-  const singleGatewayPoints = estimatePoints({ ...plan, routers: 1, noiseVariance: 0, intervalMs: DAY_MS }, measure);
+  const alone = { ...plan, routers: 1, requestsPerPair: undefined, noiseVariance: 0, intervalMs: DAY_MS };
+  const singleGatewayPoints = estimatePoints(alone, measure);
   const traffic =
     measure === 'comparison'
       ? `${ASSUMED.comparisonsPerDay} comparisons per gateway and day, a judge that is right 80% of the time`

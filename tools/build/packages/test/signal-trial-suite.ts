@@ -14,9 +14,11 @@ import { usePackedProject } from './packed-project';
 
 const WAIT_MS = 300_000;
 const NODES = 6;
-const [CHECK] = readGuideCommands('reward-signals', 'Connect your own router').filter((command) =>
+const [GUIDE_CHECK] = readGuideCommands('reward-signals', 'Connect your own router').filter((command) =>
   command.includes('check-source'),
 );
+/** The sample of one day then has several rounds, of which the trial must select one. */
+const CHECK = `${GUIDE_CHECK} --every-s 21600`;
 /** Every value is as far as possible from the thresholds for publication. */
 const PAIRS = {
   'large:chat': { success_rate: 0.75, avg_latency: 20, quality_score: 0.8, cost_efficiency: 5e-5, total_samples: 320 },

@@ -24,7 +24,8 @@ export function readNewFleet(directory: string, nodes: readonly string[], models
 
 function initialiseFleet(directory: string, nodes: readonly string[], models: readonly string[]): NewFleet {
   const cli = fileURLToPath(new URL('../cli/main.js', import.meta.url));
-  const command = `fleet init new --cluster default --coordinator http://127.0.0.1:8400 --models ${models.join()}`;
+  // The scenarios and their oracle count in periods, so every period has a round.
+  const command = `fleet init new --cluster default --coordinator http://127.0.0.1:8400 --models ${models.join()} --every-s 21600`;
   execFileSync(process.execPath, [cli, ...command.split(' '), '--owners', 'several', '--nodes', nodes.join()], {
     cwd: directory,
     stdio: 'pipe',

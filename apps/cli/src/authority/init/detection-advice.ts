@@ -1,19 +1,18 @@
 /** States the smallest loss that the fleet of `secagg fleet init` can detect. */
-import { estimateDetection, MAX_SMALL_FLEET, SMALL_FLEET_ADVICE } from '@secagg/regressions';
+import { estimateDetection, MAX_SMALL_FLEET, MIN_BASELINE_ROUNDS, SMALL_FLEET_ADVICE } from '@secagg/regressions';
 import {
   buildSignedFields,
-  DEFAULT_ROUND_PLAN,
+  DAY_MS,
   DEFAULT_TASKS,
+  formatDuration,
   getAdaptiveMinimum,
   requestNorm,
 } from '@secagg/schema/internal';
-import { type SignalSettings } from '../policy/vector-options';
+import { getFirstInterval, type SignalSettings } from '../policy/vector-options';
 import { MAX_PARTICIPANTS, planCost, type RoundCost } from '../policy/first-plan';
 import { type PairCluster } from '../policy/pair-cluster';
 import { UsageError } from '../../base/output';
-import { explainEncryptedPairs } from './assumed-traffic';
-
-const getIntervalMs = (content: SignalSettings): number => content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
+import { assumeRounds } from './assumed-traffic';
 
 /** Returns the variance of the noise in a sum of `routers` contributions, for a round that costs `rho`. */
 function computeNoiseVariance(policy: PairCluster, sensitivity: number, rho: number, routers: number): number {
@@ -27,15 +26,22 @@ function computeNoiseVariance(policy: PairCluster, sensitivity: number, rho: num
 
 function estimateForFleet(policy: PairCluster, content: SignalSettings, rho: number, routers: number) {
   const fields = buildSignedFields(policy.layout);
-  return estimateDetection({
+  const scheduledMs = getFirstInterval(content);
+  const rounds = assumeRounds(policy, routers, scheduledMs);
+  // A cluster that watches models never lengthens its period.
+  const intervalMs = content.watch ? scheduledMs : rounds.intervalMs;
+  const estimate = estimateDetection({
     routers,
     watchedModels: content.watch?.models.length ?? 0,
     models: content.models.length,
     tasks: (content.tasks ?? DEFAULT_TASKS).length,
     fields,
+    requestsPerPair: policy.layout.pairs.max_requests,
     noiseVariance: computeNoiseVariance(policy, requestNorm({ fields }), rho, routers),
-    intervalMs: getIntervalMs(content),
+    intervalMs,
   });
+  // The minimum per pair does not apply to comparisons.
+  return { ...estimate, intervalMs, explanation: estimate.measure === 'success' ? rounds.explanation : undefined };
 }
 
 /** Returns the size for which to estimate. By default, the fleet has one router more than a round needs. */
@@ -54,7 +60,15 @@ function chooseFleetSize(policy: PairCluster, expected: number | undefined): num
 function suggestRemedy(policy: PairCluster, content: SignalSettings, rho: number, routers: number): string {
   for (let size = routers + 1; size <= MAX_PARTICIPANTS; size++)
     if (estimateForFleet(policy, content, rho, size).beatsOneGateway) return `It needs about ${size} gateways`;
-  return 'Use daily rounds or a higher epsilon';
+  return getFirstInterval(content) < DAY_MS ? 'Use daily rounds or a higher epsilon' : 'Use a higher epsilon';
+}
+
+/** States when the first alarm is possible. The first round is due after one signed period. */
+function describeStart({ periods }: PairCluster, scheduledMs: number, intervalMs: number): string {
+  const startMs = (periods?.min_ms ?? 0) + MIN_BASELINE_ROUNDS * intervalMs;
+  const start = `Detection starts with round ${MIN_BASELINE_ROUNDS + 1}, after about ${formatDuration(startMs, 'nearest')}`;
+  if (intervalMs === scheduledMs) return `${start}.`;
+  return `${start}, because that traffic needs rounds that are ${formatDuration(intervalMs)} apart.`;
 }
 
 const formatLoss = (points: number | null): string => (points === null ? 'no loss' : `a loss of ${points} points`);
@@ -68,14 +82,13 @@ export function describeDetectableLoss(
   const routers = chooseFleetSize(policy, expected);
   const { rho } = planCost(policy, cost);
   const estimate = estimateForFleet(policy, content, rho, routers);
-  // The minimum per pair does not apply to comparisons.
-  const explanation = estimate.measure === 'success' && explainEncryptedPairs(policy, routers, getIntervalMs(content));
-  if (explanation) return explanation;
+  if (estimate.explanation) return estimate.explanation;
   const subject = estimate.measure === 'comparison' ? "a watched model's correct answers" : "a model's success rate";
   const lines = [
     `Estimate: within a week, ${routers} gateways (--routers) detect ${formatLoss(estimate.points)} in ${subject}. ` +
       `One gateway alone detects ${formatLoss(estimate.singleGatewayPoints)}.`,
     estimate.assumptions,
+    describeStart(policy, getFirstInterval(content), estimate.intervalMs),
   ];
   if (estimate.measure === 'success' && routers <= MAX_SMALL_FLEET) lines.push(SMALL_FLEET_ADVICE);
   if (!estimate.beatsOneGateway)

@@ -21,6 +21,7 @@ import { checkPlanFits } from '../policy/configured-terms';
 import {
   checkMaxParticipants,
   chooseFirstContent,
+  getFirstInterval,
   hasVectorOptions,
   type SignalSettings,
   type VectorSettings,
@@ -122,10 +123,14 @@ function chooseRoundCost({ rounds, epsilon, budgetEpsilon }: TermOptions, decay:
 
 function estimateFirstCapacity(
   terms: PolicyTerms,
-  { watch, trigger }: SignalSettings,
+  content: SignalSettings,
   routers: readonly string[],
 ): Capacity | undefined {
   const [cluster] = terms.clusters;
-  const load = { routers: routers.length, plannedKeys: listWatchKeys(watch), intervalMs: trigger?.everyMs };
+  const load = {
+    routers: routers.length,
+    plannedKeys: listWatchKeys(content.watch),
+    intervalMs: getFirstInterval(content),
+  };
   return hasPairs(cluster) ? estimateCapacity(terms, cluster, load) : undefined;
 }

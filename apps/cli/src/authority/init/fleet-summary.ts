@@ -1,5 +1,4 @@
 /** Describes a new fleet in the output of `fleet init`. */
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema/internal';
 import { addWarnings, UsageError } from '../../base/output';
 import { warnAboutNames } from '../policy/catalogue-names';
 import { describeDecay } from '../policy/decay-option';
@@ -8,6 +7,7 @@ import { describeWatch } from '../policy/fleet-watch';
 import { describePolicy, type PolicySummary } from '../policy/next-policy';
 import { chooseRetentionDays, describeDisk } from '../policy/capacity';
 import { hasPairs } from '../policy/pair-cluster';
+import { getFirstInterval } from '../policy/vector-options';
 import { describeDetectableLoss } from './detection-advice';
 import { type FleetDraft } from './fleet-draft';
 import { warnAboutSize } from './node-defaults';
@@ -78,6 +78,6 @@ function warnAboutSignalRounds({ options, policy, content, cost }: FleetDraft): 
   // With `--decay`, rounds have no fixed cost. Without a coordinator, the fleet has no plan yet.
   if (cost.decay || options.coordinator === undefined) return [];
   const [cluster] = policy.terms.clusters;
-  const intervalMs = content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
+  const intervalMs = getFirstInterval(content);
   return [...warnAboutInterval(cluster, cost.epsilon, intervalMs / 1000), ...warnAboutEpsilon(cluster, cost.epsilon)];
 }

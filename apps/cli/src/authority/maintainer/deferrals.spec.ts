@@ -47,6 +47,20 @@ describe('when three new routers would raise the minimum above the six running r
     expect(await listDeferred(0)).toEqual(['h', 'i']);
   });
 
+  describe('in a fleet with daily rounds', () => {
+    const latest = { ...createRound(1, 24), next: { at_ms: START_MS + 24 * HOUR_MS } };
+
+    it('waits beyond the signed period for the next round', async () => {
+      await listDeferred(0, latest);
+      expect(await listDeferred(23, latest)).toEqual(['h', 'i']);
+    });
+
+    it('admits them if that round is a period late', async () => {
+      await listDeferred(0, latest);
+      expect(await listDeferred(30, latest)).toEqual([]);
+    });
+  });
+
   describe('in a fleet that has lengthened its period', () => {
     it.each([
       ['has a result', RESULT],

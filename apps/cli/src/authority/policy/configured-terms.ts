@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
-import { listSignedKeys, type SignedPairs, type FieldOptions } from '@secagg/schema/internal';
+import { DEFAULT_ROUND_PLAN, listSignedKeys, type SignedPairs, type FieldOptions } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { type LocalPlan, readLocalPlan } from '../../fleet-directory/local-plan';
@@ -89,7 +89,7 @@ function checkNamesUnchanged(pairs: SignedPairs, before: ConfiguredPlan, after: 
 export const haveSameNames = (names: readonly string[], others: readonly string[] | undefined): boolean =>
   isDeepStrictEqual(new Set(names), new Set(others));
 
-/** A plan may retain its interval, or adopt the signed one. Any other value needs a new policy. */
+/** A plan may retain its interval, or adopt the signed period or the daily default. Any other value needs a new policy. */
 function checkIntervalUnchanged(
   directory: FleetDirectory,
   { cluster, periods }: ClusterPolicy,
@@ -98,6 +98,7 @@ function checkIntervalUnchanged(
 ): void {
   const everyMs = after.trigger?.everyMs;
   if (!periods || !everyMs || everyMs === before?.trigger?.everyMs || everyMs === periods.min_ms) return;
+  if (everyMs === DEFAULT_ROUND_PLAN.intervalMs && everyMs > periods.min_ms) return;
   const name = shellQuote(clusterName(cluster, directory));
   throw new CommandError(
     'the policy signs the interval, so it must change before this command; run secagg fleet policy ' +

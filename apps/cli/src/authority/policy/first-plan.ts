@@ -17,7 +17,7 @@ export const MAX_PARTICIPANTS = 1000;
 /** Long enough to recompute regressions from daily rounds, even if a quarter of the rounds fail. */
 export const TRANSCRIPT_RETENTION_DAYS = 120;
 /** The number of rounds in a budget window with the default settings. */
-const ROUNDS_PER_WINDOW = 124;
+const ROUNDS_PER_WINDOW = 31;
 
 export interface RoundCost {
   /** The value of `--epsilon`, which may refer to another delta. */

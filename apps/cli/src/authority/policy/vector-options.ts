@@ -5,7 +5,13 @@
  */
 import { type OptionsOf } from '@secagg/host';
 import { type VectorShape } from '@secagg/schema';
-import { MAX_EXAMPLES, MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND } from '@secagg/schema/internal';
+import {
+  DEFAULT_ROUND_PLAN,
+  MAX_EXAMPLES,
+  MAX_L2_BOUND,
+  MAX_VECTOR_LENGTH,
+  MIN_L2_BOUND,
+} from '@secagg/schema/internal';
 import { UsageError, type Command } from '../../base/output';
 import { positive, positiveCount } from '../../base/parse';
 import { DAILY_TRIGGER, type WatchSettings } from './fleet-watch';
@@ -41,7 +47,7 @@ export const addVectorOptions = <Result, Arguments extends unknown[], Options, T
     .option('--round-s <n>', 'seconds for which a vector round collects contributions (initially 30)', positiveCount)
     .option(
       '--every-s <n>',
-      'seconds between rounds (initially 6 hours, or a day with --watch); for vectors, seconds from a result to the ' +
+      'seconds between rounds (initially a day); for vectors, seconds from a result to the ' +
         'next round (initially no schedule)',
       positiveCount,
     );
@@ -58,6 +64,10 @@ export interface SignalSettings extends Pick<ClusterConfiguration, 'tasks' | 'wa
   readonly models: readonly string[];
   readonly trigger?: IntervalTrigger;
 }
+
+/** Returns the time between the rounds of a new cluster of reward signals. */
+export const getFirstInterval = ({ trigger }: Pick<VectorSettings, 'trigger'>): number =>
+  trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs;
 
 export const hasVectorOptions = ({
   vectorLength,

@@ -112,10 +112,10 @@ const listDistinctSignals = (sample: readonly SampledSignal[]): ValidSignal[] =>
 const selectFindings = (findings: readonly Finding[], wanted: boolean): SignalCheck['contradictions'] =>
   findings.filter(({ isContradiction }) => isContradiction === wanted).map(({ code, detail }) => ({ code, detail }));
 
-function checkBudget({ periodMs, intervalMs }: PlannedRounds): Finding[] {
-  if (intervalMs === periodMs) return [];
+function checkBudget({ scheduledMs, intervalMs }: PlannedRounds): Finding[] {
+  if (intervalMs === scheduledMs) return [];
   const detail =
-    `The privacy budget cannot pay for a round every ${formatDuration(periodMs)}. The coordinator would space the rounds ` +
+    `The privacy budget cannot pay for a round every ${formatDuration(scheduledMs)}. The coordinator would space the rounds ` +
     `about ${formatDuration(intervalMs, 'nearest')} apart, or further if routers are absent, so the prediction is for that interval. ` +
     'The status of the fleet would report this as a problem, so omit --every-s or choose a longer one.';
   return [note('budget_limits_rounds', detail)];
@@ -126,13 +126,13 @@ function checkOpenPairs({ pairs }: Prediction): Finding[] {
   if (pairs.length === 0 || pairs.some(({ outcome }) => outcome !== 'encrypted')) return [];
   const detail =
     'Every pair has too few requests to be decrypted, so an average round would publish nothing. Repeat the check ' +
-    'with a longer --every-s (86400 is a day) or more --routers. If you own every router, pass --owners one instead.';
+    'with a longer --every-s (345600 is four days) or more --routers. If you own every router, pass --owners one instead.';
   return [contradict('all_pairs_encrypted', detail)];
 }
 
-function checkLength(spanMs: number, periodMs: number, signals: number): Finding[] {
-  if (spanMs >= periodMs && signals > 1) return [];
-  const detail = `The sample has only one signal or covers less than a round's ${formatDuration(periodMs, 'nearest')}, so the prediction is rough. Check a longer sample.`;
+function checkLength(spanMs: number, intervalMs: number, signals: number): Finding[] {
+  if (spanMs >= intervalMs && signals > 1) return [];
+  const detail = `The sample has only one signal or covers less than a round's ${formatDuration(intervalMs, 'nearest')}, so the prediction is rough. Check a longer sample.`;
   return [note('short_sample', detail)];
 }
 

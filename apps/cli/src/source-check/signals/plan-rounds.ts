@@ -6,18 +6,21 @@ import { type RoundConfig } from '@secagg/schema';
 import { getAdaptiveMinimum, MAX_WORD_BITS, MINUTE_MS } from '@secagg/schema/internal';
 import { type FleetDraft } from '../../authority/init/fleet-draft';
 import { planCost } from '../../authority/policy/first-plan';
+import { getFirstInterval } from '../../authority/policy/vector-options';
 
 export interface PlannedRounds extends Pick<RoundConfig, 'layout'> {
   readonly privacy: Omit<RoundConfig['privacy'], 'delta_inverse'>;
   readonly routers: number;
-  /** The interval that the operator chose, which the policy signs as its shortest period. */
+  /** The shortest period, which the policy signs. It limits the span of a signal. */
   readonly periodMs: number;
-  /** The average time between rounds. The coordinator lengthens it if the budget cannot pay for every period. */
+  /** The interval of the coordinator's schedule. */
+  readonly scheduledMs: number;
+  /** The average time between rounds. It exceeds `scheduledMs` if the budget cannot pay for every scheduled round. */
   readonly intervalMs: number;
 }
 
 /** @param draft a fleet with signed pairs and periods */
-export function planRounds({ policy: { terms }, cost }: FleetDraft, routers: number): PlannedRounds {
+export function planRounds({ policy: { terms }, content, cost }: FleetDraft, routers: number): PlannedRounds {
   const [cluster] = terms.clusters;
   const { rho } = planCost(cluster, cost);
   const emptyPlan = { keys: [], fields: [], maxRequestsPerRouter: 0, maxParticipants: routers };
@@ -34,16 +37,17 @@ export function planRounds({ policy: { terms }, cost }: FleetDraft, routers: num
     honestQuorum: honestQuorum(minParticipants, colluders),
   });
 
-  const periodMs = cluster.periods?.min_ms as number;
+  const scheduledMs = getFirstInterval(content);
   const { wanted, possible } = fitSchedule(clusterBudget(cluster), {
     chargeUnits: worstCase.units,
     costUnits: costOfRound({ shareVariance, sensitivity, dimension }, [routers], colluders).units,
-    everyMs: periodMs,
+    everyMs: scheduledMs,
   });
   return {
     routers,
-    periodMs,
-    intervalMs: possible >= wanted ? periodMs : roundUpToMinute(windowMs(cluster.budget_window_days) / possible),
+    periodMs: cluster.periods?.min_ms as number,
+    scheduledMs,
+    intervalMs: possible >= wanted ? scheduledMs : roundUpToMinute(windowMs(cluster.budget_window_days) / possible),
     layout: { ...shape, word_bits: MAX_WORD_BITS },
     privacy: {
       unit: 'request',

@@ -15,6 +15,8 @@ export type PairTraffic = Traffic['pairs'][number];
 const NOISE_DEVIATIONS = 4;
 /** A period that failed to open a pair is tried again after this time, or once the pair has grown by this factor. */
 const FAILURE_LIFETIME_MS = 7 * DAY_MS;
+/** A longer period is tried less often, so that such attempts never take up much of the schedule. */
+const FAILURE_LIFETIME_PERIODS = 7;
 const GROWTH_FACTOR = 1.5;
 /** The limit per pair hides most of the growth of a count that is near it. */
 const LIMITED_GROWTH_FACTOR = 1.15;
@@ -95,5 +97,6 @@ function updateFailure(
   if (!failure || requests * DAY_MS > growth * failure.dailyRequests * lengthMs) return undefined;
   if (isOpen && isAsLong(failure.lengthMs, lengthMs)) return undefined;
   if (!isOpen && mayBeCapped && isAsLong(lengthMs, failure.lengthMs)) return { ...failure, endMs };
-  return endMs - failure.endMs < FAILURE_LIFETIME_MS ? failure : undefined;
+  const lifetimeMs = Math.max(FAILURE_LIFETIME_MS, FAILURE_LIFETIME_PERIODS * failure.lengthMs);
+  return endMs - failure.endMs < lifetimeMs ? failure : undefined;
 }

@@ -27,7 +27,7 @@ export const periods: Term<boolean> = {
   default: { text: 'on, except with --dev', choose: ({ options }) => !options.dev },
   retain: ({ cluster }) => cluster.periods !== undefined,
   write({ cluster, facts }, isOn) {
-    if (isOn) cluster.periods ??= { min_ms: facts.intervalMs ?? DEFAULT_ROUND_PLAN.intervalMs };
+    if (isOn) cluster.periods ??= { min_ms: facts.intervalMs ?? DEFAULT_ROUND_PLAN.periodMs };
   },
   requires: null,
   since: null,
@@ -61,8 +61,8 @@ export const everyS: Term<number> = {
     help: 'seconds in a period',
     parse: ({ positiveCount }) => positiveCount,
   },
-  // New periods already have the length of the schedule's interval.
-  default: { text: "the interval of the cluster's schedule, or 6 hours", choose: () => undefined },
+  // New periods already have the length of the interval that the operator chose, or the default length.
+  default: { text: "6 hours, or the interval of an existing cluster's schedule", choose: () => undefined },
   retain: () => undefined,
   write({ cluster }, seconds) {
     if (cluster.periods) cluster.periods.min_ms = Math.round(seconds * 1000);

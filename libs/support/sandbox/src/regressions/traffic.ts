@@ -94,11 +94,14 @@ export function createComparisons(outcomes: Outcomes, watched: readonly string[]
 }
 
 /**
- * Ordinary requests, spread evenly over all models, in rounds at the default interval. A request succeeds if its answer
+ * Ordinary requests, spread evenly over all models, by default in daily rounds. A request succeeds if its answer
  * is correct. The seven tasks reuse the kinds of prompt, and each model's latency varies by 10% from round to round.
  */
-export function createSignals({ models, kinds: original }: Outcomes, degraded: string): Traffic {
-  const { intervalMs } = DEFAULT_ROUND_PLAN;
+export function createSignals(
+  { models, kinds: original }: Outcomes,
+  degraded: string,
+  intervalMs: number = DEFAULT_ROUND_PLAN.intervalMs,
+): Traffic {
   const kinds = DEFAULT_TASKS.map((_, k) => ({ ...original[k % original.length], share: 1 / DEFAULT_TASKS.length }));
   const perModel = (DAILY_REQUESTS * intervalMs) / DAY_MS / models.length;
   const draw: Traffic['draw'] = (gateways, loss, random) => {

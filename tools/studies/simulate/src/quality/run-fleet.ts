@@ -20,7 +20,7 @@ import { createRequest, type PolicyResult, type Prompt, Tally, type Workload } f
 
 export const START_MS = Date.UTC(2026, 0, 1);
 /** The study advances in periods of six hours. Nodes recompute their priors once per period. */
-export const PERIOD_MS = DEFAULT_ROUND_PLAN.intervalMs;
+export const PERIOD_MS = DEFAULT_ROUND_PLAN.periodMs;
 const SUCCESS_RATE = 0.99;
 
 /** How routers learn from each other: not at all, from all requests in plaintext, or through rounds. */

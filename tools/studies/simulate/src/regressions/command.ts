@@ -19,6 +19,7 @@ export const parseRegressionOptions = (args: readonly string[]) =>
     .option('--data <dir>', 'directory with models.json and open.jsonl.gz (default: generated answers)')
     .option('--recorded <dir>', 'replay uptime.csv and clients.csv from this directory instead')
     .option('--tasks <n>', 'number of tasks, with --recorded', wholeNumber(1, DEFAULT_TASKS.length), 1)
+    .option('--every-six-hours', 'run four rounds a day instead of one, with --recorded')
     .option('--routers <n>', 'number of gateways; 1 is a gateway alone, without noise', wholeNumber(1, 5000), 40)
     .option(
       '--watched <k>',
@@ -56,11 +57,12 @@ function generateOutcomes(): Outcomes {
 
 type Options = ReturnType<typeof parseRegressionOptions>;
 
-function measure({ data, recorded, routers, watched, loss, tasks, seeds }: Options): Record<string, number | null> {
+function measure(given: Options): Record<string, number | null> {
+  const { data, recorded, routers, watched, loss, tasks, seeds, everySixHours } = given;
   if (routers > 1 && routers < MIN_PARTICIPANTS)
     throw new Error(`--routers must be 1 or at least ${MIN_PARTICIPANTS}, the minimum of a round, got ${routers}`);
   if (recorded !== undefined) {
-    const options = { routers, tasks, seeds: seeds ?? 20 };
+    const options = { routers, tasks, seeds: seeds ?? 20, roundHours: everySixHours ? 6 : 24 };
     return { ...options, ...measureRecorded(readRecordings(recorded), options) };
   }
   const outcomes = data === undefined ? generateOutcomes() : readOutcomes(data);

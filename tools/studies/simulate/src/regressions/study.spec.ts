@@ -83,8 +83,8 @@ it.each([
 
 describe('with recorded data', () => {
   function writeRecordings(outage: string): void {
-    const rounds = [...Array(24).keys()];
-    const uptime = rounds.map((round) => `${round},0.99,${round === 15 ? outage : 0.99}`);
+    const rounds = [...Array(64).keys()];
+    const uptime = rounds.map((round) => `${round},0.99,${round === 41 ? outage : 0.99}`);
     writeFileSync(join(directory, 'uptime.csv'), ['\ufeffround,a,b', ...uptime].join('\r\n'));
     const header = 'model,client,round,requests,mean_output_tokens,sd_output_tokens';
     writeFileSync(
@@ -93,14 +93,14 @@ describe('with recorded data', () => {
     );
   }
 
-  it('reports the outage and the doubling, and nothing else', () => {
+  it.each(['', ' --every-six-hours'])('reports only the outage and the doubling%s', (option) => {
     writeRecordings('0.6');
-    expect(measure(`--recorded ${directory} --seeds 1`)).toMatchObject({
+    expect(measure(`--recorded ${directory} --seeds 1${option}`)).toMatchObject({
       outages: 1,
       outages_reported: 1,
       spurious_success_alarms: 0,
       false_latency_alarms_per_month: 0,
-      doublings_within_2_days: 1,
+      later_doublings_within_2_days: 1,
     });
   });
 
@@ -108,6 +108,6 @@ describe('with recorded data', () => {
     const error = jest.spyOn(console, 'error').mockImplementation();
     writeRecordings('60%');
     expect(run(`--recorded ${directory}`)).toBe(2);
-    expect(error).toHaveBeenCalledWith(expect.stringContaining('row 16, column b'));
+    expect(error).toHaveBeenCalledWith(expect.stringContaining('row 42, column b'));
   });
 });
