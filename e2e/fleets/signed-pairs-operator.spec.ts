@@ -1,5 +1,6 @@
 /** Upgrades a running coordinator to signed pairs with a policy alone, and checks what its operator sees. */
 import { rmSync } from 'node:fs';
+import { type PublishedSignal } from '@secagg/client';
 import { type Forgery } from '@secagg/crypto/internal';
 import { buildContribution, checkRound } from '@secagg/protocol/internal';
 import { type OpenRound } from '@secagg/schema';
@@ -121,6 +122,13 @@ describe('when a router sends invalid proofs from the second round', () => {
 
   it('names it on standard error with --csv', async () => {
     expect((await showResult(3, '--csv')).err).toContain(REMEDY);
+  });
+
+  it('pools the same week as the coordinator, without the aborted round', async () => {
+    const { pooled, signal } = JSON.parse((await showResult(3, '--week')).out) as PublishedSignal;
+    const response = await fetch(`${running.origin}/v1/clusters/${cluster}/signal?rounds=100`);
+    expect(pooled?.rounds).toEqual([3, 1]);
+    expect(await response.json()).toMatchObject({ pooled, signal });
   });
 
   it('reports it in the overview and the metrics until its revocation', async () => {

@@ -120,6 +120,7 @@ export const roundCommand = () =>
       .option('--table', 'print a table even in a pipe, without the values that are mostly noise')
       .option('--csv', 'print one row for each round and model–task pair, for a spreadsheet')
       .option('--rounds <n>', 'pool this many published rounds, up to --round; --csv lists them instead', positiveCount)
+      .option('--week', 'pool the last week of rounds, up to --round, as the pages do; --csv exports the pooled values')
       .addOption(tokenFile())
       .addOption(fleetDir(FLEET_OR_NODE))
       .action((url, options, output, target) => {
@@ -134,8 +135,9 @@ export const roundCommand = () =>
           const selected = round ?? awaited?.round;
           if (selected !== undefined) return showResult(source, selected, shown);
           const latest = await fetchLatestRound(client, cluster);
-          // With --rounds, a round without a result is skipped anyway.
-          if (isFinalPhase(latest.phase) || format.rounds) return showResult(source, latest.round, shown);
+          // With --rounds or --week, a round without a result is skipped anyway.
+          if (isFinalPhase(latest.phase) || format.rounds || format.week)
+            return showResult(source, latest.round, shown);
           return showEarlierResult(source, latest.round, shown);
         });
       }),

@@ -100,6 +100,16 @@ function formatCells(cell: DisplayedValue | undefined): string[] {
   return [cell.is_range ? '' : value, low, high];
 }
 
+/** Writes pooled rounds as one round, with further columns that state which rounds it contains. */
+export function formatPooledCsv(result: PublishedSignal): string {
+  const { signal, pooled } = result;
+  const rounds = pooled?.rounds ?? [signal.aggregation_round];
+  const extent = [rounds.length, rounds.at(-1), pooled?.timestamps?.at(-1) ?? signal.timestamp].join(',');
+  // A name cannot contain a line break.
+  const [header, ...rows] = formatResultCsv([result]).split('\n');
+  return [`${header},pooled_rounds,first_round,first_time`, ...rows.map((row) => `${row},${extent}`)].join('\n');
+}
+
 function listRows(result: PublishedSignal): Row[] {
   const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
   const keys = [...listPublishedKeys(result), ...reasons.keys()].sort();

@@ -40,7 +40,6 @@ const listKeys = (served: PublishedSignal): string[] => [
 /** Returns the notes, starting with those that have a remedy. */
 export function listResultNotes(served: PublishedSignal, layout: Layout, table: Table): string[] {
   const withheld = omitUnusedGeneral(served);
-  const skipped = (served.pooled?.skipped ?? []).map(({ round }) => round);
   const closed = describeClosedPairs(served);
   return [
     ...(table.cells.length === 0 ? describeCatalogue(served) : []),
@@ -48,11 +47,16 @@ export function listResultNotes(served: PublishedSignal, layout: Layout, table: 
     ...describeWithheldPairs(withheld),
     ...(closed ? [closed] : []),
     ...listMeasureNotes(served),
-    ...(skipped.length > 0
-      ? [`Rounds not pooled because of other settings or missing sums: ${skipped.join(', ')}.`]
-      : []),
+    ...describeSkippedRounds(served),
     ...(table.cells.length > 0 ? explainCells(served, layout, table) : []),
   ];
+}
+
+export function describeSkippedRounds({ pooled }: PublishedSignal): string[] {
+  const skipped = (pooled?.skipped ?? []).map(({ round }) => round);
+  return skipped.length > 0
+    ? [`Rounds not pooled because of other settings or missing sums: ${skipped.join(', ')}.`]
+    : [];
 }
 
 /** Every signed catalogue has the task `general`, even if its operator listed only other tasks and no router uses it. */

@@ -3,7 +3,8 @@ import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { CommandResult, UsageError } from '../base/output';
 import { describeInvalidInput } from './invalid-inputs';
 import { describeMissingLatency } from './missing-latency';
-import { formatResultCsv } from './result-csv';
+import { formatPooledCsv, formatResultCsv } from './result-csv';
+import { describeSkippedRounds } from './result-notes';
 import { formatResultTable } from './result-output';
 import {
   fetchEarlierResult,
@@ -22,13 +23,15 @@ interface ResultFormat {
   readonly csv?: true;
   readonly json?: true;
   readonly rounds?: number;
+  readonly week?: true;
   /** Selects the table, unless the round has a vector. */
   readonly isReadable?: boolean;
 }
 
-export function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat): void {
+export function checkResultFormat({ table, csv, json, rounds, week }: ResultFormat): void {
+  if (week && rounds !== undefined) throw new UsageError('--week cannot be combined with --rounds');
   if (csv && (table || json)) throw new UsageError(`--csv cannot be combined with ${table ? '--table' : '--json'}`);
-  if (!csv && rounds > MAX_POOLED_ROUNDS)
+  if (!csv && rounds !== undefined && rounds > MAX_POOLED_ROUNDS)
     throw new UsageError(`--rounds pools at most ${MAX_POOLED_ROUNDS} rounds, got ${rounds}; use --csv to list more`);
 }
 
@@ -37,8 +40,8 @@ export async function showResult(
   round: number,
   format: ResultFormat,
 ): Promise<CommandResult<ShownResult>> {
-  const { rounds } = format;
-  const results = rounds === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, rounds);
+  const extent = format.week ? 'week' : format.rounds;
+  const results = extent === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, extent);
   return formatResults(source, results, format);
 }
 
@@ -58,7 +61,7 @@ export async function showEarlierResult(
 function formatResults(
   source: ResultSource,
   results: readonly VerifiedResult[],
-  { table, csv, rounds, isReadable }: ResultFormat,
+  { table, csv, rounds, week, isReadable }: ResultFormat,
 ): CommandResult<ShownResult> {
   const [latest] = results;
   if ((table || csv) && latest.result.vector)
@@ -70,12 +73,16 @@ function formatResults(
   const latencyNotes = describeMissingLatency(results);
   if (csv) for (const note of notes) source.warn(note);
   if (!hasTable) for (const note of latencyNotes) source.warn(note);
-  if (csv)
+  if (csv && !week)
     return new CommandResult<ShownResult>(
       undefined,
       formatResultCsv(results.map((entry) => serveResult(entry)).reverse()),
     );
-  const served = serveResult(latest, rounds === undefined ? undefined : results);
+  const served = serveResult(latest, week || rounds !== undefined ? results : undefined);
+  if (csv) {
+    for (const note of describeSkippedRounds(served)) source.warn(note);
+    return new CommandResult<ShownResult>(undefined, formatPooledCsv(served));
+  }
   const invalid = results.flatMap(({ evidence: { round }, invalidInputs }) =>
     invalidInputs.map((input) => ({ round, ...input })),
   );

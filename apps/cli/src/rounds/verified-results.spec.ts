@@ -1,8 +1,9 @@
 import { type FleetRegressions } from '@secagg/client';
 import { LocalFleet, runCommittee } from '@secagg/protocol/internal';
 import { SecaggError, type Transcript } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { accumulate, DAY_MS, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
+import { checkResultFormat, showResult } from './show-result';
 import { fetchResults, type ResultSource, serveResult } from './verified-results';
 
 const START_MS = Date.UTC(2026, 0, 1);
@@ -10,9 +11,12 @@ const random = unsafeSeededRandom('verified results');
 const fleet = new LocalFleet({ routers: 4, committee: { size: 1, threshold: 1 }, random, nowMs: START_MS });
 fleet.startEpoch(START_MS);
 
-/** The second of three rounds aborts. The others have 4,000 requests each. */
-const rounds = [4, 0, 4].map((participants, i) => {
-  const nowMs = START_MS + i * 60_000;
+/** The fourth round follows the first after almost exactly a week. */
+const DELAYS_MS = [0, 60_000, DAY_MS, 7 * DAY_MS - 60_000];
+
+/** The second round aborts. The others have 4,000 requests each. */
+const rounds = [4, 0, 4, 4].map((participants, i) => {
+  const nowMs = START_MS + DELAYS_MS[i];
   const { key, config } = fleet.announce(
     {
       keys: ['m:t'],
@@ -34,9 +38,10 @@ const rounds = [4, 0, 4].map((participants, i) => {
   return { cluster: config.cluster, transcript: fleet.coordinator.transcript(key) };
 });
 
-async function fetchLatest(count: number, overrides: Record<number, Transcript | SecaggError['code']> = {}) {
-  const warnings: string[] = [];
-  const source: ResultSource = {
+type Overrides = Record<number, Transcript | SecaggError['code']>;
+
+function createSource(warnings: string[], overrides: Overrides = {}): ResultSource {
+  return {
     client: {
       transcript: (_, round) => {
         const response = overrides[round] ?? rounds[round - 1].transcript;
@@ -52,7 +57,11 @@ async function fetchLatest(count: number, overrides: Record<number, Transcript |
     findKey: () => fleet.authority.publicKey,
     warn: (text) => void warnings.push(text),
   };
-  const results = await fetchResults(source, 3, count);
+}
+
+async function fetchLatest(count: number, overrides: Overrides = {}) {
+  const warnings: string[] = [];
+  const results = await fetchResults(createSource(warnings, overrides), 3, count);
   return { ...serveResult(results[0], results), warnings };
 }
 
@@ -83,4 +92,39 @@ it('reports that earlier transcripts have expired', async () => {
 
 it('rejects a transcript that is served for two rounds', async () => {
   await expect(fetchLatest(2, { 2: rounds[2].transcript })).rejects.toMatchObject({ code: 'wrong_config' });
+});
+
+describe('with --week', () => {
+  async function readCsv(
+    round: number,
+    format: { week: true } | { rounds: number },
+  ): Promise<Record<string, string>[]> {
+    const { text = '' } = await showResult(createSource([]), round, { ...format, csv: true });
+    const [headings, ...rows] = text.split('\n').map((line) => line.split(','));
+    return rows.map((cells) => Object.fromEntries(headings.map((heading, i) => [heading, cells[i]])));
+  }
+
+  it('omits the rounds from a week before the latest one', async () => {
+    const warnings: string[] = [];
+    const results = await fetchResults(createSource(warnings), 4, 'week');
+    expect([results.map(({ evidence }) => evidence.round), warnings]).toEqual([[4, 3], []]);
+  });
+
+  it('exports one pooled row for each pair', async () => {
+    const rows = await readCsv(3, { week: true });
+    expect(rows).toMatchObject([
+      { round: '3', pooled_rounds: '2', first_round: '1', first_time: new Date(START_MS + 1000).toISOString() },
+    ]);
+    expect(Number(rows[0].counted_requests)).toBeCloseTo(8000, -3);
+  });
+
+  it('differs from --rounds, whose CSV lists single rounds', async () => {
+    const rows = await readCsv(4, { rounds: 7 });
+    expect(rows.map(({ round }) => round)).toEqual(['1', '3', '4']);
+    expect(rows[0]).not.toHaveProperty('pooled_rounds');
+  });
+
+  it('rejects --rounds', () => {
+    expect(() => checkResultFormat({ week: true, rounds: 7 })).toThrow('--week cannot be combined with --rounds');
+  });
 });

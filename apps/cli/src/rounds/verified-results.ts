@@ -4,7 +4,7 @@ import { serveSignal } from '@secagg/coordinator-api';
 import { auditTranscript, type PublishedResult } from '@secagg/protocol';
 import { publishedResult, roundEvidence } from '@secagg/protocol/internal';
 import { type ClusterHash, type RoundLayout, SecaggError, type Transcript } from '@secagg/schema';
-import { addBounds, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';
+import { addBounds, isWithinDays, MAX_POOLED_ROUNDS, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../base/output';
 import { describeImplausible } from './implausible';
 import { describeInvalidInput, type EvidenceClient, fetchInvalidInputs, type InvalidInput } from './invalid-inputs';
@@ -20,6 +20,8 @@ export interface ResultSource {
 export interface VerifiedResult {
   readonly result: PublishedResult & Pick<PublishedSignal, 'bounds' | 'latency_of' | 'pair_minimum'>;
   readonly layout: RoundLayout;
+  /** The round's deadline. */
+  readonly timeMs: number;
   readonly evidence: StoredRound;
   readonly invalidInputs: readonly InvalidInput[];
 }
@@ -28,7 +30,7 @@ async function verifyTranscript(
   { client, cluster, findKey, warn }: ResultSource,
   round: number,
   transcript: Transcript,
-): Promise<VerifiedResult | { readonly abortMessage: string }> {
+): Promise<VerifiedResult | { readonly abortMessage: string; readonly timeMs: number }> {
   const audited = auditTranscript(findKey(transcript, round), transcript);
   const { config } = audited.round;
   if (config.cluster !== cluster || config.round !== round)
@@ -37,13 +39,17 @@ async function verifyTranscript(
   const invalidInputs = await fetchInvalidInputs(client, audited, (text) => warn(`round ${round}: ${text}`));
   if (audited.kind === 'aborted') {
     const summary = `round ${round} was aborted: ${body.kind === 'abort' ? body.reason : ''}`;
-    return { abortMessage: [summary, ...invalidInputs.map(describeInvalidInput)].join('; ') };
+    return {
+      abortMessage: [summary, ...invalidInputs.map(describeInvalidInput)].join('; '),
+      timeMs: config.deadline_ms,
+    };
   }
   const published = publishedResult(audited);
   for (const group of published.implausible ?? []) warn(`round ${round}: ${describeImplausible(group)}`);
   return {
     result: addBounds(omitWatchKeys(published), config.layout),
     layout: config.layout,
+    timeMs: config.deadline_ms,
     evidence: roundEvidence(audited, published) ?? { round },
     invalidInputs,
   };
@@ -97,18 +103,32 @@ export async function fetchEarlierResult(source: ResultSource, running: number):
   );
 }
 
-/** Returns up to `count` plausible results, latest first. A warning names each round that it passes over. */
-export async function fetchResults(source: ResultSource, last: number, count: number): Promise<VerifiedResult[]> {
+/**
+ * Returns plausible results, latest first. A warning names each round that it passes over.
+ * @param extent the maximum number of results, or the week that ends with the latest one, as the pages show it
+ */
+export async function fetchResults(
+  source: ResultSource,
+  last: number,
+  extent: number | 'week',
+): Promise<VerifiedResult[]> {
+  const isWeek = extent === 'week';
   const results: VerifiedResult[] = [];
   for await (const [round, transcript] of fetchTranscripts(source, last)) {
     const verified = await verifyTranscript(source, round, transcript);
+    if (isWeek && results.length > 0 && !isWithinDays(7, verified.timeMs, results[0].timeMs)) break;
+    if (isWeek && results.length === MAX_POOLED_ROUNDS) {
+      source.warn(`pooled only the latest ${MAX_POOLED_ROUNDS} rounds of the week, as the pages do`);
+      break;
+    }
     if ('abortMessage' in verified) source.warn(verified.abortMessage);
-    else if (verified.layout.vector) throw new UsageError(`round ${round} is a vector round; omit --rounds`);
+    else if (verified.layout.vector)
+      throw new UsageError(`round ${round} is a vector round; omit ${isWeek ? '--week' : '--rounds'}`);
     else if (!verified.result.implausible) results.push(verified);
-    if (results.length === count) return results;
+    if (results.length === extent) return results;
   }
   if (results.length === 0) throw new CommandError(`no round up to round ${last} has a result that can be verified`);
-  source.warn(`found ${results.length} of the ${count} requested rounds`);
+  if (!isWeek) source.warn(`found ${results.length} of the ${extent} requested rounds`);
   return results;
 }
 

@@ -5,6 +5,7 @@
  */
 import { type MeasureName } from '../signal/measures';
 import { isWatchKey } from '../signal/watch-keys';
+import { DAY_MS } from '../time-units';
 import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
 import { type FieldSpec, omitsFailedLatencies } from './fields';
 import { findHistogram, readKnotCounts } from './histogram';
@@ -14,6 +15,13 @@ import { estimateScoreBias } from './selection-bias';
 
 /** A sum has at most 46 bits, so the total of this many rounds is still an exact integer. */
 export const MAX_POOLED_ROUNDS = 100;
+
+/** Without this allowance, a day would sometimes include two daily rounds. */
+const JITTER_MS = 300_000;
+
+/** Returns true if a round belongs to the days that end with the latest round. */
+export const isWithinDays = (days: number, timeMs: number, latestMs: number): boolean =>
+  timeMs > latestMs - days * DAY_MS + JITTER_MS;
 
 export interface NoisySums {
   readonly sums: ArrayLike<number>;
