@@ -33,7 +33,7 @@ export interface LogAccount {
   readonly untimed: number;
   readonly firstTimeMs: number | undefined;
   readonly lastTimeMs: number | undefined;
-  /** What the reader has assumed or ignored. */
+  /** The reader's assumptions, and the columns that it has ignored. */
   readonly notes: readonly string[];
 }
 

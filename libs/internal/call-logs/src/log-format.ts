@@ -35,7 +35,7 @@ export async function detectFormat(text: AsyncIterable<string>): Promise<LogAcco
     }
     return (await examine('', true)) ?? 'observations';
   } catch (error) {
-    // The reader of tables explains what is wrong with a file that is not JSON.
+    // The reader of tables reports the errors of a file that is not JSON.
     if (error instanceof SecaggError) return 'observations';
     throw error;
   }

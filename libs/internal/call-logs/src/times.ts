@@ -82,7 +82,7 @@ export const isTimeOfDay = (text: string): boolean => TIME_OF_DAY.exec(text)?.[0
 
 /** Reads the times of one file, which must use the same order in all its dates. */
 export class TimeReader {
-  /** What the reader has assumed so far. */
+  /** The reader's assumptions so far. */
   readonly notes = new Set<string>();
   private orders: readonly DateOrder[];
   private readonly days = new Map<string, Readings>();

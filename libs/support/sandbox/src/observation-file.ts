@@ -10,7 +10,7 @@ interface LoadOptions {
   readonly columns?: ColumnMap | undefined;
   /** The node's program. Without it, the file must be a table of observations. */
   readonly routerNode?: string;
-  /** The maximum number of calls. `why` is appended to the error and should tell the user what to do. */
+  /** The maximum number of calls. `why` is appended to the error and states the fix. */
   readonly limit?: { readonly rows: number; readonly why: string };
 }
 

@@ -22,7 +22,7 @@ const RETAINED_CALLS = 50_000;
 /** The store must never become full, because it would then sample the calls. */
 const CAPACITY = 1_000_000_000;
 
-/** What the store does not retain of a call. */
+/** The facts about a call that the store does not retain. */
 interface OpenCall {
   readonly timeMs: number | undefined;
   exclusion?: ExclusionReason;
