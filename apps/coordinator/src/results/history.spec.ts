@@ -196,7 +196,7 @@ it('shows the value of the last day if every week withholds it', async () => {
 });
 
 it('shows a measure that began two days ago by day', async () => {
-  const rounds = createRoundSimulator('history', { input: 'requests' })(56, (_router, _task, round) => ({
+  const rounds = createRoundSimulator('history', { input: 'requests', owners: 'one' })(56, (_router, _task, round) => ({
     ...USUAL,
     scored: round > 48 ? 0.1 : 0,
     quality: 0.5,
