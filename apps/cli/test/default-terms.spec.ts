@@ -76,7 +76,7 @@ describe('a new fleet of reward signals', () => {
       return { pairs, minimum, measures, readers, colluders, routers };
     };
     const production = await describeTerms(`fleet init acme ${SIX_NODES}`);
-    expect(production.minimum).toContain('1028 requests');
+    expect(production.minimum).toContain('1036 requests');
     expect(await describeTerms('fleet up trial --local')).toEqual(production);
   });
 });

@@ -76,14 +76,20 @@ describe('a default fleet of several owners', () => {
 
   it('signs the minimum, and states the traffic that a pair needs', async () => {
     const { minimum } = await run(`${INIT} --owners several`);
-    expect(minimum).toMatch(/more than about 1028 requests in a round, of which each router supplies at most 400/);
+    expect(minimum).toMatch(
+      /more than about 1036 requests in a round, of which each router supplies at most 400.*358 for quality/,
+    );
     expect(readMinimum()).toEqual({ routers: 3, requests: 400 });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
   it('agrees with privacy plan', async () => {
     const plan = await json(...'privacy plan --epsilon 0.5 --routers 6 --owners several --json'.split(' '));
-    expect(plan).toMatchObject({ closed_below_requests: 1028, counted_requests_per_router: 400 });
+    expect(plan).toMatchObject({
+      closed_below_requests: 1036,
+      counted_requests_per_router: 400,
+      closed_below_values: { quality: 358, cost: 762, speed: 881 },
+    });
   });
 
   it('retains the minimum, and adapts it to more noise', async () => {

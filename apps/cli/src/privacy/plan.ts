@@ -108,15 +108,21 @@ interface PairTraffic {
   readonly closed_below_requests: number;
   /** The most requests of one router that count towards that number. */
   readonly counted_requests_per_router: number;
+  /** An optional measure of a pair with fewer values in a round stays encrypted. */
+  readonly closed_below_values: Readonly<Record<string, number>>;
 }
 
 /** Returns the traffic with which a pair is decrypted, or undefined if there is no minimum. */
 function planTraffic(cluster: ClusterPolicy, units: number, routers: number): PairTraffic | undefined {
   const planned = planMinimum({ ...cluster, max_round_rho_units: units, budget_rho_units: units }, { routers });
   if (!planned) return undefined;
-  const { minimum, neededRequests, problem } = planned;
+  const { minimum, neededRequests, neededValues, problem } = planned;
   if (problem) throw new UsageError(`${problem}; to plan without a minimum, pass --min-routers-per-pair 1`);
-  return { closed_below_requests: neededRequests, counted_requests_per_router: minimum.requests };
+  return {
+    closed_below_requests: neededRequests,
+    counted_requests_per_router: minimum.requests,
+    closed_below_values: neededValues,
+  };
 }
 
 export function planPrivacy(given: PlanOptions) {

@@ -179,12 +179,18 @@ export function describePolicy({ terms, cluster: identity, expected }: NextPolic
     ...(planned && {
       minimum:
         `a pair is decrypted if it has more than about ${planned.neededRequests} requests in a round, of which each ` +
-        `router supplies at most ${planned.minimum.requests}; a pair with fewer stays encrypted, and its requests are lost`,
+        `router supplies at most ${planned.minimum.requests}; a pair with fewer stays encrypted, and its requests are lost` +
+        describeNeededValues(planned.neededValues),
     }),
     periods: cluster && describePeriods(cluster),
     readers: describeReaders(terms),
     warnings: warnings.length > 0 ? warnings : undefined,
   };
+}
+
+function describeNeededValues(needed: Readonly<Record<string, number>>): string {
+  const counts = Object.entries(needed).map(([measure, values]) => `${values} for ${measure}`);
+  return counts.length > 0 ? `; its measures each need about this many values: ${counts.join(', ')}` : '';
 }
 
 const describeMinParticipants = (minimum: number): string =>

@@ -1,6 +1,12 @@
 /** The result of `check-source --signals`, and its text form. */
 import { type DecodedSums } from '@secagg/schema';
-import { formatDuration, QUANTITIES, type Quantity, type SignalWarning } from '@secagg/schema/internal';
+import {
+  formatDuration,
+  listMeasureNotes,
+  QUANTITIES,
+  type Quantity,
+  type SignalWarning,
+} from '@secagg/schema/internal';
 import { alignColumns, pluralise } from '../../base/output';
 import { readCell } from '../../rounds/result-cells';
 import { formatCell } from '../../rounds/result-output';
@@ -178,19 +184,26 @@ function formatCounting({
   ];
 }
 
+const listEncryptedMeasures = ({ withheld }: DecodedSums): DecodedSums['withheld'] =>
+  withheld.filter(({ reason }) => reason === 'few_suppliers');
+
 /** Formats the pairs as the table of `round result` does, so that the user can compare the two. */
 function formatPairs(pairs: readonly PairPrediction[], result: DecodedSums): string[][] {
   const isMeasured = ({ standard_errors: errors = {} }: PairPrediction, { name }: Quantity): boolean => name in errors;
   const columns = QUANTITIES.filter(
     (column) => column.name !== 'total_samples' && pairs.some((pair) => isMeasured(pair, column)),
   );
+  const encrypted = listEncryptedMeasures(result);
   const rows = pairs.map((pair) => {
     const { key, requests, outcome, borderline } = pair;
     const getMark = (quantity: string): string => (borderline.some((field) => field === quantity) ? '?' : '');
     const cells = columns.map((column) => {
       if (outcome !== 'published' || !isMeasured(pair, column)) return '-';
       const cell = readCell(result, key, column);
-      return (cell ? formatCell(cell) : 'withheld') + getMark(column.name);
+      const absence = encrypted.some((entry) => entry.key === key && entry.measure === column.name)
+        ? 'encrypted'
+        : 'withheld';
+      return (cell ? formatCell(cell) : absence) + getMark(column.name);
     });
     return [key, formatCount(requests), outcome + getMark('total_samples'), ...cells];
   });
@@ -201,14 +214,20 @@ function formatPrediction({ prediction: { routers, epsilon, period_s: periodS, p
   const title = `2. Prediction for ${routers} similar routers`;
   if (pairs.length === 0) return [title, 'No request reaches a round.'];
   const encrypted = pairs.filter(({ outcome }) => outcome === 'encrypted').length;
+  const countEncrypted = ({ key, standard_errors: errors = {} }: PairPrediction): number =>
+    listEncryptedMeasures(result).filter((entry) => entry.key === key && String(entry.measure) in errors).length;
   const isAnyWithheld = pairs.some(
-    ({ outcome, published, standard_errors: errors = {} }) =>
-      outcome === 'withheld' || published.length < Object.keys(errors).length,
+    (pair) =>
+      pair.outcome === 'withheld' ||
+      pair.published.length + countEncrypted(pair) < Object.keys(pair.standard_errors ?? {}).length,
   );
   const remarks = [
     pairs.length > MAX_SHOWN_PAIRS && `Pass --json to see all ${pairs.length} pairs.`,
     encrypted > 0 &&
       `Too few requests leave ${pluralise(encrypted, 'pair')} encrypted. If that affects most requests, a production fleet runs its rounds less often. With --owners one, it decrypts every pair.`,
+    pairs.some(countEncrypted) &&
+      'An encrypted measure has too few values to show that more than one router supplied it. Combining rounds does not decrypt it.',
+    ...listMeasureNotes({ ...result, withheld: [] }),
     isAnyWithheld &&
       'A result withholds the values that are mostly noise, unless you combine enough rounds. Latencies and costs have less noise if your router allows a lower --max-latency-s or --max-usd-per-million-tokens.',
     pairs.some(({ borderline }) => borderline.length > 0) &&

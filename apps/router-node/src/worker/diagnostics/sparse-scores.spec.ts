@@ -1,4 +1,4 @@
-/** Checks the note and the guide's numbers with the encoding and the noise of a recommended fleet of six. */
+/** Checks the note and its numbers with the encoding and the noise of a recommended fleet of six. */
 import { type Condition } from '@secagg/conditions';
 import { createSignedRoundLayout, planShareVariance, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
 import { type KnownRound } from '@secagg/node-feature/core-types';
