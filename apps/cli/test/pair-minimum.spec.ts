@@ -79,7 +79,7 @@ describe('a default fleet of several owners', () => {
     expect(minimum).toMatch(
       /more than about 1036 requests in a round, of which each router supplies at most 400.*358 for quality/,
     );
-    expect(readMinimum()).toEqual({ routers: 3, requests: 400 });
+    expect(readMinimum()).toEqual({ routers: 3, requests: 400, measures: { quality: 250, cost: 508, speed: 587 } });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
@@ -94,7 +94,11 @@ describe('a default fleet of several owners', () => {
 
   it('retains the minimum, and adapts it to more noise', async () => {
     await run('fleet policy --cluster eu --epsilon 0.25');
-    expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(650, -2) });
+    expect(readMinimum()).toEqual({
+      routers: 3,
+      requests: expect.closeTo(650, -2),
+      measures: { quality: 250, cost: 975, speed: 1126 },
+    });
   });
 
   it('warns if a lower limit would close the pairs of three routers', async () => {
@@ -108,7 +112,10 @@ describe('a default fleet of several owners', () => {
     const { err } = await secagg(...toArguments('three', 'fleet policy --cluster eu --verified-inputs off'));
     expect(err).toContain('--min-routers-per-pair 1');
     const { changes } = await run('fleet policy --cluster eu --min-routers-per-pair 1');
-    expect([readMinimum(), changes]).toEqual([undefined, [expect.stringMatching(/^routers per pair: no minimum/)]]);
+    expect([readMinimum(), changes]).toEqual([
+      undefined,
+      [/^routers per pair: no minimum/, /^routers per measure: no minimum/].map((text) => expect.stringMatching(text)),
+    ]);
   });
 });
 
