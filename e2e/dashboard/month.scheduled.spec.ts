@@ -144,7 +144,7 @@ const listTraffic = (round: number, router: number): PairTraffic[] =>
         ['slower', 'Median latency', 'Rose', 2],
         ['slower', 'Tokens/s', 'Fell', 0.5],
       ])('dates the change of %s in %s', (model, title, verb, ratio) => {
-        const pattern = `^${verb} from ([\\d.]+)\\*? to ([\\d.]+)\\*? around ${matchDays(changedAtMs + DAY_MS / 4)}\\.$`;
+        const pattern = `^${verb} from ([\\d.]+)\\*? to ([\\d.]+)\\*? around ${matchDays(changedAtMs + DAY_MS / 4)}\\.( About .* not yet confirmed\\.)?$`;
         expect(captions[model][title]).toMatch(new RegExp(pattern));
         const [, before, after] = new RegExp(pattern).exec(captions[model][title]) ?? [];
         expect(Math.abs(Math.log(Number(after) / Number(before) / ratio))).toBeLessThan(0.25);

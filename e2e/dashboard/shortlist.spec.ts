@@ -160,11 +160,11 @@ const listTraffic = (round: number): PairTraffic[] =>
       expect(page.url()).toMatch(/\/dashboard\/\?models=delta$/);
     });
 
-    it('selects exactly one model with quotation marks', async () => {
+    it('selects exactly one model with quotation marks, in any case', async () => {
       await open(service, '?models=atlas&task=chat');
-      await getFilter().fill('"atlas" "atlas-pro"');
+      await getFilter().fill('"atlas" "Atlas-Pro"');
       await expectRows('atlas-pro, chat');
-      expect(readQuery()).toEqual({ models: '"atlas-pro"', task: 'chat' });
+      expect(readQuery()).toEqual({ models: '"Atlas-Pro"', task: 'chat' });
     });
 
     describe('in the history of a halved price', () => {

@@ -49,7 +49,7 @@ it('starts with the limit of comparisons, and retains the others', () =>
 
 it("states one model's own limits", () =>
   expect(describeModelLimits(report, 'quiet')).toBe(
-    "Within a week, an alarm reports a loss of about 20 points in this model's success rate and a rise of about 150% in its mean latency. " +
+    "Within a week, this fleet can detect a loss of about 20 points in this model's success rate and a rise of about 150% in its mean latency. " +
       'There is too little data for an alarm about the quality score.',
   ));
 

@@ -65,7 +65,7 @@ const describeGaps = (gaps: readonly string[]): string | false =>
 export function describeDetection(report: RegressionReport): string {
   const { baseline, latest, models, regressions, detectable_loss: loss } = report;
   if (!baseline.complete)
-    return `The baseline is incomplete: detection needs ${baseline.required_rounds} rounds, and has ${baseline.rounds}.`;
+    return `The baseline is incomplete: detecting regressions needs ${baseline.required_rounds} rounds, and has ${baseline.rounds}.`;
   const isNoisy = (latest?.participants ?? 0) <= MAX_SMALL_FLEET && (!loss || loss.points > NOISY_LOSS_POINTS);
   const comparesModels = loss?.measure === 'comparison';
   const measured = models.filter(({ measures }) => measures.some(({ measure }) => measure !== 'comparison'));
@@ -99,7 +99,7 @@ export function describeModelLimits(
     limits.push(
       `${formatLimit('comparison', compared)} in ${limits.length > 0 ? 'its' : "this model's"} correct answers`,
     );
-  return [limits.length > 0 && `Within a week, an alarm reports ${joinWithAnd(limits)}.`, describeGaps(gaps)]
+  return [limits.length > 0 && `Within a week, this fleet can detect ${joinWithAnd(limits)}.`, describeGaps(gaps)]
     .filter(Boolean)
     .join(' ');
 }

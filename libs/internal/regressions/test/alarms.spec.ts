@@ -29,7 +29,7 @@ describe.each([
 it('starts with the seventh round', () => {
   const early = new History().add(5, healthy).add(1, degraded).report;
   expect(early).toMatchObject(NO_ALARM);
-  expect(describeDetection(early)).toBe('The baseline is incomplete: detection needs 7 rounds, and has 6.');
+  expect(describeDetection(early)).toBe('The baseline is incomplete: detecting regressions needs 7 rounds, and has 6.');
   expect(new History().add(6, healthy).add(1, degraded).report.regressions).toHaveLength(1);
 });
 

@@ -94,6 +94,33 @@ it.each<[string, ColumnName, (number | null)[], string]>([
   ['the requests', 'total_samples', repeat([9000, 9], [100, 9]), "The mean of each day's rounds."],
 ])('describes %s', (_, column, values, expected) => expect(write(createSeries(column, values))).toBe(expected));
 
+describe('if the latest values differ, but not yet clearly', () => {
+  const writeCost = (values: (number | null)[], error: number, perDay = 1): string =>
+    write(createSeries('cost_efficiency', values, error, perDay));
+  const UNCONFIRMED = 'The latest value, 2.0, differs, but the change is not yet confirmed.';
+
+  it('states the first day of a halved price', () =>
+    expect(writeCost(repeat([4, 6], [2, 1]), 0.3)).toBe(`About 4.0 until 6 Jan. ${UNCONFIRMED}`));
+
+  it('omits every day that differs from the earlier level', () =>
+    expect(writeCost(repeat([4, 6], [2, 2]), 0.45)).toBe(`About 4.0 until 6 Jan. ${UNCONFIRMED}`));
+
+  it('states a round that the mean of its day would hide', () =>
+    expect(writeCost(repeat([4, 27], [2, 1]), 0.1, 4)).toContain(UNCONFIRMED));
+
+  it('states the difference after an earlier change', () =>
+    expect(writeCost(repeat([16, 6], [4, 6], [2, 1]), 0.3)).toBe(
+      `Fell from 16 to 4.0 around 7 Jan. About 4.0 until 12 Jan. ${UNCONFIRMED}`,
+    ));
+
+  it('rarely reports a difference for an unchanged price', () => {
+    const gaussian = gaussianFrom(uniform(325));
+    const drawMonth = (): number[] => Array.from({ length: 30 }, () => 4 * Math.exp(0.1 * gaussian()));
+    const captions = Array.from({ length: 1000 }, () => writeCost(drawMonth(), 0.002));
+    expect(captions.filter((caption) => caption.includes('not yet confirmed')).length).toBeLessThan(20);
+  });
+});
+
 it('states only the latest of many changes', () =>
   expect(write(createSeries('cost_efficiency', repeat([16, 5], [8, 5], [4, 5], [2, 5], [1, 5])))).toMatch(
     /^Began at 16, and changed 4 times\. Fell from 8\.0 /,
@@ -125,7 +152,7 @@ describe('if a cost is only a range from some day on', () => {
 });
 
 it("treats one day's rounds as one piece of evidence", () =>
-  expect(write(createSeries('latency_p50', repeat([2, 80], [2.7, 4]), 0.002, 4))).toContain('no clear change'));
+  expect(write(createSeries('latency_p50', repeat([2, 80], [2.7, 4]), 0.002, 4))).toContain('not yet confirmed'));
 
 it("averages one day's rounds and their errors", () =>
   expect(write(createSeries('quality_score', repeat([0.8, 56]), 0.04, 4))).toBe(

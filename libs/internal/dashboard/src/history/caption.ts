@@ -10,7 +10,7 @@ import {
 } from '@secagg/schema/internal';
 import { formatDate } from '../parts/format';
 import { COLUMNS, type ColumnName } from '../models/rows';
-import { findLevels, type Level, type Scale } from './levels';
+import { findLevels, type Level, type Levels, type Scale, type Unconfirmed } from './levels';
 import { listSamples, type MeasureSeries } from './series';
 
 export interface Alarm extends Regression {
@@ -136,6 +136,13 @@ function describeSteadyLevel(series: MeasureSeries, level: Level, detectable: nu
   return `${value}, with no clear change. A change ${size} would show within a week.`;
 }
 
+/** Returns undefined if rounding hides the difference. */
+function describeUnconfirmed(series: MeasureSeries, { before, latest }: Unconfirmed): string | undefined {
+  const [earlier, value] = [before.value, latest].map((amount) => formatValue(series, amount));
+  if (earlier === value) return undefined;
+  return `About ${earlier} until ${formatDay(before.last.toMs)}. The latest value, ${value}, differs, but the change is not yet confirmed.`;
+}
+
 /** The change can lie anywhere in the two days or weeks that adjoin it. */
 const getSpan = ({ before, after }: Change): [number, number] => [
   (before.last.fromMs + before.last.toMs) / 2,
@@ -218,8 +225,13 @@ export function writeCaption(series: MeasureSeries, context: CaptionContext): st
   if (ranges) return ranges;
   const bounds = series.points.flatMap(({ shown }) => (shown?.high === Infinity ? shown.low : []));
   const isMostlyBounds = bounds.length > listSamples(series).length;
-  const { levels, detectable } = isMostlyBounds ? { levels: [], detectable: undefined } : findChanges(series);
-  const changes = listChanges(levels);
+  const { levels, detectable, unconfirmed }: Levels = isMostlyBounds
+    ? { levels: [], detectable: undefined }
+    : findChanges(series);
+  // An open alarm already describes the latest values.
+  const hasOpenAlarm = selectAlarms(series.column, context.alarms).some(({ outcome }) => !outcome);
+  const difference = unconfirmed && !hasOpenAlarm && describeUnconfirmed(series, unconfirmed);
+  const changes = listChanges(difference ? levels.with(-1, unconfirmed.before) : levels);
   const findings = listFindings(series, changes, context);
   const ended = findings.length === 0 && !isMostlyBounds && describeEndedLevel(series, levels[0]);
   if (ended) return ended;
@@ -227,7 +239,8 @@ export function writeCaption(series: MeasureSeries, context: CaptionContext): st
   if (isMostlyBounds) {
     const latest = roundLowerBound(series.factor * bounds[bounds.length - 1]);
     sentences.push(`At least ${latest}. Most values are only lower bounds, so this chart cannot show a change.`);
-  } else if (findings.length === 0) sentences.push(describeSteadyLevel(series, levels[0], detectable));
+  } else if (difference) sentences.push(difference);
+  else if (findings.length === 0) sentences.push(describeSteadyLevel(series, levels[0], detectable));
   return [
     changes.length > MAX_CHANGES &&
       `Began at ${formatValue(series, levels[0].value)}, and changed ${changes.length} times.`,

@@ -35,10 +35,23 @@ export interface Levels {
    * Undefined if the history has only one day or one point.
    */
   readonly detectable: number | undefined;
+  /** Present if the latest values differ from the rest of the last level, but not yet clearly. */
+  readonly unconfirmed?: Unconfirmed | undefined;
+}
+
+export interface Unconfirmed {
+  /** The last level without the values that differ. */
+  readonly before: Level;
+  /** The value of the latest point, or of the latest day if only that differs. */
+  readonly latest: number;
 }
 
 /** Neighbours differ clearly if they are this many standard errors apart. An open row has up to six tested charts. */
 const CLEAR_ERRORS = 4.5;
+/** The latest value is worth a mention if it is this many standard errors from its level. */
+const NOTABLE_ERRORS = 2.5;
+/** A difference that remains unclear for more days than this is part of its level. */
+const MAX_UNCONFIRMED_DAYS = 3;
 /** The 90th percentile of the normal distribution. The rule finds fewer changes, because it estimates the errors. */
 const POWER_ERRORS = 1.28;
 /** This share of the daily spread does not average out, so that a long history claims no trivial change. */
@@ -111,6 +124,25 @@ const omitTransitions = (periods: readonly Period[]): Period[] =>
     return (mean - periods[i - 1].mean) * (periods[i + 1].mean - mean) < 0;
   });
 
+/**
+ * Finds a difference at the end of a level, which the level's mean would otherwise hide.
+ * @param days The days of the last level.
+ * @param point The latest sample, which is only a part of the latest day if there are several rounds a day.
+ */
+function findUnconfirmed(
+  days: readonly Period[],
+  point: Period,
+  getScore: (a: Period, b: Period) => number,
+): Unconfirmed | undefined {
+  const splits = Array.from({ length: Math.min(MAX_UNCONFIRMED_DAYS, days.length >> 1) }, (_, i) => {
+    const before = days.slice(0, -1 - i).reduce(merge);
+    return { before, score: getScore(before, days.slice(-1 - i).reduce(merge)) };
+  });
+  const { before } = splits.sort((a, b) => b.score - a.score).at(0) ?? {};
+  const latest = before && [point, days[days.length - 1]].find((period) => getScore(before, period) > NOTABLE_ERRORS);
+  return latest && { before, latest: latest.value };
+}
+
 /** @param samples at least one, oldest first */
 export function findLevels(samples: readonly Sample[], scale: Scale): Levels {
   const days = listDays(samples, scale);
@@ -138,5 +170,7 @@ export function findLevels(samples: readonly Sample[], scale: Scale): Levels {
     days.findIndex(({ last }) => last.toMs > weekStartMs),
   );
   const error = getTotalError(days.slice(0, split).reduce(merge), days.slice(split).reduce(merge));
-  return { levels, detectable: (CLEAR_ERRORS + POWER_ERRORS) * error };
+  const lastDays = days.filter(({ first }) => first.fromMs >= levels[levels.length - 1].first.fromMs);
+  const unconfirmed = findUnconfirmed(lastDays, listDays(samples.slice(-1), scale)[0], getScore);
+  return { levels, detectable: (CLEAR_ERRORS + POWER_ERRORS) * error, unconfirmed };
 }

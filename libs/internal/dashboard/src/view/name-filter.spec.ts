@@ -12,6 +12,7 @@ it.each([
   ['.*(', []],
   ['"GPT-4o"', ['GPT-4o']],
   ['“GPT-4o”,llama', ['GPT-4o', 'llama3:8b']],
+  ['"gpt-4O"', ['GPT-4o']],
   ['"gpt"', []],
   ['"gpt-4o-m', ['gpt-4o-mini']],
 ])('filters by "%s"', (text, expected) => expect(NAMES.filter(createNameFilter(text))).toEqual(expected));
@@ -22,13 +23,15 @@ it('links only the terms that match a model', () =>
 it('links a quoted term only if it names a model', () =>
   expect(selectMatchingTerms('"GPT-4o" "Zk3v9QxT1" "Zk3v9QxT1', NAMES)).toBe('"GPT-4o"'));
 
-it('selects exactly one of any similar names', () =>
+it('selects only the names that equal a quoted one, in any case', () =>
   fc.assert(
     fc.property(
       fc.uniqueArray(fc.string({ unit: fc.constantFrom(...'aA ,:.*'), minLength: 1, maxLength: 4 }), { minLength: 1 }),
       (names) => {
         const linked = selectMatchingTerms(`"${names[0]}"`, names);
-        expect(names.filter(createNameFilter(linked))).toEqual([names[0]]);
+        expect(names.filter(createNameFilter(linked))).toEqual(
+          names.filter((name) => name.toLowerCase() === names[0].toLowerCase()),
+        );
       },
     ),
   ));

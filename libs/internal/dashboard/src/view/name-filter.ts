@@ -1,6 +1,6 @@
 /**
- * Matches model names with the text of the filter. A name matches if it contains any of the terms, in any case, or if it
- * equals a term in quotation marks.
+ * Matches model names with the text of the filter. A name matches if it contains any of the terms, or if it equals a term
+ * in quotation marks. Both comparisons ignore case.
  */
 
 /** A phone's keyboard replaces straight quotation marks. */
@@ -14,7 +14,7 @@ const contains = (name: string, term: string): boolean => name.toLowerCase().inc
 function matchesTerm(name: string, term: string): boolean {
   // The table must not become empty while the reader types a name in quotation marks.
   const unclosed = /^["“„]([^"”“]*)$/.exec(term)?.[1];
-  return contains(name, unclosed ?? term) || name === QUOTED.exec(term)?.[1];
+  return contains(name, unclosed ?? term) || name.toLowerCase() === QUOTED.exec(term)?.[1].toLowerCase();
 }
 
 /** A text without terms matches every name. */
@@ -32,7 +32,7 @@ export const selectMatchingTerms = (text: string, names: readonly string[]): str
 /** Returns a model that a term names in full, if that term also matches other models. */
 export function findAmbiguousName(text: string, names: readonly string[]): string | undefined {
   const terms = listTerms(text).map((term) => term.toLowerCase());
-  return names.find(
-    (name) => terms.includes(name.toLowerCase()) && names.some((other) => other !== name && contains(other, name)),
-  );
+  const isPartOfAnother = (name: string): boolean =>
+    names.some((other) => other.length > name.length && contains(other, name));
+  return names.find((name) => terms.includes(name.toLowerCase()) && isPartOfAnother(name));
 }
