@@ -5,16 +5,23 @@
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { DAY_MS, DEFAULT_TASKS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
-import { makeLargeAttendance, stubResponses, troubledCoordinator } from './support/responses';
+import {
+  halvedPriceHistory,
+  makeLargeAttendance,
+  roundOfEarlierRelease,
+  stubResponses,
+  troubledCoordinator,
+} from './support/responses';
 import {
   findPageProblems,
   findChromium,
   launchBrowser,
+  NARROW_PHONE,
   type OpenedPage,
   openPage,
   openWindow,
 } from './support/browser';
-import { expectText, toggleDetails } from './support/page-actions';
+import { expectText, readRoundFacts, toggleDetails } from './support/page-actions';
 import { finishScheduledRound, ROUND_MS, ROUTERS, setUpDashboards, startRouter } from './support/setup';
 import { generateTraffic, reportRareTask, reportScores, routeRequests, simulateOutage } from './support/traffic';
 import { Fleet } from '../support/fleet';
@@ -149,6 +156,40 @@ withBrowser('the dashboard', () => {
     await second.page.close();
   });
 
+  describe('if a request fails', () => {
+    const CLAIMS = /No rounds yet|No active committee|No finished rounds|No trends yet|No round has/;
+    async function openFailing(path: RegExp): Promise<Page> {
+      const { page } = await openElsewhere(coordinator.page.url(), troubledCoordinator);
+      await page.route(path, (route) => route.abort());
+      await page.reload();
+      return page;
+    }
+
+    it('claims nothing about the fleet without its overview', async () => {
+      const page = await openFailing(/\/v1\/overview/);
+      await expectText(page, "Could not load the fleet's status");
+      expect(await page.locator('main').textContent()).not.toMatch(CLAIMS);
+      expect(await findPageProblems(page, 'coordinator-unloaded', NARROW_PHONE)).toEqual([]);
+      await page.close();
+    });
+
+    it('claims nothing about the rounds without their list', async () => {
+      const page = await openFailing(/\/rounds\?/);
+      await toggleDetails(page);
+      await page.locator('.panel.history').getByText('Could not load this panel').waitFor();
+      expect(await page.locator('main').textContent()).not.toMatch(CLAIMS);
+      await page.close();
+    });
+  });
+
+  it('does not call a round of an earlier release unverified', async () => {
+    const responses = { ...troubledCoordinator, '/rounds/12/details': roundOfEarlierRelease };
+    const { page } = await openElsewhere(`${fleet.url}/dashboard/?round=12`, responses);
+    expect(await readRoundFacts(page)).toMatchObject({ Outcome: 'Published', Verified: 'not recorded' });
+    expect(await findPageProblems(page, 'round-not-recorded', NARROW_PHONE)).toEqual([]);
+    await page.close();
+  });
+
   describe('with two troubled clusters', () => {
     let page: Page;
     let complaints: string[];
@@ -190,7 +231,7 @@ withBrowser('the dashboard', () => {
         'secagg routers approve rome-4=3c3c',
         'secagg round start',
       );
-      expect(await findPageProblems(page, 'coordinator-due')).toEqual([]);
+      expect(await findPageProblems(page, 'coordinator-due', NARROW_PHONE)).toEqual([]);
       await page.getByLabel('Cluster').selectOption('south');
       await expectText(page, 'rome-1', 'The privacy budget is spent', 'The next round can start on');
       expect(await findPageProblems(page, 'coordinator-second-cluster')).toEqual([]);
@@ -233,7 +274,20 @@ withBrowser('the dashboard', () => {
       await page.getByRole('button', { name: `atlas-pro, ${DEFAULT_TASKS[1]}` }).click();
       for (const name of ['History of Success (%)', '% near 16 s']) await page.getByRole('img', { name }).waitFor();
       await expectText(page, `The charts show only the task ${DEFAULT_TASKS[1]}.`);
-      expect(await findPageProblems(page, 'models')).toEqual([]);
+      expect(await findPageProblems(page, 'models', NARROW_PHONE)).toEqual([]);
+    });
+
+    it('words the limits of detection as a capability', async () => {
+      const text = await page.locator('.model-details').textContent();
+      expect(text).toMatch(/this fleet can detect a loss of about [\d.]+ points? in this model's/);
+      expect(text).not.toMatch(/an alarm reports/i);
+    });
+
+    it('reports the first day of a halved price as unconfirmed', async () => {
+      await page.route(/\/signal\/history/, (route) => route.fulfill({ json: halvedPriceHistory }), { times: 1 });
+      await page.getByRole('button', { name: `atlas-pro, ${DEFAULT_TASKS[0]}` }).click();
+      await expectText(page, 'The latest value, 2.0, differs, but the change is not yet confirmed.');
+      expect(await findPageProblems(page, 'unconfirmed', NARROW_PHONE)).toEqual([]);
     });
 
     it('sorts by a column in both directions', async () => {
@@ -298,7 +352,7 @@ withBrowser('the dashboard', () => {
       .getByRole('region', { name: 'Models across the fleet' })
       .getByText(`${PUBLISHED} rounds combined`)
       .waitFor();
-    expect(await findPageProblems(page, 'coordinator')).toEqual([]);
+    expect(await findPageProblems(page, 'coordinator', NARROW_PHONE)).toEqual([]);
 
     await router.page.getByText('Fleet, rounds and privacy').click();
     await expectText(
@@ -406,8 +460,18 @@ withBrowser('the dashboard', () => {
     await expectText(page, 'Aborting');
     fleet.clock.advance(ROUND_MS);
     await expectText(page, 'the committee did not reach a quorum in time');
-    expect(await findPageProblems(page, 'coordinator-failing')).toEqual([]);
+    expect(await findPageProblems(page, 'coordinator-failing', NARROW_PHONE)).toEqual([]);
     expect(coordinator.complaints).toEqual([]);
+
+    await page.locator('.panel.round').getByRole('link').click();
+    expect(await readRoundFacts(page)).toMatchObject({
+      Outcome: 'Undecided',
+      Missing: expect.stringContaining('router-2, router-3'),
+      'No response': '2 committee members: router-2, router-3',
+    });
+    // Retention removed the first round from memory days ago.
+    await page.getByRole('region', { name: 'History' }).getByRole('link', { name: 'Open round 1' }).click();
+    await expectText(page, 'yes, recomputed by 2 committee members');
 
     await fleet.coordinator?.stop();
     await expectText(page, 'Not responding: showing the last known state');

@@ -123,6 +123,7 @@ const seedByVersion: Record<number, (db: Kysely<Tables>) => Promise<unknown>> = 
   },
   11: async () => undefined,
   12: async () => undefined,
+  13: (db) => db.updateTable('finished_rounds').set({ participation: '{}', attestations: 2 }).execute(),
 };
 const tablesByVersion: Record<number, (keyof Tables)[]> = {
   1: ['journal', 'contributions', 'finished_rounds', 'transcripts', 'operator_nonces', 'snapshots'],
@@ -136,6 +137,7 @@ const tablesByVersion: Record<number, (keyof Tables)[]> = {
   10: ['transcript_parts'],
   11: [],
   12: [],
+  13: [],
 };
 
 describe.each(databases)('migrations on %s', (_name, open) => {

@@ -9,6 +9,7 @@ import { testProofs } from './suites/proofs';
 import { testRegressions } from './suites/regressions';
 import { testRejections } from './suites/rejections';
 import { testRetention } from './suites/retention';
+import { testRoundDetails } from './suites/round-details';
 import { onPostgres } from './support/on-postgres';
 
 onPostgres([
@@ -22,4 +23,5 @@ onPostgres([
   testRegressions,
   testMisbehaviour,
   testProofs,
+  testRoundDetails,
 ]);

@@ -50,17 +50,36 @@ const VIEWPORTS = [
   { name: 'phone-light', colorScheme: 'light', viewport: { width: 375, height: 800 } },
 ] as const;
 
+/** The width of the narrowest phones, in pixels. */
+export const NARROW_PHONE = 320;
+
+/** Lists the visible dates that span several lines. Their parts are joined by non-breaking spaces. */
+const FIND_BROKEN_DATES = String.raw`(() => {
+  const broken = [];
+  const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  for (let node; (node = walker.nextNode()); )
+    for (const { 0: date, index } of node.data.matchAll(/\d+\u00a0[A-Z]\w+(\u00a0\d{4})?/g)) {
+      const range = new Range();
+      range.setStart(node, index);
+      range.setEnd(node, index + date.length);
+      if (new Set([...range.getClientRects()].map(({ top }) => top)).size > 1) broken.push(date);
+    }
+  return broken;
+})()`;
+
 /**
  * Checks the page in a desktop light theme and a mobile dark theme. Returns the accessibility violations that axe
- * finds, with their elements, and any content or tables that overflow. If screenshots are enabled, it also checks
+ * finds, with their elements, any content or tables that overflow, and dates that break. If screenshots are enabled, it also checks
  * the other two combinations.
  * @param name File name prefix for screenshots, if they are enabled.
+ * @param phoneWidth Replaces the width of the mobile layout.
  */
-export async function findPageProblems(page: Page, name: string): Promise<string[]> {
+export async function findPageProblems(page: Page, name: string, phoneWidth?: number): Promise<string[]> {
   const directory = process.env.SCREENSHOTS;
   const problems: string[] = [];
   if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe);
-  for (const { name: sight, colorScheme, viewport } of VIEWPORTS.slice(0, directory ? undefined : 2)) {
+  for (const { name: sight, colorScheme, viewport: size } of VIEWPORTS.slice(0, directory ? undefined : 2)) {
+    const viewport = phoneWidth && sight.startsWith('phone') ? { ...size, width: phoneWidth } : size;
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     await page.setViewportSize(viewport);
     // Charts adapt to the new width during the next frame.
@@ -75,6 +94,8 @@ export async function findPageProblems(page: Page, name: string): Promise<string
     const cutOff: string[] = await page.evaluate(`[...document.querySelectorAll('.scroll')]
       .filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.getAttribute('aria-labelledby'))`);
     problems.push(...cutOff.map((table) => `${sight}: a table is cut off: ${table}`));
+    const dates: string[] = await page.evaluate(FIND_BROKEN_DATES);
+    problems.push(...dates.map((date) => `${sight}: a date breaks: ${date}`));
   }
   // Restore the desktop viewport, because the mobile layout hides table headings that the tests look for.
   await page.setViewportSize(VIEWPORTS[0].viewport);

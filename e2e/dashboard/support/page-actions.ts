@@ -8,3 +8,10 @@ export async function expectText(page: Page, ...texts: string[]): Promise<void> 
 export async function toggleDetails(page: Page): Promise<void> {
   for (const index of [0, 1]) await page.locator('.more > summary').nth(index).click();
 }
+
+/** Returns the text of each fact in the view of a round, by its name. */
+export async function readRoundFacts(page: Page): Promise<Record<string, string>> {
+  await page.locator('.round-facts').waitFor();
+  return page.evaluate(`Object.fromEntries([...document.querySelectorAll('.round-facts > div')]
+    .map(({ children: [name, text] }) => [name.textContent, text.textContent]))`);
+}

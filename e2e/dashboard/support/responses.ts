@@ -4,7 +4,14 @@
  */
 import { type BrowserContext } from 'playwright-core';
 import { type ClusterBudget, type Overview, type PublishedSignal, type WaitingEnrolments } from '@secagg/client';
-import { type ClusterRouters, type ListedRound, type RoundList, type Trends } from '@secagg/coordinator-api';
+import {
+  type ClusterRouters,
+  type ListedRound,
+  type PairHistory,
+  type RoundDetails,
+  type RoundList,
+  type Trends,
+} from '@secagg/coordinator-api';
 import { type Session } from '@secagg/http';
 import { type ClusterHash } from '@secagg/schema';
 import { simulateSparseFleet } from './reports';
@@ -215,3 +222,25 @@ export function makeLargeAttendance(): ClusterRouters {
     })),
   };
 }
+
+export const roundOfEarlierRelease: RoundDetails = {
+  ...published,
+  cluster: north,
+  participation: null,
+  has_transcript: false,
+};
+
+/** Six days at 4 USD per million tokens and one at 2, with so much noise that one day is not a clear change. */
+export const halvedPriceHistory: PairHistory = {
+  pair: 'atlas-pro:general',
+  measures: {
+    cost_efficiency: {
+      step: 'day',
+      points: [4, 4, 4, 4, 4, 4, 2].map((price, day) => {
+        const [value, error, time] = [price / 1e6, (0.15 * price) / 1e6, at(24 * (day - 6))];
+        const estimate = { value, low: value - 2 * error, high: value + 2 * error, total_error: error };
+        return { from: time, to: time, rounds: 1, estimate };
+      }),
+    },
+  },
+};

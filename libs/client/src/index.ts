@@ -34,6 +34,7 @@ export type {
   FleetDocuments,
   LatestRound,
   Overview,
+  RoundDetails,
   ParentCohorts,
   ServiceDescription,
   WaitingEnrolments,

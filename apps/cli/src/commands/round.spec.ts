@@ -1,5 +1,5 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ClusterHash, type RoundNumber } from '@secagg/schema';
@@ -68,6 +68,12 @@ it('puts the login request in the URL fragment and omits passwords', async () =>
   expect(operatorRequestMessage.decode(body)).toMatchObject({ action: 'log-in', operator: 'alice', fleet: 'acme' });
 });
 
+/** Responds like a coordinator whose release lacks the route. */
+const rejectUnknownRoute = (response: ServerResponse): unknown =>
+  response
+    .writeHead(404, { 'content-type': 'application/problem+json' })
+    .end(JSON.stringify({ code: 'not_found', detail: 'no such route' }));
+
 describe('round status', () => {
   it("reports the next round's schedule only for the latest round", async () => {
     const cluster = 'ab'.repeat(32) as ClusterHash;
@@ -77,6 +83,7 @@ describe('round status', () => {
         response
           .writeHead(200, { 'content-type': 'application/json' })
           .end(JSON.stringify({ cluster, round: 7, phase: 'published', next: { at_ms: 0, put_off } }));
+      else if (request.url?.endsWith('/details')) rejectUnknownRoute(response);
       else
         response
           .writeHead(200, { 'content-type': 'application/cbor' })
@@ -104,6 +111,8 @@ describe('with --wait-s and a round that has not started', () => {
     if (url.endsWith('/rounds/latest')) {
       if (latest.length > 1) latest.shift();
       response.end(JSON.stringify({ cluster, round: latest[0], phase: 'published' }));
+    } else if (url.endsWith('/details')) {
+      rejectUnknownRoute(response);
     } else if (round === latest[0]) {
       response.end(roundStatusMessage.encode({ cluster, round, phase: 'published', contributions: 3 }));
     } else {

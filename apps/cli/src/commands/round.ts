@@ -103,7 +103,8 @@ export const roundCommand = () =>
           const reason = body?.kind === 'abort' ? body.reason : undefined;
           const next = round === undefined ? (await client.latestRound(cluster))?.next : undefined;
           const planned = next && { at: new Date(next.at_ms).toISOString(), put_off: next.put_off };
-          return { cluster, round: found.round, phase, contributions, reason, next: planned };
+          const details = await client.roundDetails(cluster, found.round);
+          return { cluster, round: found.round, phase, contributions, reason, next: planned, details };
         });
       }),
     command(

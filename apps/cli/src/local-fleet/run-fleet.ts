@@ -5,6 +5,7 @@
  * for the nodes. An existing fleet cannot become local, because that would use the invitations of other owners.
  */
 import { resolve as resolvePath } from 'node:path';
+import { encodeFleetCommands } from '@secagg/host';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { maintainUntil } from '../authority/maintainer/loop';
 import { runPass } from '../authority/maintainer/pass';
@@ -20,6 +21,7 @@ import { chooseMonitor } from './monitor';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout, type LocalParty } from './options';
 import { describeRunningFleet } from './preflight';
 import { hasDeclarations } from './signal-options';
+import { formatExecutable, listTrafficCommands } from './summary';
 import { Supervisor } from './supervisor';
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
@@ -65,15 +67,13 @@ export async function runLocalFleet(
 }
 
 /** @returns the URL of the coordinator's metrics */
-async function startServices(
-  directory: FleetDirectory,
-  { coordinator, nodes, declarations }: LocalLayout,
-  supervisor: Supervisor,
-): Promise<string> {
+async function startServices(directory: FleetDirectory, layout: LocalLayout, supervisor: Supervisor): Promise<string> {
+  const { coordinator, nodes, declarations } = layout;
   const url = formatLocalUrl(coordinator);
   const config = resolvePath(directory.at('parties', 'coordinator', 'coordinator.json'));
   const { metricsUrl, variables } = await chooseMonitor(config, coordinator);
-  await supervisor.start(coordinator.id, 'coordinator', config, variables);
+  const commands = { executable: formatExecutable(directory), traffic: listTrafficCommands(directory, layout) };
+  await supervisor.start(coordinator.id, 'coordinator', config, { ...variables, ...encodeFleetCommands(commands) });
   for (const node of nodes) await joinIfNeeded(directory, url, node, declarations);
   // Admit the nodes first, so that they need not poll for their certificates. The next pass repeats any warning.
   await withCoordinator(url, { directory }, (client) =>

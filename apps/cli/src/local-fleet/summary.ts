@@ -32,7 +32,6 @@ export async function formatLocalFleet(
     : `${coordinator}/dashboard/`;
   if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, metrics, logs, next });
   const indent = (line: string): string => `  ${line}`;
-  // Invented traffic would distort the signals of the router whose hash the user has declared.
   const steps = layout.declarations?.signalClusterHash
     ? [
         "Next, send your router's signals to the nodes. Then run this in another terminal in this directory:",
@@ -72,10 +71,15 @@ function describeLimit(directory: FleetDirectory): string {
     : `By default, a local node counts up to ${limit} observations per round, across all pairs.`;
 }
 
-function formatCommand({ path }: FleetDirectory, args: string): string {
-  const command = `${getExecutable()} ${args}`;
-  return path === 'fleet' ? command : formatWithVariable('SECAGG_FLEET_DIR', path, command);
-}
+/** Returns the start of a command that selects this fleet, in the directory in which `fleet up` runs. */
+export const formatExecutable = ({ path }: FleetDirectory): string =>
+  path === 'fleet' ? getExecutable() : formatWithVariable('SECAGG_FLEET_DIR', path, getExecutable());
+
+const formatCommand = (directory: FleetDirectory, args: string): string => `${formatExecutable(directory)} ${args}`;
+
+/** Returns nothing if a router's hash is declared, because invented traffic would distort that router's signals. */
+export const listTrafficCommands = (directory: FleetDirectory, layout: LocalLayout): string[] =>
+  layout.declarations?.signalClusterHash ? [] : suggestTraffic(directory, layout);
 
 function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): string[] {
   const { layout } = directory.policy().clusters[0];

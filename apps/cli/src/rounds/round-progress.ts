@@ -1,5 +1,5 @@
 /** The output of the commands that report on a round without showing its result. */
-import { type CoordinatorClient } from '@secagg/client';
+import { type CoordinatorClient, type RoundDetails } from '@secagg/client';
 import { type ClusterHash } from '@secagg/schema';
 import { type getVectorShape } from '@secagg/schema/internal';
 
@@ -21,4 +21,5 @@ export interface RoundProgress extends Pick<ServedStatus, 'round' | 'phase' | 'c
   /** The reason for an abort. */
   readonly reason: string | undefined;
   readonly next: { readonly at: string; readonly put_off: NextRound['put_off'] } | null | undefined;
+  readonly details: RoundDetails | undefined;
 }

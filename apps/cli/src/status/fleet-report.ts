@@ -71,8 +71,9 @@ type ClusterOverview = Overview['clusters'][number];
 
 function formatRound({ latest, next }: ClusterOverview): string {
   const after = next === null ? '' : `, next ${formatMinute(next)}`;
+  const values = latest?.result?.keys === 0 ? ' without any values' : '';
   return latest
-    ? `round ${latest.round} ${latest.phase}, ${pluralise(latest.contributions, 'contribution')}${after}`
+    ? `round ${latest.round} ${latest.phase}${values}, ${pluralise(latest.contributions, 'contribution')}${after}`
     : `no round yet${after}`;
 }
 

@@ -1,4 +1,4 @@
-import { arrangeProblems, getVerdict } from '@secagg/conditions';
+import { arrangeProblems } from '@secagg/conditions';
 import {
   type ClusterBudget,
   type ClusterRouters,
@@ -17,15 +17,19 @@ import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
 import { AttendancePanel } from './attendance-panel';
 import { BudgetPanel } from './budget-panel';
+import { Executable, withExecutable } from './fleet-command';
+import { Headline } from './headline';
+import { LinkedRound } from './linked-round';
+import { RoundLink } from './round-link';
 import { isRunning, renderOutcome, RoundPanel } from './round-panel';
 import { RoutersPanel } from './routers-panel';
 import { TrendsPanel } from './trends-panel';
-import { OtherNotes, PrivacyNotes } from '@secagg/dashboard/parts/notes';
+import { OtherNotes } from '@secagg/dashboard/parts/notes';
 import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header';
 import { Details, Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
 import { Select } from '@secagg/dashboard/parts/select';
 import { Table } from '@secagg/dashboard/parts/table';
-import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
+import { type DueItem } from '@secagg/dashboard/parts/verdict';
 import { changeView, useView } from '@secagg/dashboard/view/current-view';
 
 const OVERVIEW_POLL_MS = 3000;
@@ -36,7 +40,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const overviewPoll = usePolled<Overview>('/v1/overview', OVERVIEW_POLL_MS);
   const { data: overview } = overviewPoll;
   const now = useNow(overview?.now);
-  const { cluster: chosen } = useView();
+  const { cluster: chosen, round: linkedRound } = useView();
   const clusters = overview?.clusters ?? [];
   const cluster =
     clusters.find((entry) => entry.cluster === chosen) ?? clusters.find((entry) => entry.planned) ?? clusters[0];
@@ -81,7 +85,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
   const isClusterGone = chosen !== undefined && cluster !== undefined && cluster.cluster !== chosen;
   const problems = arrangeProblems(overview ? listDueItems(overview) : []);
   return (
-    <>
+    <Executable.Provider value={overview?.executable}>
       <PageHeader service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'} session={session} onLogOut={onLogOut}>
         {clusters.length > 1 ? (
           <label>
@@ -90,7 +94,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
               name="Cluster"
               value={cluster?.cluster}
               options={clusterNames}
-              onChange={(hash) => changeView({ cluster: hash })}
+              onChange={(hash) => changeView({ cluster: hash, round: undefined })}
             />
           </label>
         ) : null}
@@ -100,6 +104,9 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
         {isClusterGone ? (
           <p class="note">This fleet lacks the link's cluster, so the page shows {getClusterName(cluster)}.</p>
         ) : null}
+        {path && linkedRound !== undefined && !isClusterGone ? (
+          <LinkedRound path={path} round={linkedRound} now={now} />
+        ) : null}
         {path ? <ModelsPanel report={report} signalPath={published && `${path}/signal`} round={ended} /> : null}
         {path ? (
           <div class="grid">
@@ -108,23 +115,28 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
           </div>
         ) : null}
         <OtherNotes notes={problems.notes} />
-        <Details title="Trends by task">
-          <TrendsPanel path={path} latest={published && (ended ?? published.round)} signal={signal.data} />
-        </Details>
-        <Details title="Rounds, routers and committee">
-          <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />
-          <History rounds={rounds} now={now} />
-          <RoutersPanel routers={routers} enrolments={enrolments} now={now} />
-          <CommitteePanel overview={overview} now={now} />
-        </Details>
+        {/* Without the overview, an empty panel would claim that there is nothing to show. */}
+        {overview ? (
+          <>
+            <Details title="Trends by task">
+              <TrendsPanel path={path} latest={published && (ended ?? published.round)} signal={signal.data} />
+            </Details>
+            <Details title="Rounds, routers and committee">
+              <RoundPanel rounds={rounds} progress={progress} cluster={cluster} now={now} />
+              <History rounds={rounds} now={now} />
+              <RoutersPanel routers={routers} enrolments={enrolments} now={now} />
+              <CommitteePanel overview={overview} now={now} />
+            </Details>
+          </>
+        ) : null}
       </main>
-    </>
+    </Executable.Provider>
   );
 }
 
 /** Shows the committee members, who decrypt the sums, and whether each is online. */
-const CommitteePanel = ({ overview, now }: { overview: Overview | undefined; now: number }) => {
-  const epoch = overview?.epoch;
+const CommitteePanel = ({ overview, now }: { overview: Overview; now: number }) => {
+  const { epoch } = overview;
   return (
     <Panel
       id="committee"
@@ -188,8 +200,8 @@ const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }
     keyOf={({ round }) => round}
     noteOf={({ advice }) => (advice ? renderInlineCode(advice.detail) : undefined)}
     columns={[
-      { title: 'Round', kind: 'number', cell: ({ round }) => round },
-      { title: 'Outcome', cell: renderOutcome },
+      { title: 'Round', kind: 'head', cell: ({ round }) => <RoundLink round={round}>{round}</RoundLink> },
+      { title: 'Outcome', kind: 'lead', cell: renderOutcome },
       {
         title: 'Routers',
         kind: 'number',
@@ -201,46 +213,10 @@ const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }
   />
 );
 
-interface HeadlineProps {
-  readonly glance: Polled<Overview>;
-  readonly leading: readonly DueItem[];
-  readonly notes: readonly DueItem[];
-  readonly cluster: Overview['clusters'][number] | undefined;
-  /** The round whose result is being served. */
-  readonly published: ListedRound | undefined;
-  readonly now: number;
-}
-
-/** Hide the next round's start time if it is closer than this. An overdue round is blocked by something else. */
-const SOON_MS = 2000;
-
-const summaries = {
-  good: 'The fleet is well',
-  due: 'The fleet is running but needs attention',
-  bad: 'Rounds cannot run',
-};
-
-function Headline({ glance: { data, problem }, leading, notes, cluster, published, now }: HeadlineProps) {
-  if (!data) return <p class="loading">{problem ? 'The coordinator is not responding. Retrying …' : 'Loading …'}</p>;
-  return (
-    <Verdict words={summaries} due={leading} isAway={problem !== undefined}>
-      <p class="since">
-        {published?.finished_at && published.result
-          ? `Round ${published.round} was published ${formatRelativeTime(published.finished_at, now)}, ` +
-            `with ${published.result.participants} routers.`
-          : 'No round has been published yet.'}
-        {cluster?.next && getVerdict(data.due) !== 'broken' && Date.parse(cluster.next) - now > SOON_MS
-          ? ` The next round starts ${formatRelativeTime(cluster.next, now)}.`
-          : ''}
-      </p>
-      <PrivacyNotes notes={notes} />
-    </Verdict>
-  );
-}
-
 /** Lists the required actions, labelled by cluster if there is more than one cluster. */
-const listDueItems = ({ due, clusters }: Overview): DueItem[] =>
-  due.map(({ cluster, ...item }) => {
+const listDueItems = ({ due, clusters, executable }: Overview): DueItem[] =>
+  due.map(({ cluster, command, ...problem }) => {
+    const item = { ...problem, command: command && withExecutable(command, executable) };
     const about = clusters.length > 1 ? clusters.find((entry) => entry.cluster === cluster) : undefined;
     return about ? { ...item, of: getClusterName(about) } : item;
   });

@@ -1,14 +1,22 @@
 /** Shows the steps of the latest round: which are complete, which parties are pending, and what failed. */
-import { type ListedRound, type Overview, type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
+import {
+  type ListedRound,
+  type Overview,
+  type RoundList,
+  type RoundProgress,
+  type RoundStep,
+} from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCountdown } from '@secagg/dashboard/parts/format';
 import { formatDuration, formatOmitted, isFinalPhase } from '@secagg/schema/internal';
 import { type VNode } from 'preact';
-import { Command, Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
+import { Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
+import { FleetCommand } from './fleet-command';
+import { RoundLink } from './round-link';
 
 interface Props {
   readonly progress: Polled<RoundProgress>;
-  readonly newest: ListedRound | undefined;
+  readonly rounds: Polled<RoundList>;
   readonly cluster: Overview['clusters'][number] | undefined;
   readonly now: number;
 }
@@ -18,38 +26,41 @@ interface Props {
  * untrusted coordinator.
  */
 const StartRound = ({ cluster }: Pick<Props, 'cluster'>) =>
-  // If no round is scheduled, the headline already shows this command as a required action.
-  cluster?.next && cluster.can_start !== false ? (
+  // If no round is scheduled, a note has this command. Before the first result, the headline's steps come first.
+  cluster?.next && cluster.can_start !== false && !cluster.first_steps ? (
     <div class="note">
       To start a round now, run this command on the machine that has your operator key:
-      <Command>{`secagg round start --cluster ${cluster.cluster}`}</Command>
+      <FleetCommand>{`secagg round start --cluster ${cluster.cluster}`}</FleetCommand>
     </div>
   ) : null;
 
-export function RoundPanel({ progress, newest, cluster, now }: Props) {
+export function RoundPanel({ rounds, progress, cluster, now }: Props) {
+  const newest = rounds.data?.rounds[0];
   if (!newest)
     return (
       <Panel id="round" title="Round">
-        <Empty title="No rounds yet">
-          {cluster
-            ? `${cluster.waiting ?? 0} of ${cluster.routers} routers are waiting. A round needs ${cluster.needed}.`
-            : null}
-        </Empty>
+        <Loaded from={rounds}>
+          {() => (
+            <Empty title="No rounds yet">
+              {cluster
+                ? `${cluster.waiting ?? 0} of ${cluster.routers} routers are waiting. A round needs ${cluster.needed}.`
+                : null}
+            </Empty>
+          )}
+        </Loaded>
         <StartRound cluster={cluster} />
       </Panel>
     );
-  const nothing = (
-    <Empty title={`Round ${newest.round} has finished`}>
-      Step details are only kept for a few minutes. See the history for the outcome.
-    </Empty>
-  );
   return (
-    <Panel id="round" title={`Round ${newest.round}`} aside={renderPhase(newest.phase)}>
+    <Panel id="round" title={`Round ${newest.round}`} aside={renderOutcome(newest)}>
       {newest.has_progress ? (
         <Loaded from={progress}>{(round) => <Timeline round={round} now={now} />}</Loaded>
       ) : (
-        nothing
+        <Empty title={`Round ${newest.round} has finished`} />
       )}
+      <p class="note">
+        <RoundLink round={newest.round}>Open round {newest.round}</RoundLink> to see its routers, and who verified it.
+      </p>
       {isRunning(newest.phase) ? null : <StartRound cluster={cluster} />}
     </Panel>
   );
@@ -71,7 +82,7 @@ const tones: Record<RoundStep['state'], Tone> = {
   skipped: 'quiet',
 };
 
-const Timeline = ({ round, now }: { round: RoundProgress; now: number }) => (
+export const Timeline = ({ round, now }: { round: RoundProgress; now: number }) => (
   <>
     <p class="round-times">
       Announced {formatTime(round.announced_at)}

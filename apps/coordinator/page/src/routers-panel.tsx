@@ -2,8 +2,9 @@
 import { type ClusterRouters, type WaitingEnrolments } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatDate, formatRelativeTime } from '@secagg/dashboard/parts/format';
-import { Command, Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
+import { Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
 import { Table } from '@secagg/dashboard/parts/table';
+import { FleetCommand } from './fleet-command';
 
 type RouterRow = ClusterRouters['routers'][number];
 
@@ -40,7 +41,7 @@ const Approvals = ({ enrolments, now }: { enrolments: WaitingEnrolments; now: nu
             {id} of {organisation}, {kind === 'renew' ? 'certificate renewal' : 'new router'}, requested{' '}
             {formatRelativeTime(at, now)}. Check that the key matches the one shown to its owner. The command approves
             only this key.
-            <Command>{`secagg routers approve ${id}=${key}`}</Command>
+            <FleetCommand>{`secagg routers approve ${id}=${key}`}</FleetCommand>
           </li>
         ))}
       </ul>
@@ -75,7 +76,8 @@ const List = ({ routers, now }: { routers: RouterRow[]; now: number }) => (
       { title: 'Version', cell: (router) => router.version ?? '–' },
       {
         title: 'Valid until',
-        cell: ({ ends, is_due: isDue }) => (isDue ? <Status tone="due">{formatDate(ends)}</Status> : formatDate(ends)),
+        cell: ({ ends, is_due: isDue }) =>
+          isDue ? <Status tone="due">{formatDate(ends)}</Status> : <span class="date">{formatDate(ends)}</span>,
       },
       {
         title: 'Rejected',

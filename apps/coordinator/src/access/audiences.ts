@@ -40,6 +40,7 @@ const OPERATION_IDS: Readonly<Record<Exclude<Audience, 'logins'>, readonly strin
     'get-open-round',
     'get-latest-round',
     'get-round-status',
+    'get-round-details',
     'get-transcript',
     'get-decision',
     'get-inclusion',

@@ -31,7 +31,10 @@ export const readyForRound = defineCondition({
   detail: ({ waiting }: { cluster: string; waiting: number }) =>
     `${waiting} routers are waiting for a round, but none is scheduled`,
   remedies: ({ cluster }) => [
-    startRound(cluster, 'start a round, or set a `trigger` for the cluster in the configuration file'),
+    startRound(
+      cluster,
+      'if the nodes have new data, start a round, or set a `trigger` for the cluster in the configuration file',
+    ),
   ],
 });
 

@@ -6,7 +6,10 @@ import { type PartyId } from '@secagg/schema';
  * Returns the routers that may join a cluster although evidence shows that they sent an invalid input, in order of id.
  * The evidence can come from any cluster, and stops counting when the router is revoked or has a new key.
  */
-export function listInvalidSenders({ misbehaviour, view }: CoordinatorState, cluster: string): PartyId[] {
+export function listInvalidSenders(
+  { misbehaviour, view }: Pick<CoordinatorState, 'misbehaviour' | 'view'>,
+  cluster: string,
+): PartyId[] {
   const policy = view.policy.clusters.find((entry) => entry.cluster === cluster);
   const senders = [...misbehaviour.values()].flatMap(({ proven: { kind, party, publicKey } }) => {
     const certificate = view.certificates.get(party as PartyId);

@@ -1,6 +1,7 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
 import { type Condition } from '@secagg/conditions';
 import { type ClusterBudget, type Overview } from '@secagg/coordinator-api';
+import { type FleetCommands } from '@secagg/host';
 import { type CoordinatorState, documentsReport, listAbsent, pastRounds } from '@secagg/protocol/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
@@ -18,6 +19,7 @@ import { withPeriodMinimum } from '../planning/periods';
 import { checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
 import { checkCommitteeSize } from './committee-size';
 import { type Contacts, listNodes } from '../fleet/contacts';
+import { listFirstSteps } from './first-result';
 import { checkFirstSteps } from './first-steps';
 import { assessHealth, type ClusterHealth, type HealthSources } from './health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
@@ -66,6 +68,7 @@ export async function buildOverview(
     const version = roster.has(party) ? (sources.routerActivity.get(party).version ?? null) : undefined;
     return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null, version };
   });
+  const { executable } = sources.commands;
   return {
     id: context.identity.id,
     fleet: view.fleet,
@@ -77,6 +80,7 @@ export async function buildOverview(
     },
     routers: roster.size,
     ...(withParties && { contacts }),
+    ...(withParties && executable !== 'secagg' && { executable }),
     readers: view.policy.readers ?? 'anyone',
     committee,
     epoch: epoch && {
@@ -118,6 +122,7 @@ interface ClusterOverviewSources {
   readonly clusters: LiveClusters;
   /** The configuration at startup. Use `clusters` for the current clusters. */
   readonly config: Omit<Config, 'clusters'>;
+  readonly commands: FleetCommands;
   readonly contacts: Contacts;
   readonly regressions: RegressionReports;
   readonly rounds: RoundLister;
@@ -128,7 +133,7 @@ interface ClusterOverviewSources {
 async function describeCluster(
   state: CoordinatorState,
   sources: ClusterOverviewSources,
-  { policy, budget, next, waiting, needed, canStart, conditions }: ClusterHealth,
+  { policy, budget, next, waiting, needed, canStart, isBlocked, conditions }: ClusterHealth,
   withParties: boolean,
   nowMs: number,
 ): Promise<{ shown: Overview['clusters'][number]; conditions: Condition[] }> {
@@ -159,6 +164,8 @@ async function describeCluster(
     isConnected: (router) => sources.contacts.get(router, nowMs).isConnected === true,
     withNames: withParties,
   });
+  // These commands contain paths of the operator's machine.
+  const trafficCommands = withParties ? sources.commands.traffic : [];
   return {
     shown: {
       cluster,
@@ -170,6 +177,15 @@ async function describeCluster(
       can_start: canStart,
       latest: rounds[0] ?? null,
       published: published ?? null,
+      first_steps: listFirstSteps({
+        policy,
+        planned,
+        canStart,
+        isBlocked,
+        latest: rounds[0],
+        published,
+        trafficCommands,
+      }),
       regressions: regressions.status,
       budget_left: hasPromise ? (budget.rho.budget > 0 ? budget.rho.remaining / budget.rho.budget : 0) : null,
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,

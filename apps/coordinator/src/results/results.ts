@@ -7,7 +7,7 @@ import {
   withheldKeys,
 } from '@secagg/coordinator-api';
 import { type CoordinatorMetrics } from '@secagg/metrics';
-import { type CoordinatorState, roundKey } from '@secagg/protocol/internal';
+import { type CoordinatorState, roundKey, type RoundState } from '@secagg/protocol/internal';
 import { decisionMessage, isFinalPhase, voteBodyMessage } from '@secagg/schema/internal';
 import { LRUCache } from 'lru-cache';
 import { type RuntimeState } from '../state/runtime-state';
@@ -45,12 +45,12 @@ export class RoundLister {
     const found = [...rounds.values()].filter(
       ({ phase, verified: { config } }) => config.cluster === cluster && config.round < before && !isFinalPhase(phase),
     );
-    return Promise.all(
-      found.map(async (live) => {
-        const { round, phase, contributions } = await getRoundStatus(this.runtime.contributionStore, live);
-        return { round, phase, finished_at: null, contributions, has_progress: true, advice: null, result: null };
-      }),
-    );
+    return Promise.all(found.map((live) => this.describeLive(live)));
+  }
+
+  async describeLive(live: RoundState): Promise<ListedRound> {
+    const { round, phase, contributions } = await getRoundStatus(this.runtime.contributionStore, live);
+    return { round, phase, finished_at: null, contributions, has_progress: true, advice: null, result: null };
   }
 
   async listRecords(records: readonly FinishedRound[]): Promise<ListedRound[]> {

@@ -15,6 +15,7 @@ import { clamp, isFinalPhase, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type RuntimeState } from '../state/runtime-state';
 import { TRUST_MS } from '../retention-limits';
+import { describeParticipation } from '../rounds/round-participation';
 import { TASKS } from '../tasks';
 
 /** Pruning resumes in the next run after this long, so that a backlog does not delay the removal of rounds. */
@@ -88,8 +89,12 @@ async function deleteExpiredData(
     // If the phase has changed since the record was written, a new record is about to replace it.
     if (record?.phase !== round.phase) continue;
     if (record.finishedAtMs > findReleaseCutoff(round, retention.finishedRoundRetentionMs, clock)) continue;
-    // Check the phase again, because a late vote may have decided the round.
-    const isOver = ({ rounds }: CoordinatorState): boolean => rounds.get(key)?.phase === record.phase;
+    // Attestations arrive after the record is written, so only now is it known who took part.
+    const participation = describeParticipation(journal.state, round);
+    await store.participation.write(key, record.phase, participation);
+    // Check the round again, because a late vote may have decided it, or another member may have attested it.
+    const isOver = ({ rounds }: CoordinatorState): boolean =>
+      rounds.get(key)?.phase === record.phase && rounds.get(key)?.outcomes.size === participation.attested.count;
     await journal.recordIfDue((state) => (isOver(state) ? [{ type: 'round-released', key }] : []));
   }
   await journal.recordIfDue((state) => releaseEpochs(state).events);

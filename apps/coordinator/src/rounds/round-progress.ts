@@ -63,6 +63,14 @@ export function describeProgress(
   };
 }
 
+/** Returns the committee members that did not respond in a step that failed. */
+export function listUnresponsiveMembers(round: RoundState): string[] {
+  const parties = (['reports', 'votes', 'answers'] as const).flatMap((step) =>
+    getStepState(step, round) === 'failed' ? getCommitteeFacts(step, round, 'failed').parties : [],
+  );
+  return [...new Set(parties.filter(({ state }) => state === 'missing').map(({ party }) => party))];
+}
+
 function getStepState(step: StepName, round: RoundState): StepState {
   const { phase } = round;
   if (step === 'audits') {

@@ -1,4 +1,5 @@
 /** Assembles all HTTP operations. The first match wins, so literal path segments must come before parameters. */
+import { getInstalledCommand } from '@secagg/host';
 import {
   defineOperation,
   getHealth,
@@ -28,8 +29,11 @@ export interface RouteParts extends RoundRouteParts, ReportRouteParts, Committee
   readonly page: URL | undefined;
 }
 
-const LOGIN_HELP =
-  "To log in, run `secagg login link` on the machine that has the operator's key, and open the link that it prints.";
+/** Anyone can read this text, so it names the fleet's directory only in a local fleet, which listens on loopback. */
+function describeLogin({ config, commands }: RouteParts): string {
+  const command = `${config.localFleet ? commands.executable : getInstalledCommand()} login link`;
+  return `To log in, run \`${command}\` on the machine that has the operator's key, and open the link that it prints.`;
+}
 
 /** The location is relative, because a proxy may serve the coordinator under a path. */
 const redirectRoot = defineOperation({
@@ -54,7 +58,7 @@ export function createOperations(runtime: RuntimeState, parts: RouteParts): Oper
       service: 'coordinator',
       id: runtime.context.identity.id,
       logins,
-      advice: parts.config.loginsFile === undefined ? LOGIN_HELP : undefined,
+      advice: parts.config.loginsFile === undefined ? describeLogin(parts) : undefined,
     }),
     redirectRoot,
     ...pageOperations('/dashboard', parts.page),

@@ -1,5 +1,5 @@
 /** Creates the coordinator's HTTP servers, with their logins and operations. */
-import { createLoginReader } from '@secagg/host';
+import { createLoginReader, readFleetCommands } from '@secagg/host';
 import { type HttpServers, httpServers, Logins } from '@secagg/http';
 import { type PartyId } from '@secagg/schema';
 import { AuthenticationLog } from '../access/authentication-log';
@@ -37,6 +37,7 @@ export function createServers(
     ...rounds,
     config,
     clusters,
+    commands: readFleetCommands(shared.environment),
     unstored: shared.unstored,
     metrics,
     triggers: schedule.triggers,

@@ -297,6 +297,15 @@ const transcriptFence: Migration = {
   },
 };
 
+/** Records who took part in a round, and who attested its result. Both columns stay null for earlier rounds. */
+const participation: Migration = {
+  version: 13,
+  up: statements(({ integer }) => [
+    'ALTER TABLE finished_rounds ADD COLUMN participation text',
+    `ALTER TABLE finished_rounds ADD COLUMN attestations ${integer}`,
+  ]),
+};
+
 /** All migrations, in version order. */
 export const migrations = [
   journal,
@@ -310,4 +319,5 @@ export const migrations = [
   transcriptParts,
   historyIndexes,
   transcriptFence,
+  participation,
 ];

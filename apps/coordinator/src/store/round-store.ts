@@ -13,6 +13,7 @@ import { type AttendanceHistory, readAttendance, type UpdateAttendance, updateAt
 import { ContactStore } from './contact-store';
 import { IdentityStore } from './identity-store';
 import { type StoredContribution, yieldAfterLargePage } from './journal-log';
+import { ParticipationStore } from './participation-store';
 import { SummaryStore } from './summary-store';
 import { type Tables } from './tables';
 import { fillOutline, type TranscriptOutline } from './transcript-parts';
@@ -64,6 +65,7 @@ export class RoundStore {
   readonly summaries: SummaryStore;
   readonly contacts: ContactStore;
   readonly identity: IdentityStore;
+  readonly participation: ParticipationStore;
   readonly transcripts: TranscriptStore;
   protected readonly ask: RoundStoreOptions['ask'];
 
@@ -74,6 +76,7 @@ export class RoundStore {
     this.ask = options.ask;
     this.contacts = new ContactStore(db, options.ask);
     this.identity = new IdentityStore(db, options.ask);
+    this.participation = new ParticipationStore(db, options.ask);
     this.summaries = new SummaryStore(db, options.ask);
     this.transcripts = new TranscriptStore(db, options.ask, options.sliceBytes);
   }

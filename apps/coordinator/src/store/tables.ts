@@ -38,6 +38,9 @@ export interface Tables {
     /** Null if the record predates this column. */
     is_empty: Generated<number | null>;
     summary: Generated<string | null>;
+    /** JSON. This column and the next are null until retention removes the round from the journal. */
+    participation: Generated<string | null>;
+    attestations: Generated<number | null>;
   };
   regression_checkpoints: { cluster: string; round: number; body: string };
   /** `body` is empty unless an earlier release wrote the row. Deleting a row also deletes its parts. */

@@ -101,6 +101,11 @@ export class TranscriptStore {
     private readonly sliceBytes = SLICE_BYTES,
   ) {}
 
+  async has(roundKey: string): Promise<boolean> {
+    const query = this.db.selectFrom('transcripts').select('round_key').where('round_key', '=', roundKey);
+    return (await this.ask(() => query.executeTakeFirst())) !== undefined;
+  }
+
   /**
    * Opens a transcript for streaming, or returns undefined if there is none. A reader holds no connection between
    * chunks, so the iteration throws `not_found` if the transcript is pruned in the meantime.

@@ -106,15 +106,23 @@ async function expectNewEvidence(expected: readonly string[]): Promise<void> {
   expect(found.sort()).toEqual(expected);
 }
 
+const listExclusions = async (round: number): Promise<unknown> =>
+  (await operator.roundDetails(fleet.cluster, round))?.participation?.excluded;
+
 it('rejects a proof that fails, and names the router', async () => {
   expect(await runRound({ router: 6, forgery: 'invalid-proof' })).toBe('input.proof');
   await expectNewEvidence(['invalid-input router-6']);
+  expect(await listExclusions(1)).toMatchObject([{ reason: 'invalid_input', count: 1 }]);
 });
 
 it('excludes a false share, and names its router and its confirmer', async () => {
   lies.set(3, { usable: Uint8Array.of(0b1111111), disputes: undefined });
   expect(await runRound({ router: 7, forgery: 'false-share' })).toBeUndefined();
   await expectNewEvidence(['invalid-input router-7', 'wrong-check router-3']);
+  expect(await listExclusions(2)).toMatchObject([
+    { reason: 'unusable', count: 1 },
+    { reason: 'invalid_input', count: 1 },
+  ]);
 });
 
 it('includes a falsely disputed contribution, and names the member', async () => {

@@ -9,4 +9,5 @@ export {
 } from './condition';
 export { arrangeProblems, listAccountLines } from './layout';
 export { formatAction, listProblems, type Problem, type Reader, renderCondition } from './render';
+export { listRoundFacts } from './round-facts';
 export { getVerdict, type Verdict } from './verdict';

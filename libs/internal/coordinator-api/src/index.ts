@@ -34,6 +34,7 @@ export {
   type WaitingEnrolments,
   waitingEnrolmentsSchema,
 } from './coordinator/replies';
+export { type RoundDetails, roundDetailsSchema, type RoundParticipation } from './coordinator/round-details';
 export { describedSignalSchema } from './described-signal';
 export { buildPairHistory } from './history/build-history';
 export { type HistorySource } from './history/pair-rounds';

@@ -133,6 +133,7 @@ export {
   splitList,
 } from './settings/text-value';
 export { readCoordinatorTrust } from './installed-ca';
+export { encodeFleetCommands, type FleetCommands, readFleetCommands } from './fleet-commands';
 export { getInstalledCommand } from './installed-command';
 export {
   detectShell,

@@ -1,19 +1,35 @@
 /** The terminal forms of `status`, `doctor` and `check-source`. If one fails, its report already lists the fixes. */
 import { type Overview, type ParentCohorts } from '@secagg/client';
+import { shellQuote } from '@secagg/host';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { type Diagnosis } from '../../doctor/finding';
 import { type SpanCheck } from '../../source-check/report';
 import { type SignalCheck } from '../../source-check/signals/report';
 import { type ServiceStatus } from '../../status/service-status';
 import { type Invocation, type Step, type TerminalForms } from '../form';
-import { suggest, suggestForService } from '../suggestions';
+import { nameClusterOptions, repeatLocation, repeatOptions, suggest, suggestForService } from '../suggestions';
 
-function chooseFleetStep({ clusters, due }: Overview, invocation: Invocation): Step {
-  const published = clusters.find(({ latest }) => latest?.phase === 'published');
-  if (!published)
-    return due.some(({ reason }) => reason === 'ready_for_round')
-      ? ['report traffic to the nodes, and run `secagg round start --wait`']
-      : ['check again after the next round', suggestForService(invocation, 'status')];
+type FirstSteps = NonNullable<Overview['clusters'][number]['first_steps']>;
+
+/** Shows the dashboard's steps. It omits their examples, which work only in the directory in which the fleet runs. */
+function followFirstSteps(steps: FirstSteps, invocation: Invocation): Step {
+  const purpose = steps.map(({ text }) => text).join('. Then ');
+  const command = steps.at(-1)?.command;
+  if (!command?.length) return [purpose];
+  // Only an operator's key can start a round, so that command has no option for a token.
+  const token = command.includes('start') ? [] : repeatOptions(invocation, 'tokenFile');
+  const [name, ...args] = command;
+  const suggested = suggest(invocation, shellQuote(name), ...args, ...repeatLocation(invocation.args[0]), ...token);
+  return [purpose, nameClusterOptions(suggested, invocation)];
+}
+
+function chooseFleetStep({ clusters }: Overview, invocation: Invocation): Step {
+  const published = clusters.find(({ latest, first_steps: steps }) => latest?.phase === 'published' && !steps);
+  if (!published) {
+    const steps = clusters.find((cluster) => cluster.first_steps)?.first_steps;
+    if (steps) return followFirstSteps(steps, invocation);
+    return ['check again after the next round', suggestForService(invocation, 'status')];
+  }
   const name = clusterName(published.cluster, invocation.target.fleet);
   if (name === published.cluster) return ["read the result with `secagg round result` and the fleet's authority.pub"];
   const selection = clusters.length > 1 ? ['--cluster', name] : [];

@@ -1,7 +1,9 @@
 /** The terminal forms of the commands that run and verify rounds. */
+import { listRoundFacts } from '@secagg/conditions';
 import { countPublished } from '@secagg/coordinator-api';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { getExecutable } from '../../base/own-command';
+import { type Fields } from '../../base/text-layout';
 import { formatLocalUrl, isLocalFleet, planLayout } from '../../local-fleet/options';
 import { type RoundProgress, type StartedRound } from '../../rounds/round-progress';
 import { type ShownResult } from '../../rounds/show-result';
@@ -37,6 +39,22 @@ function followRound({ round, phase }: RoundProgress, invocation: Invocation): S
   return phase === 'published'
     ? ['see the result', suggestForRound(invocation, 'round result', '--round', round)]
     : ['check it again later', suggestForRound(invocation, 'round status', '--round', round)];
+}
+
+/** Shows the same facts as the round's view on the dashboard. They replace the plain number of contributions. */
+function describeDetails({ details }: RoundProgress): Fields {
+  if (!details) return {};
+  return {
+    ...hide<RoundProgress>('contributions'),
+    ended: details.finished_at ?? undefined,
+    ...Object.fromEntries(listRoundFacts(details).map(({ name, text }) => [name.toLowerCase(), text])),
+  };
+}
+
+/** The command is not a field, because fields are wrapped. */
+function formatAudit({ details }: RoundProgress, invocation: Invocation): string {
+  if (!details?.has_transcript) return '';
+  return `To audit the round yourself:\n  ${suggestForRound(invocation, 'audit', '--round', details.round)}`;
 }
 
 function listEvidence(invocation: Invocation): Step {
@@ -78,7 +96,12 @@ export const ROUND_FORMS = {
         },
   'round status': (result: RoundProgress, invocation) => ({
     title: `The status of ${nameRound(result, invocation)}:`,
-    fields: { ...hide<RoundProgress>('cluster', 'round', 'next'), next_round: result.next },
+    fields: {
+      ...hide<RoundProgress>('cluster', 'round', 'next', 'details'),
+      ...describeDetails(result),
+      next_round: result.next,
+    },
+    verbatim: formatAudit(result, invocation),
     next: followRound(result, invocation),
   }),
   'round result': verified,

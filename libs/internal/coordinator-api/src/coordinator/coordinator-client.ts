@@ -71,6 +71,7 @@ import {
   type WaitingEnrolments,
   waitingEnrolmentsSchema,
 } from './replies';
+import { type RoundDetails, roundDetailsSchema } from './round-details';
 import { viewTranscript } from './view-transcript';
 
 export type CoordinatorClientOptions = Omit<TransportOptions, 'name'>;
@@ -274,6 +275,15 @@ export class CoordinatorClient extends PartyClient {
     checkCall(query, { waitMs: 'plain', phase: 'plain' });
     const { waitMs = 0, phase } = query;
     return (await this.poll(roundStatusMessage, roundPath(cluster, round), { waitMs, phase }, call))?.value;
+  }
+
+  /**
+   * Fetches a round's outcome and the parties that took part, without verifying them. Returns undefined if the
+   * coordinator's release does not report them.
+   * @throws SecaggError `no_round` if the round does not exist, or if its record has expired.
+   */
+  roundDetails(cluster: string, round: number, call?: CallOptions): Promise<RoundDetails | undefined> {
+    return ifFound(this.getJson(roundDetailsSchema, `${roundPath(cluster, round)}/details`, call), ['not_found']);
   }
 
   /** Fetches a round's transcript without verifying it. Retaining a ciphertext or a piece retains the whole response. */

@@ -66,7 +66,11 @@ const hasNews = (report: RegressionReport, isOutdated: boolean): boolean =>
 
 function News({ report, isOutdated }: { report: RegressionReport; isOutdated: boolean }): JSX.Element | null {
   if (!report.latest)
-    return <Empty title="No round has published model statistics yet">{describeDetection(report)}</Empty>;
+    return (
+      <Empty title="No round has published model statistics yet">
+        The models appear here after the first round that has enough requests.
+      </Empty>
+    );
   if (!hasNews(report, isOutdated)) return null;
   const { tone, text } = summarise(report, isOutdated);
   return (

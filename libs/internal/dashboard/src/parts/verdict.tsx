@@ -21,6 +21,8 @@ const verdictTones = { broken: 'bad', degraded: 'due', well: 'good' } as const;
 interface Props {
   /** The summary text for each state. */
   readonly words: { readonly good: string; readonly due: string; readonly bad: string };
+  /** Replaces the good news if nothing is wrong, but the service has no result to show. */
+  readonly waiting?: string | undefined;
   readonly due: readonly DueItem[];
   /** True if the service has stopped responding, so that the page shows its last known state. */
   readonly isAway: boolean;
@@ -28,13 +30,14 @@ interface Props {
   readonly children: ComponentChildren;
 }
 
-export function Verdict({ words, due, isAway, children }: Props) {
+export function Verdict({ words, waiting, due, isAway, children }: Props) {
   const tone = isAway ? 'bad' : verdictTones[getVerdict(due)];
+  const [shown, text] = tone === 'good' && waiting ? (['quiet', waiting] as const) : [tone, words[tone]];
   return (
     <section class="headline" aria-label="At a glance">
-      <p class={`verdict ${tone}`} role="status">
-        <Sign tone={tone} />
-        {isAway ? 'Not responding: showing the last known state' : words[tone]}
+      <p class={`verdict ${shown}`} role="status">
+        <Sign tone={shown} />
+        {isAway ? 'Not responding: showing the last known state' : text}
       </p>
       <DueList items={due} />
       {children}
@@ -63,5 +66,5 @@ const Item = ({ severity, detail, action, command, of }: DueItem) => (
 );
 
 /** Capitalises a message from the service and adds a full stop if needed. */
-const toSentence = (text: string): string =>
+export const toSentence = (text: string): string =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;

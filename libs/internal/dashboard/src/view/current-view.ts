@@ -28,8 +28,11 @@ export function useView(): View {
   return view;
 }
 
+/** Returns the URL's query after the given changes, for a link to another view. */
+export const formatLink = (changes: Partial<View>): string => formatView({ ...parseView(location.search), ...changes });
+
 function writeLink(changes: Partial<View>, isTyped: boolean): void {
-  const query = formatView({ ...parseView(location.search), ...changes });
+  const query = formatLink(changes);
   if (query === location.search) return;
   history[isTyped && isTyping ? 'replaceState' : 'pushState'](null, '', location.pathname + query);
   isTyping = isTyped;

@@ -21,6 +21,7 @@ const view = fc.record({
     nil: undefined,
   }),
   open: name,
+  round: fc.option(fc.integer({ min: 1 }), { nil: undefined }),
 }) as fc.Arbitrary<View>;
 
 it('restores every view from its URL', () =>
@@ -33,18 +34,25 @@ it('restores every view from its URL', () =>
 
 it('parses any query to a view that it can format', () =>
   fc.assert(
-    fc.property(fc.array(fc.tuple(fc.constantFrom('period', 'sort', 'models', 'open'), text)), (parameters) => {
-      const parsed = parseView(parameters.map((parameter) => parameter.join('=')).join('&'));
-      expect(parseView(formatView(parsed))).toEqual(parsed);
-    }),
+    fc.property(
+      fc.array(fc.tuple(fc.constantFrom('period', 'sort', 'models', 'open', 'round'), text)),
+      (parameters) => {
+        const parsed = parseView(parameters.map((parameter) => parameter.join('=')).join('&'));
+        expect(parseView(formatView(parsed))).toEqual(parsed);
+      },
+    ),
   ));
 
 it('has no query for the default view', () => expect(formatView(DEFAULT_VIEW)).toBe(''));
 
-it.each(['?period=month&sort=-price', '?period=constructor&sort=__proto__', '?token=secret', '?%&task='])(
-  'treats %s as the default view',
-  (query) => expect(parseView(query)).toEqual(DEFAULT_VIEW),
-);
+it.each([
+  '?period=month&sort=-price',
+  '?period=constructor&sort=__proto__',
+  '?token=secret',
+  '?%&task=',
+  '?round=0',
+  '?round=../1',
+])('treats %s as the default view', (query) => expect(parseView(query)).toEqual(DEFAULT_VIEW));
 
 it('shortens an oversized filter', () =>
   expect(parseView(`?models=${'a'.repeat(100_000)}`).models).toHaveLength(MAX_FILTER_LENGTH));

@@ -13,6 +13,8 @@ export interface View {
   readonly order: Order | undefined;
   /** The key of the expanded row. */
   readonly open: string | undefined;
+  /** The number of the round whose details the coordinator's page shows. */
+  readonly round: number | undefined;
 }
 
 export const MAX_FILTER_LENGTH = 500;
@@ -36,13 +38,22 @@ export function parseView(query: string): View {
     task: read('task'),
     order: parseOrder(read('sort') ?? ''),
     open: read('open'),
+    round: /^[1-9]\d{0,14}$/.test(read('round') ?? '') ? Number(read('round')) : undefined,
   };
 }
 
 /** Returns the query with its question mark, or an empty string for the default view. */
-export function formatView({ cluster, period, models, task, order, open }: View): string {
+export function formatView({ cluster, period, models, task, order, open, round }: View): string {
   const sort = order && `${order.isAscending ? '' : '-'}${order.by}`;
-  const values = { cluster, period: period === DEFAULT_PERIOD ? undefined : period, models, task, sort, open };
+  const values = {
+    cluster,
+    period: period === DEFAULT_PERIOD ? undefined : period,
+    models,
+    task,
+    sort,
+    open,
+    round: round?.toString(),
+  };
   const query = new URLSearchParams(
     Object.entries(values).filter((entry): entry is [string, string] => Boolean(entry[1])),
   );

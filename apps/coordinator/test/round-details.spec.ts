@@ -1,0 +1,3 @@
+import { testRoundDetails } from './suites/round-details';
+
+testRoundDetails('sqlite');
