@@ -1,4 +1,5 @@
 /** Tests the round store and the journal on both databases. See postgres-store.spec.ts for the replica features. */
+import { type RoundParticipation } from '@secagg/coordinator-api';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';
@@ -40,6 +41,23 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     expect(await opened.store.latestSignal('a')).toBe('ten');
     expect(await opened.store.latestSignal('b')).toBeUndefined();
     expect(await opened.store.finishedRound('a/7')).toBeUndefined();
+  });
+
+  it("ignores a replica's outdated view of who took part", async () => {
+    const { store } = opened;
+    const attestedBy = (count: number): RoundParticipation => ({ attested: { count } }) as RoundParticipation;
+    await store.finishRound({
+      key: 'a/1',
+      cluster: 'a',
+      round: 1,
+      phase: 'published',
+      contributions: 3,
+      finishedAtMs: 1,
+    });
+    await store.participation.write('a/1', 'undecided', attestedBy(0));
+    expect(await store.participation.read('a/1')).toBeUndefined();
+    for (const count of [1, 2, 1]) await store.participation.write('a/1', 'published', attestedBy(count));
+    expect(await store.participation.read('a/1')).toEqual(attestedBy(2));
   });
 
   it('prefers and retains the latest non-empty signal', async () => {

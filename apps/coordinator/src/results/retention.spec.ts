@@ -11,6 +11,14 @@ const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
 const times = { finishedRoundRetentionMs: 0, transcriptRetentionMs: 0, recordRetentionMs: 0 };
 
+// These rounds have only the fields that retention reads. test/suites/round-details.ts stores real ones.
+jest.mock('../rounds/round-participation', () => ({
+  describeParticipation: (_: unknown, { outcomes }: { outcomes: { size: number } }) => ({
+    attested: { count: outcomes.size },
+  }),
+}));
+const participation = { write: async (): Promise<void> => undefined };
+
 afterEach(() => jest.useRealTimers());
 
 describe('RetentionClock', () => {
@@ -57,20 +65,24 @@ describe('RetentionClock', () => {
   });
 });
 
-it('retains a round that a late vote decides just before its removal', async () => {
+it.each([
+  ['a late vote decides', { phase: 'answering' }],
+  ['a member attests', { outcomes: { size: 1 } }],
+])('retains a round that %s just before its removal', async (_, change) => {
   const nowMs = Date.UTC(2026, 0, 1);
   const { view } = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random: randomBytes, nowMs });
   const journal = memoryJournal(emptyCoordinator(view));
   const rounds = journal.state.rounds as unknown as Map<string, object>;
-  const verified = { config: { epoch: 1 } };
-  for (const key of ['a/1', 'a/2']) rounds.set(key, { phase: 'undecided', verified });
+  const round = { phase: 'undecided', verified: { config: { epoch: 1 } }, outcomes: { size: 0 } };
+  for (const key of ['a/1', 'a/2']) rounds.set(key, round);
   const recordIfDue = journal.recordIfDue.bind(journal);
   journal.recordIfDue = (events: (state: CoordinatorState) => never[]) => {
-    rounds.set('a/2', { phase: 'answering', verified });
+    rounds.set('a/2', { ...round, ...change });
     return recordIfDue(events);
   };
   const store = {
     finishedRound: async () => ({ phase: 'undecided', finishedAtMs: 0 }),
+    participation,
     pruneTranscripts: async () => 0,
     pruneRecords: async () => 0,
   };
@@ -117,6 +129,7 @@ describe('when a round has been published', () => {
     rounds.set('a/1', { phase: 'published', verified, decision, outcomes: { size: round.attestations } });
     const store = {
       finishedRound: async () => ({ phase: 'published', finishedAtMs: nowMs - round.ageMs }),
+      participation,
       pruneTranscripts: async () => 0,
       pruneRecords: async () => 0,
     };
