@@ -8,6 +8,7 @@ import {
   encodeCanonical,
   findScoreLimit,
   isClosed,
+  isMeasureCount,
   isWatchKey,
   type Total,
   totalMessage,
@@ -119,9 +120,21 @@ function findScoreLimitConflict(parts: readonly Part[]): string | undefined {
   );
 }
 
-/** Explains why the sums cannot be added if their quotas or their limits on scores differ. */
+function findCountsConflict(parts: readonly Part[]): string | undefined {
+  const hasCounts = ({ fields }: Part): boolean => fields.some((field) => field.as_presence ?? isMeasureCount(field));
+  const [withCounts, withoutCounts] = [true, false].map((has) =>
+    listFleets(parts.filter((part) => hasCounts(part) === has)),
+  );
+  if (!withCounts || !withoutCounts) return undefined;
+  return (
+    `rounds with a minimum per measure or counts of clipped values (${withCounts}) and rounds without them ` +
+    `(${withoutCounts}) cannot share a total; run secagg fleet upgrade with the same --owners for every cohort`
+  );
+}
+
+/** Explains why the sums cannot be added if their quotas, their limits on scores or their counts of measures differ. */
 export const findTermsConflict = (parts: readonly Part[]): string | undefined =>
-  findQuotaConflict(parts) ?? findScoreLimitConflict(parts);
+  findQuotaConflict(parts) ?? findScoreLimitConflict(parts) ?? findCountsConflict(parts);
 
 /**
  * Adds the sums of different rounds. Each round's noise remains in the total, so the variances add as well.
