@@ -165,6 +165,17 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
         isFix: true,
       },
       {
+        reason: 'terms_weakened',
+        node: NODE,
+        commands: ['privacy accept'],
+        async cause(fleet) {
+          await fleet.operate('fleet policy --max-epoch-hours 200');
+          await fleet.operate('fleet publish');
+          await fleet.node(NODE).client.putFleet(fleet.directory.documents());
+        },
+        isFix: true,
+      },
+      {
         reason: 'certificate_ends',
         node: NODE,
         commands: ['fleet renew'],

@@ -17,6 +17,8 @@ export interface Change {
   readonly rejects?: RegExp;
   /** The command, or the `fleet publish` that follows it, prints this text. */
   readonly warns?: RegExp;
+  /** The command states that the members must consent, which they then do. */
+  readonly isWeaker?: true;
   /** Performs the remaining step that the warning names. */
   readonly finish?: (fleet: Fleet, warning: RegExpExecArray) => Promise<unknown>;
   /** The highest epsilon of the next round, which must also exceed half of this value. */
@@ -140,14 +142,26 @@ export const SERIES = {
       { command: `${POLICY} --requests-per-pair 500` },
       { command: `${POLICY} --requests-per-pair 500000`, rejects: /--requests-per-pair \d+ or less/ },
       { command: `${POLICY} --max-scores-per-pair 100`, warns: /each member's weight in quality/ },
-      { command: `${POLICY} --quotas off --max-scores-per-pair off --dry-run`, warns: /discards the current period/ },
+      {
+        command: `${POLICY} --quotas off --max-scores-per-pair off --dry-run`,
+        isWeaker: true,
+        warns: /discards the current period/,
+      },
       { command: `${POLICY} --measures success,quality` },
-      { command: `${POLICY} --min-routers-per-pair 1 --verified-inputs off` },
+      { command: `${POLICY} --min-routers-per-pair 1 --verified-inputs off`, isWeaker: true },
       { command: `${POLICY} --input signals`, rejects: /--max-scores-per-pair off/ },
-      { command: `${POLICY} --input signals --max-scores-per-pair off` },
-      { command: `${POLICY} --measures success,latency --dry-run`, warns: /each owner must update the router/ },
+      { command: `${POLICY} --input signals --max-scores-per-pair off`, isWeaker: true },
+      {
+        command: `${POLICY} --measures success,latency --dry-run`,
+        isWeaker: true,
+        warns: /each owner must update the router/,
+      },
       { command: `${POLICY} --max-latency-s 10`, warns: /each owner must update .* signalMaxLatencyS/ },
-      { command: `${POLICY} --input requests --every-s 120`, warns: /nodes now reject precomputed signals/ },
+      {
+        command: `${POLICY} --input requests --every-s 120`,
+        isWeaker: true,
+        warns: /nodes now reject precomputed signals/,
+      },
       {
         command: 'cluster set-vector --vector-length 4 --l2-bound 1',
         rejects: /privacy.unit: router: the policy .* allows request/,
@@ -184,7 +198,10 @@ export const SERIES = {
       {
         command: 'fleet policy --max-per-organisation 1',
         warns: /per-organisation limit.* name others .*--max-per-organisation/,
-        finish: publishPolicy('--max-per-organisation 0'),
+        async finish(fleet) {
+          await publishPolicy('--max-per-organisation 0')(fleet);
+          await fleet.acceptPolicy();
+        },
       },
       { command: 'fleet policy --max-epoch-hours 1' },
     ],

@@ -42,6 +42,8 @@ export function testSeries(name: SeriesName): void {
       expect({ isDone, text }).toEqual({ isDone: !rejects, text: expect.stringMatching(rejects ?? warns) as string });
       if (rejects) return expect(fleet.directory.policy().version).toBe(versionBefore);
 
+      expect(text.includes('must consent to weaker terms')).toBe(change.isWeaker === true);
+      if (change.isWeaker && !change.command.includes('--dry-run')) await fleet.acceptPolicy();
       await finish?.(fleet, warns.exec(text) as RegExpExecArray);
       const round = await fleet.startRound(`--max-participants ${nodes}`);
       expect(round.config.policy_version).toBe(fleet.directory.policy().version);

@@ -67,7 +67,7 @@ describe('after the limit has been added', () => {
     expect(await readNotes()).not.toMatch(/terms_weakened|candidates_changed/);
   });
 
-  it('notifies that member if the limit is removed again', async () => {
+  it('asks for consent if the limit is removed again', async () => {
     await fleet.operate('fleet policy --cluster default --max-scores-per-pair off');
     await fleet.operate('fleet publish');
     await fleet.stopNode(IDS[0]);

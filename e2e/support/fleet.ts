@@ -268,6 +268,11 @@ export class Fleet {
     }
   }
 
+  /** Accepts the latest published policy at these nodes, as their owners do if its terms are weaker. */
+  async acceptPolicy(ids: readonly string[] = [...this.nodes.keys()]): Promise<void> {
+    for (const id of ids) await this.node(id).client.acceptPolicy(this.directory.policy().version);
+  }
+
   /** Reports successful requests for the pair `m:chat`. */
   observe(id: string, count: number): Promise<IngestAnswer> {
     const row = { model: 'm', task: 'chat', success: true, latency_s: 1 };

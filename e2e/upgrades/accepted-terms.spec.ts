@@ -61,18 +61,15 @@ describe('in a fleet with speed and a minimum', () => {
     expect(readTerms()).toMatchObject({ values: DEFAULT_TERMS, policyVersion: fleet.directory.policy().version });
   });
 
-  it("shows a lower minimum in a node's status until join is repeated", async () => {
+  it('compares the first policy of a node with the terms of its first join', async () => {
     await admit(fleet, 'a');
-    rmSync(fleet.at('a', 'privacy.txt'));
     await removeMinimum();
-    await fleet.startNode('a');
-    const hasNote = async () => JSON.stringify(await fleet.status('a')).includes('minimum_lowered');
-    await eventually('the note', hasNote);
     expect(await join()).toContain(LOWERED);
-    await eventually('the note to disappear', async () => !(await hasNote()));
+    await fleet.startNode('a');
+    await eventually('the problem', async () => JSON.stringify(await fleet.status('a')).includes(LOWERED));
   });
 
-  it.each(['accepted-terms.json', 'privacy.txt'])('still warns after join stopped before writing %s', async (name) => {
+  it.each(['accepted-terms.json', 'privacy.txt'])('retains the terms if join stops before writing %s', async (name) => {
     await join();
     await removeMinimum();
     // A directory in place of the temporary file makes the write fail.
@@ -80,7 +77,8 @@ describe('in a fleet with speed and a minimum', () => {
     mkdirSync(draft);
     expect((await joinFleet(fleet, 'a')).status).not.toBe(0);
     rmSync(draft, { recursive: true });
-    expect(await join()).toContain(LOWERED);
+    await join();
+    expect(readTerms()).toMatchObject({ values: DEFAULT_TERMS });
   });
 
   it('reports and replaces a damaged record', async () => {

@@ -25,6 +25,8 @@ describe.each([...REMOVED_MODES, '0.1.0'])('the stored fleet %s', (name) => {
   const needsConsent = MODES_WITH_CONSENT.includes(name);
   let fleet: StoredFleet;
   let upgrade: string;
+  /** Whether the conversion has stated that it weakens a term, for example by adding speed. */
+  let isWeaker: boolean;
 
   async function restartNodes(): Promise<void> {
     for (const id of fleet.ids) await fleet.stopNode(id);
@@ -57,7 +59,8 @@ describe.each([...REMOVED_MODES, '0.1.0'])('the stored fleet %s', (name) => {
 
   it("gets every recommended term without a change to the coordinator's configuration", async () => {
     const configuration = readFileSync(fleet.coordinatorFile, 'utf8');
-    await fleet.operate(upgrade);
+    const { warnings } = await fleet.operate(upgrade);
+    isWeaker = String(warnings).includes('must consent to weaker terms');
     const { readers, clusters, protocol_versions: versions } = fleet.directory.policy();
     const pairs = { proofs: true, minimum: { routers: 3 }, quota: 12_500, max_scores: 250, max_requests: 2500 };
     expect({ readers, ...clusters[0] }).toMatchObject({
@@ -102,6 +105,11 @@ describe.each([...REMOVED_MODES, '0.1.0'])('the stored fleet %s', (name) => {
       await restartNodes();
     });
   }
+
+  it('has nodes that report weaker terms only if the command stated them', async () => {
+    for (const id of fleet.ids) expect((await listReasons(id)).includes('terms_weakened')).toBe(isWeaker);
+    await fleet.acceptPolicy();
+  });
 
   it('has no node that waits for consent', async () => {
     for (const id of fleet.ids) expect(await listReasons(id)).not.toContain('consent_needed');

@@ -79,6 +79,7 @@ afterAll(() => fleet.close());
 it('publishes the waiting requests as histograms in the next round', async () => {
   for (const id of ['coordinator', ...IDS]) await start(id);
   await runEventually(`fleet upgrade ${TERMS}`);
+  await fleet.acceptPolicy();
   const { signal, details } = await publishRound();
   expect(signal.reward_signals[PAIR].total_samples / 9000).toBeCloseTo(1, 1);
   expect(signal.reward_signals[PAIR].avg_latency / 400).toBeCloseTo(1, 0.5);
@@ -104,6 +105,7 @@ it('rejects signals while the input is requests', async () => {
 
 it('publishes all four measures from unmodified GAP-371 signals', async () => {
   await run('fleet upgrade --input signals --max-latency-s 20 --max-usd-per-million-tokens 5000');
+  await fleet.acceptPolicy();
   for (const [i, id] of IDS.entries()) {
     await run(`${joinCommands[i]} --signal-measures all --signal-cluster-hash production_cluster_EU`);
     await start(id);

@@ -76,18 +76,17 @@ async function listTerms() {
   const scopes = { fleet: 'The fleet', cluster: 'A cluster', layout: 'Signed pairs' };
   const formatText = (text) => text.replace(/--[a-z-]+( (one|signals|example))?|router-[\w<>-]+/g, '`$&`');
   const rows = OPTION_TERMS.map(([, term]) => {
-    const notes = new Set(term.weaker.map(({ notice = 'terms_weakened' }) => `\`${notice}\``));
     const cells = [
       `\`${getFlag(term)}\``,
       scopes[term.scope],
       formatText(term.default?.text ?? ''),
       term.protection ? `\`${term.protection.declinedBy}\`` : '',
-      [...notes].join(', '),
+      term.weaker.some(({ note }) => !note) ? 'yes' : '',
     ];
     return `| ${cells.join(' | ')} |`;
   });
   return [
-    '| Option | Applies to | Default | Declined with | Note for members |',
+    '| Option | Applies to | Default | Declined with | Weakening needs consent |',
     '|---|---|---|---|---|',
     ...rows,
   ].join('\n');

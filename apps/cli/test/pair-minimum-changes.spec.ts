@@ -76,10 +76,10 @@ it('names a remedy that works if the noise closes the pairs', async () => {
   expect(await fleet.run(`fleet policy --cluster eu ${option}`)).not.toContain('could not open');
 });
 
-it('warns that nodes report a lower minimum', async () => {
+it('warns that members must consent to a lower minimum', async () => {
   const fleet = await create(6, '--min-routers-per-pair 4');
   for (const routers of [3, 1])
-    expect(await fleet.run(`fleet policy --cluster eu --min-routers-per-pair ${routers}`)).toContain('notifies');
+    expect(await fleet.run(`fleet policy --cluster eu --min-routers-per-pair ${routers}`)).toContain('must consent');
 });
 
 describe.each(['fleet init acme', 'privacy plan --epsilon 0.5 --input requests'])('%s', (command) => {

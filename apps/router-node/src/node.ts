@@ -20,7 +20,7 @@ import { CoordinatorContact } from './connection/coordinator-contact';
 import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './secrets/key-files';
-import { logUnreadableTerms, logWeakerPolicy } from './conditions/weaker-policy';
+import { logChangedCandidates } from './conditions/changed-candidates';
 import { Warnings } from './conditions/warning-list';
 
 export interface Node {
@@ -77,8 +77,7 @@ export function createNode(
     environment: config.standalone ? {} : environment,
   });
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);
-  logUnreadableTerms(config, log);
-  fleet.onAccepted.push((view) => logWeakerPolicy(view, config, log));
+  fleet.onAccepted.push((view) => logChangedCandidates(view, config, log));
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
   metrics.clustersKnown(config.standalone ? [] : [config.cluster]);
   return {

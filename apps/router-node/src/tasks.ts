@@ -8,6 +8,10 @@ export const TASKS = {
   secretErasure: { name: 'secret_erasure', impact: 'the secrets of an expired epoch may remain on the disk' },
   storedRounds: { name: 'stored_rounds', impact: 'priors and regressions lack the rounds from before the restart' },
   periodTerms: { name: 'period_terms', impact: "this node cannot join rounds under the policy's latest terms" },
+  acceptedTerms: {
+    name: 'accepted_terms',
+    impact: 'after a restart, this node may forget that a policy had stronger terms',
+  },
   participation: { name: 'participation', impact: 'this node cannot complete a round' },
   results: {
     name: 'round_results',

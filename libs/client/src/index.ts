@@ -21,6 +21,7 @@ export type {
   Aliases,
   BudgetHistoryPage,
   Choices,
+  ConsentReceipt,
   EvidenceList,
   NameReport,
   RoundHistoryPage,

@@ -3,6 +3,7 @@ export {
   acceptedDecisionSchema,
   budgetHistorySchema,
   choicesSchema,
+  consentReceiptSchema,
   evidenceListSchema,
   ingestAnswerSchema,
   nameReportSchema,

@@ -401,15 +401,19 @@ export {
   warnAboutClosedPairs,
   warnAboutLiars,
 } from './policy/terms/pair-minimum';
+export { getLowestMinimum } from './policy/terms/participants';
 export { describePeriods } from './policy/terms/periods';
 export { explainOversizedQuotas, hasQuotas } from './policy/terms/quotas';
 export { describeReaders } from './policy/terms/readers';
 export { hasOneOwnerLimit, retainRequestLimit } from './policy/terms/request-limit';
 export {
+  findReliedTerms,
   getReliedTerms,
+  listTermsNeedingConsent,
   listWeakerTerms,
   type ReliedTerms,
   reliedTermsSchema,
+  strengthenTerms,
   type WeakerTerm,
 } from './policy/weaker-terms';
 export { describeBudgetSpan, formatRoundEpsilon, toStatedEpsilon } from './policy/wording';

@@ -1,6 +1,6 @@
 /**
- * The `privacy` commands, which calculate costs and noise (docs/design/protocol.md, "Privacy cost and ledger"). Inputs
- * without a meaningful result are rejected with an error code.
+ * The `privacy` commands, which calculate costs and noise (docs/design/protocol.md, "Privacy cost and ledger"), and accept
+ * weaker terms. A calculation rejects inputs without a meaningful result with an error code.
  */
 import { DpNoiseError, epsilonToRho, rhoToEpsilon } from '@secagg/dp-noise';
 import { DEFAULT_DELTA, privacyOfSum } from '@secagg/dp-noise/internal';
@@ -8,6 +8,9 @@ import { parseRoutersPerPair } from '@secagg/protocol/internal';
 import { command, group } from './command';
 import { type CommandOutput, ErrorReport } from '../base/output';
 import { count, delta, number, oneOf, positive, positiveCount, rejectValue, wordList } from '../base/parse';
+import { FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
+import { nodeArgument, tokenFile } from '../requests/clients';
+import { NODE_READER } from '../target/scope';
 import { planPrivacy } from '../privacy/plan';
 import { PRIVACY_FORMS } from '../terminal/forms/privacy';
 
@@ -16,7 +19,7 @@ const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bou
 export const privacyCommand = () =>
   group(
     'privacy',
-    'calculate privacy costs and plan budgets',
+    'calculate privacy costs, plan budgets and accept weaker terms',
     command(
       'rho-to-epsilon',
       'convert a zCDP cost (rho) to epsilon at a given delta',
@@ -54,7 +57,23 @@ export const privacyCommand = () =>
         }),
       ),
     planOptions().action((options, output) => runCalculation(output, () => planPrivacy(options))),
+    acceptCommand(),
   );
+
+const acceptCommand = () =>
+  command(
+    'accept',
+    'accept the weaker terms of a policy, so that your running node joins rounds again; read them with `secagg status` first',
+    PRIVACY_FORMS['privacy accept'],
+    NODE_READER,
+  )
+    .argument('<version>', "the policy's version, as the node's status names it", positiveCount)
+    .argument(...nodeArgument)
+    .addOption(tokenFile())
+    .addOption(fleetDir(FLEET_OR_NODE))
+    .action((version, url, options, _output, target) =>
+      target.withRouterNode(url, options.tokenFile, (node) => node.acceptPolicy(version)),
+    );
 
 /** In a pipe, prints the result or the error as one JSON object. The exit status distinguishes the two. */
 function runCalculation<Result>({ isReadable }: CommandOutput, calculate: () => Result): Result | ErrorReport {

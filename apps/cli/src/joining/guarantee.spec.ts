@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createTermsRecord, locateTermsRecord } from '@secagg/host';
-import { recommendTerms } from '@secagg/protocol/internal';
+import { type FleetView, recommendTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';
@@ -13,14 +13,21 @@ import { type JoinPlan } from './join-plan';
 const directory = mkdtempSync(join(tmpdir(), 'secagg-guarantee-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
+beforeEach(() => readdirSync(directory).forEach((name) => rmSync(join(directory, name))));
+
 const COMMITTEE = { size: 4, threshold: 3, candidates: ['a', 'b', 'c', 'd'] };
 const createFleetPolicy = (committee: object = {}): FleetPolicy =>
   ({
-    version: 1,
     committee: { ...COMMITTEE, max_epoch_ms: 1, ...committee },
     sealing_suites: [],
     protocol_versions: [1],
   }) as unknown as FleetPolicy;
+
+const createView = (policy: FleetPolicy, cluster: ClusterPolicy, version = 1): FleetView =>
+  ({ policy: { ...policy, version, clusters: [cluster] }, certificates: new Map() }) as unknown as FleetView;
+
+const compare = (policy: FleetPolicy, cluster: ClusterPolicy, version = 2): string[] =>
+  compareWithAcceptedTerms(directory, createView(policy, cluster, version), cluster);
 
 function createPolicy(routers: number): ClusterPolicy {
   const minimum = routers > 1 ? { routers, requests: 400 } : undefined;
@@ -35,7 +42,7 @@ it.each([
 ])('compares a recorded minimum of %i with %i', (recorded, routers, warnings) => {
   const record = createTermsRecord({ measures_speed: false, min_routers_per_pair: recorded, has_quotas: false }, 1, 0);
   writeFileSync(locateTermsRecord(directory), JSON.stringify(record));
-  expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPolicy(routers))).toHaveLength(warnings);
+  expect(compare(createFleetPolicy(), createPolicy(routers))).toHaveLength(warnings);
 });
 
 describe('with the guarantee of a recommended policy', () => {
@@ -54,7 +61,7 @@ describe('with the guarantee of a recommended policy', () => {
       min_participants_per_group: 5,
       periods: { min_ms: 3_600_000 },
     };
-    const view = { policy: { ...createFleetPolicy(), clusters: [policy] } };
+    const view = createView(createFleetPolicy(), policy as ClusterPolicy);
     return { directory, view, policy } as unknown as JoinPlan & { readonly policy: ClusterPolicy };
   }
 
@@ -77,7 +84,18 @@ describe('with the guarantee of a recommended policy', () => {
     [false, true, 0],
   ])('compares recorded quotas (%s) with the policy (%s)', (recorded, quotas, warnings) => {
     record(recorded);
-    expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPlan(quotas).policy)).toHaveLength(warnings);
+    expect(compare(createFleetPolicy(), createPlan(quotas).policy)).toHaveLength(warnings);
+  });
+
+  it('does not weaken the record when join is repeated', () => {
+    record(true);
+    record(false);
+    expect(String(compare(createFleetPolicy(), createPlan(false).policy))).toMatch(/no longer has quotas.*accept 2/);
+  });
+
+  it('reports each version of the policy only once', () => {
+    record(true);
+    expect(compare(createFleetPolicy(), createPlan(false).policy, 1)).toEqual([]);
   });
 
   it('states whom the member must trust', () => {
@@ -87,7 +105,7 @@ describe('with the guarantee of a recommended policy', () => {
   it('warns about a lower threshold and other candidates', () => {
     record(true);
     const policy = createFleetPolicy({ threshold: 2, candidates: ['a', 'b', 'c', 'e'] });
-    expect(compareWithAcceptedTerms(directory, policy, createPlan(true).policy)).toEqual([
+    expect(compare(policy, createPlan(true).policy)).toEqual([
       expect.stringContaining('threshold is 2 instead of 3'),
       expect.stringContaining('now include e, and no longer include d'),
     ]);
@@ -96,7 +114,7 @@ describe('with the guarantee of a recommended policy', () => {
   it('warns about dropped quotas even if the record is lost', () => {
     record(true);
     rmSync(locateTermsRecord(directory));
-    expect(compareWithAcceptedTerms(directory, createFleetPolicy(), createPlan(false).policy)).toEqual([
+    expect(compare(createFleetPolicy(), createPlan(false).policy)).toEqual([
       expect.stringContaining('no longer has quotas'),
     ]);
   });

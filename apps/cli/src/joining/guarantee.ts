@@ -3,11 +3,13 @@ import { createTermsRecord, locateGuarantee, locateTermsRecord, readAcceptedTerm
 import {
   describePeriods,
   describeReaders,
-  getReliedTerms,
+  findReliedTerms,
+  type FleetView,
   listWeakerTerms,
   reliedTermsSchema,
+  strengthenTerms,
 } from '@secagg/protocol/internal';
-import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
+import { type ClusterPolicy } from '@secagg/schema';
 import { jsonText, replaceFile } from '../base/files';
 import { type NodeSettings } from '../node/node-directory';
 import { type JoinPlan } from './join-plan';
@@ -24,13 +26,18 @@ export interface Guarantee {
   readonly signals?: readonly string[];
 }
 
-/** Call this before {@link recordGuarantee}, because the node compares its policy only with the latest record. */
-export function compareWithAcceptedTerms(directory: string, policy: FleetPolicy, cluster: ClusterPolicy): string[] {
+/** Call this before {@link recordGuarantee}, because the command reports each version of the policy only once. */
+export function compareWithAcceptedTerms(directory: string, view: FleetView, { cluster }: ClusterPolicy): string[] {
   const { terms: accepted, problem } = readAcceptedTerms(directory, reliedTermsSchema);
   const warnings = problem ? [`${problem}; this command has replaced the file, so read the guarantee again`] : [];
-  for (const { change, notice } of listWeakerTerms([accepted?.values ?? {}], getReliedTerms({ policy, cluster })))
+  const { version } = view.policy;
+  if (!accepted || accepted.policyVersion === version) return warnings;
+  for (const { change, note } of listWeakerTerms([accepted.values], findReliedTerms(view, cluster) ?? {}))
     warnings.push(
-      `since you last ran secagg join, ${notice ? '' : 'the policy has become weaker: '}${change}; stop the node if you do not accept this`,
+      note
+        ? `since you last ran secagg join, ${change}; stop the node if you do not accept this`
+        : `the policy has become weaker since you joined: ${change}; this command does not accept that, so the node ` +
+            `declines rounds unless you have run secagg privacy accept ${version} or consented to an earlier version`,
     );
   return warnings;
 }
@@ -44,9 +51,9 @@ export function recordGuarantee({ directory, view, policy }: JoinPlan, settings:
   };
   if (!policy) return conditions;
   const privacy = describeGuarantee(view, policy, settings);
-  // Write the record first. The previous terms then apply until the text is replaced too, so an interrupted command
-  // repeats its warning.
-  const terms = getReliedTerms({ policy: view.policy, cluster: policy });
+  // A repeated command must not weaken the record, because a node that has no database yet relies on it.
+  const accepted = readAcceptedTerms(directory, reliedTermsSchema).terms?.values ?? {};
+  const terms = strengthenTerms(accepted, findReliedTerms(view, policy.cluster) ?? {});
   const record = createTermsRecord(terms, view.policy.version, Date.now());
   replaceFile(locateTermsRecord(directory), jsonText(record));
   saveGuarantee(directory, view.policy.version, privacy, conditions);
@@ -60,7 +67,7 @@ function saveGuarantee(
   paragraphs: readonly string[],
   conditions: Readonly<Record<string, string | readonly string[] | undefined>>,
 ): void {
-  // `readAcceptedTerms` matches the text to its record by the version in this title.
+  // If the record is lost, `readAcceptedTerms` reads the version from this title.
   const title = `The privacy guarantee under version ${policyVersion} of the fleet's policy, as secagg join recorded it.`;
   const notes = Object.entries(conditions).flatMap(([subject, clauses = []]) =>
     [clauses].flat().map((clause) => `About ${subject}: ${clause}.`),

@@ -23,7 +23,7 @@ export function listWarnings(
         ...listRequiredConsent(policy, settings),
         ...warnAboutSignals(policy, settings),
         ...warnAboutOwnLimits(policy, settings),
-        ...compareWithAcceptedTerms(directory, plan.view.policy, policy),
+        ...compareWithAcceptedTerms(directory, plan.view, policy),
       ]
     : [];
   return [

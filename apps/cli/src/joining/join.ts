@@ -107,7 +107,7 @@ function join(url: string, token: InvitationToken, options: JoinOptions, whenAdm
 /** Call this before saving a new member's configuration, because a node that has one starts without joining again. */
 function recordFirstTexts(plan: JoinPlan, settings: NodeSettings): void {
   recordGatewayLines(plan.directory, plan.policy?.layout, settings);
-  // A member that has lost only its configuration must still be warned if the terms have become weaker.
+  // A member that has lost only its configuration must still be warned about changed terms.
   if (!existsSync(locateGuarantee(plan.directory))) recordGuarantee(plan, settings);
 }
 

@@ -135,6 +135,32 @@ export const routersDecline = defineCondition({
   supersedes: ['insufficient_participants'],
 });
 
+/** The operator must contact each of these members, so the list is longer than others. */
+const MAX_NAMES_WITHOUT_CONSENT = 100;
+
+interface MissingConsent {
+  readonly count: number;
+  /** Empty if the reader may not see the routers. */
+  readonly names: readonly string[];
+  /** Whether too few other routers remain for a round. */
+  readonly blocksRounds: boolean;
+}
+
+export const consentMissing = defineCondition<MissingConsent>({
+  reason: 'consent_missing',
+  summary: 'Nodes decline every round, because their owners have not [accepted weaker terms](fleet.md#weaken-a-term).',
+  severity: ({ blocksRounds }) => (blocksRounds ? 'broken' : 'due'),
+  detail: ({ count, names }) =>
+    `${count === 1 ? '1 member has' : `${count} members have`} not consented to the policy's weaker terms, so ` +
+    `${count === 1 ? 'its node declines' : 'their nodes decline'} every round` +
+    (names.length > 0 ? `: ${formatNames(names, MAX_NAMES_WITHOUT_CONSENT)}` : ''),
+  remedies: () => [
+    { actor: 'node_owner', text: "read the change in the node's status, which has the command that accepts it" },
+    { actor: 'authority', text: 'or restore the earlier terms' },
+  ],
+  supersedes: ['insufficient_participants'],
+});
+
 export const invalidInputs = defineCondition({
   reason: 'invalid_inputs',
   summary: 'A router [sent an invalid input](malicious-routers.md#respond-to-an-invalid-input).',

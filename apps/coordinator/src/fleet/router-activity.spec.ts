@@ -44,3 +44,12 @@ it('shares the limits that nodes declined on until they rejoin', () => {
   other.merge(one.serialize(20));
   for (const activity of [one, other]) expect([...activity.declined('a', 20)]).toEqual([]);
 });
+
+it('names a router as awaiting consent only if it signed the poll', () => {
+  const [one, other] = [new RouterActivity(), new RouterActivity()];
+  for (const router of ['signed', 'limited']) one.recordSignature(router, 10);
+  for (const router of ['signed', 'forged']) one.recordPoll(router, 'a', undefined, 10, 'limits.accepted_terms');
+  one.recordPoll('limited', 'a', undefined, 10, 'limits.round_cost');
+  other.merge(one.serialize(10));
+  for (const activity of [one, other]) expect(activity.listAwaitingConsent('a', 10)).toEqual(['signed']);
+});

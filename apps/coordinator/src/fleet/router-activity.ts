@@ -109,6 +109,13 @@ export class RouterActivity {
     return limits;
   }
 
+  /** Returns the active routers that await their owners' consent to the policy. Only a signed poll can name one. */
+  listAwaitingConsent(cluster: string, nowMs: number): string[] {
+    return this.listActive(nowMs, cluster)
+      .filter(([router, { declines }]) => declines === 'limits.accepted_terms' && this.isSigning(router, nowMs))
+      .map(([router]) => router);
+  }
+
   /** Counts the active routers in a cluster, or in all clusters if none is given. */
   countActive(nowMs: number, cluster?: string): number {
     return this.listActive(nowMs, cluster).length;

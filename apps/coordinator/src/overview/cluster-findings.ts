@@ -5,7 +5,7 @@ import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/in
 import { type ClusterPolicy } from '@secagg/schema';
 import { formatOmitted } from '@secagg/schema/internal';
 import { type Excuse, insufficientParticipants, noNoise, noPeriods } from '../conditions/round-conditions';
-import { invalidInputs, routersDecline } from '../conditions/router-conditions';
+import { consentMissing, invalidInputs, routersDecline } from '../conditions/router-conditions';
 import { type NextFacts } from '../schedule/obstacles';
 import { explainRound } from '../results/round-advice';
 
@@ -59,6 +59,25 @@ export function listClusterFindings(facts: ClusterFacts): Condition[] {
   if (invalidSenders.length > 0) found.push(invalidInputs({ names: invalidSenders }));
   if (typeof budget?.without_noise === 'number') found.push(noNoise({ round: budget.without_noise }));
   return found;
+}
+
+interface ConsentFacts {
+  readonly eligible: readonly string[];
+  /** The number of routers that a round needs, or null if the cluster has no plan. */
+  readonly needed: number | null;
+  readonly withParties: boolean;
+}
+
+/** @param awaiting the routers whose signed polls report that their owners have not accepted the policy */
+export function checkConsent(
+  awaiting: readonly string[],
+  { eligible, needed, withParties }: ConsentFacts,
+): Condition[] {
+  const members = new Set(eligible);
+  const names = awaiting.filter((router) => members.has(router)).sort();
+  if (names.length === 0) return [];
+  const blocksRounds = eligible.length - names.length < (needed ?? 0);
+  return [consentMissing({ count: names.length, names: withParties ? names : [], blocksRounds })];
 }
 
 export function checkPeriods(policy: ClusterPolicy): Condition[] {

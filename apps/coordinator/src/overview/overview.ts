@@ -16,7 +16,7 @@ import { type RoundLister, type ServedSignals } from '../results/results';
 import { describeRegressions } from './regression-overview';
 import { type RuntimeState } from '../state/runtime-state';
 import { withPeriodMinimum } from '../planning/periods';
-import { checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
+import { checkConsent, checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
 import { checkCommitteeSize } from './committee-size';
 import { type Contacts, listNodes } from '../fleet/contacts';
 import { listFirstSteps } from './first-result';
@@ -191,6 +191,7 @@ async function describeCluster(
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,
     },
     conditions: inCluster(cluster, [
+      ...checkConsent(sources.routerActivity.listAwaitingConsent(cluster, nowMs), { eligible, needed, withParties }),
       ...listClusterFindings({ cluster, rounds, budget, ...findings }),
       ...conditions,
       ...absences,

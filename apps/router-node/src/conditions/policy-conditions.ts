@@ -3,48 +3,38 @@ import { defineCondition } from '@secagg/conditions';
 import { type WeakerTerm } from '@secagg/protocol/internal';
 import { named } from '../config';
 
-export const speedAdded = defineCondition<WeakerTerm>({
-  reason: 'speed_added',
-  summary: 'The policy has added [speed](measures.md#speed), so the lengths of your answers now enter the sums.',
-  severity: 'note',
-  detail: ({ change }) => change,
-  remedies: () => [{ actor: 'authority', text: 'remove speed from --measures, if you do not want to share it' }],
-});
+export interface UnacceptedPolicy {
+  readonly version: number;
+  /** Null if the node cannot read the terms that its owner accepted. */
+  readonly weaker: readonly WeakerTerm[] | null;
+}
 
-export const minimumLowered = defineCondition<WeakerTerm>({
-  reason: 'minimum_lowered',
-  summary: '[The minimum per pair](fleet.md#a-minimum-per-pair) is lower than `join` or an earlier policy stated.',
-  severity: 'note',
-  detail: ({ change }) => change,
-  remedies: ({ earlier }) => [
-    { actor: 'node_owner', text: 'stop the node if you do not accept this' },
-    { actor: 'authority', text: `restore --min-routers-per-pair ${String(earlier)}` },
-  ],
-});
-
-export const quotasRemoved = defineCondition<WeakerTerm>({
-  reason: 'quotas_removed',
-  summary:
-    'The policy no longer has the quotas that `join` or an earlier policy stated, so [a busy router has a higher ' +
-    'epsilon](privacy.md#fleets-without-quotas).',
-  severity: 'note',
-  detail: ({ change }) => change,
-  remedies: () => [
-    { actor: 'node_owner', text: 'stop the node if you do not accept this' },
-    { actor: 'authority', text: 'restore --quotas on' },
-  ],
-});
-
-export const termsWeakened = defineCondition<readonly WeakerTerm[]>({
+export const termsWeakened = defineCondition<UnacceptedPolicy>({
   reason: 'terms_weakened',
   summary:
-    "Another [term of the guarantee](privacy.md#if-the-policy-changes), such as the committee's threshold or the " +
-    'readers, is weaker than `join` or an earlier policy stated.',
-  severity: 'note',
-  detail: (terms) => `the fleet's policy has become weaker: ${terms.map(({ change }) => change).join('; ')}`,
-  remedies: (terms) => [
-    { actor: 'node_owner', text: 'stop the node if you do not accept this' },
-    { actor: 'authority', text: `restore ${terms.map(({ option }) => option).join(', ')}` },
+    'The policy is weaker than the terms that you have accepted, or their record is damaged. The node declines every ' +
+    'round [until you consent](privacy.md#if-the-policy-changes).',
+  severity: 'broken',
+  supersedes: ['round_skipped'],
+  detail: ({ version, weaker }) =>
+    'this node declines rounds, because ' +
+    (weaker
+      ? `version ${version} of the policy is weaker than you accepted: ${weaker.map(({ change }) => change).join('; ')}`
+      : `its record of the terms that you accepted is damaged, so version ${version} of the policy may be weaker`),
+  remedies: ({ version, weaker }) => [
+    {
+      actor: 'node_owner',
+      text: `if you accept these terms, run this command, or set ${named('acceptPolicyVersion')} to ${version} and restart the node`,
+      command: ['privacy', 'accept', String(version)],
+    },
+    ...(weaker
+      ? [
+          {
+            actor: 'authority',
+            text: `or restore ${[...new Set(weaker.map(({ option }) => option))].join(', ')}`,
+          } as const,
+        ]
+      : []),
   ],
 });
 

@@ -12,6 +12,7 @@ import { type Node } from '../node';
 import { type BudgetForecast } from '../rounds/budget-forecast';
 import { type ConversionConsent } from '../rounds/conversion-consent';
 import { type Exposure } from '../rounds/exposure';
+import { CONSENT_CHECK, type TermsConsent } from '../rounds/terms-consent';
 import { type VectorService } from '../rounds/vector-service';
 import { checkNames } from './name-problems';
 import { listSymptoms } from './symptoms';
@@ -45,7 +46,7 @@ import {
   roundSkipped,
 } from '../conditions/round-conditions';
 import { annotateWarning, type Warning } from '../conditions/warning-list';
-import { checkWeakerPolicy } from '../conditions/weaker-policy';
+import { checkCandidates } from '../conditions/changed-candidates';
 
 const MIN_UNMATCHED_SCORES = 20;
 
@@ -56,6 +57,7 @@ export interface DetectorParts extends ScheduleSources, Pick<Node, 'certificates
   readonly rejectedBatches: RejectedBatches;
   readonly reports: Reports;
   readonly schedule: ResultSchedule;
+  readonly terms: TermsConsent;
   readonly vectors: VectorService;
 }
 
@@ -90,6 +92,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     // A wrong clock can make the fleet's documents appear to be expired, so show it first.
     ...(state ? checkClock(router.contact, state.view.policy.clock_tolerance_ms) : []),
     ...router.consent.listConditions(state?.view),
+    ...router.terms.listConditions(),
     ...findings.notReady,
     ...(held.failedWrites ? [writesFailing(held.failedWrites)] : []),
     ...router.tasks.listConditions('node_owner'),
@@ -118,7 +121,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     ...held.notes,
     ...(missingPeriods ? [noPeriods(missingPeriods)] : []),
     ...checkMonitorExposure(config, state?.view),
-    ...checkWeakerPolicy(state?.view, config, { nowMs: router.now(), createdAtMs: router.periods.findCreationTime() }),
+    ...checkCandidates(state?.view, config, { nowMs: router.now(), createdAtMs: router.periods.findCreationTime() }),
     ...features.flatMap((feature) => feature.listConditions?.(status) ?? []),
   ];
 }
@@ -154,6 +157,11 @@ export function checkLastRejection(
   // `clock_off` hides this note until the clock has been corrected.
   if (hadWrongClock) {
     const problem = "its clock differed from the coordinator's at the time; it can join the next round";
+    return [roundSkipped({ ...rejection, problem, isExpected: true })];
+  }
+  // `terms_weakened` hides this note until the owner has consented, or the operator has restored the terms.
+  if (rejection.check === CONSENT_CHECK) {
+    const problem = 'you had not accepted its terms at the time; it can join the next round';
     return [roundSkipped({ ...rejection, problem, isExpected: true })];
   }
   // A node that has just started, joined, been restored or lost its store skips one round, and then joins the next one.

@@ -31,6 +31,7 @@ import { type PeriodService } from './period-service';
 import { findChargedLimits } from './privacy-bound';
 import { getRouterState } from './router-state';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
+import { type TermsConsent } from './terms-consent';
 import { findMinVectorAfter, waitForEarlierRounds } from './vector-rounds';
 import { type VectorService } from './vector-service';
 
@@ -89,6 +90,7 @@ interface VerificationParts extends Pick<Node, 'context'> {
   readonly misbehaviour: MisbehaviourTracker;
   readonly periods: PeriodService;
   readonly store: RouterStore;
+  readonly terms: TermsConsent;
 }
 
 /** Verifies a round, and throws without changing any state if the node rejects it. */
@@ -99,6 +101,7 @@ function verifyRound(router: VerificationParts, open: OpenRound, nowMs: number):
   const round = checkRound(state, context, open, nowMs);
   checkSingleSum(round.config);
   router.consent.check(round);
+  router.terms.check(round);
   router.periods.check(round.config, nowMs);
   const { cluster, round: number } = round.config;
   // The result may have arrived by another route while a slow clock makes the round still appear open.

@@ -37,6 +37,7 @@ import { RoundPollTiming } from './round-poll';
 import { RoundTasks } from './round-tasks';
 import { getRouterState } from './router-state';
 import { chooseResumedSlot, type Slot } from './slot';
+import { CONSENT_CHECK } from './terms-consent';
 import { type RoundProgress } from './vector-service';
 
 /** The reason why the node did not join a round. `check` names the check that failed. */
@@ -155,13 +156,14 @@ export class Participant {
 
   /** Long-polls for a round that this node has not handled yet. Resolves to undefined if none opens in time. */
   private pollOpenRound(signal: AbortSignal): Promise<OpenRound | undefined> {
-    const { client, config, contact, periods } = this.router;
+    const { client, config, contact, periods, terms } = this.router;
     const highestAnswered = getRouterState(this.router.store).highestRound.get(config.cluster) ?? 0;
     // A coordinator that was unreachable may have been rolled back. Do not let it hold the poll, so that the node
     // checks its state immediately. After `silenceMs` without a response, the node treats the poll as lost.
     const { waitMs, silenceMs } = this.pollTiming.plan(this.wasUnreachable ? 0 : config.pollWaitMs);
     const query: OpenRoundQuery = { after: this.cursor.after(highestAnswered), router: config.id, waitMs };
-    if (this.declined?.check !== undefined) query.declines = this.declined.check;
+    const declines = terms.isNeeded ? CONSENT_CHECK : this.declined?.check;
+    if (declines !== undefined) query.declines = declines;
     // The poll must not wait for the store, whose speed depends on the node's traffic.
     void this.syncPeriods();
     const markMs = periods.findPolledMark();

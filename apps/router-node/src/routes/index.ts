@@ -13,6 +13,7 @@ import { type RoundMembers } from '../rounds/round-members';
 import { type AbortParts } from '../rounds/settle';
 import { type VectorService } from '../rounds/vector-service';
 import { getBudgetHistory } from './budget';
+import { type ConsentParts, postConsent } from './consent';
 import { decisionRoutes } from './decisions';
 import { documentRoutes } from './documents';
 import { evidenceRoutes } from './evidence';
@@ -32,7 +33,8 @@ export interface OwnerPage {
   readonly page: URL | undefined;
 }
 
-interface OperationParts extends IngestRouteParts, SignalRouteParts, AbortParts, Pick<Node, 'fleet' | 'warnings'> {
+interface OperationParts
+  extends IngestRouteParts, SignalRouteParts, AbortParts, ConsentParts, Pick<Node, 'fleet' | 'warnings'> {
   readonly roundMembers: RoundMembers;
   readonly vectors: VectorService;
 }
@@ -54,6 +56,7 @@ export function createOperations(
     getStatus(sources),
     postWarnings(router.warnings),
     ...documentRoutes(router.fleet),
+    postConsent(router),
     getBudgetHistory(router),
     ...decisionRoutes(router),
     ...evidenceRoutes(router.store),

@@ -17,6 +17,7 @@ import { PeriodService } from '../rounds/period-service';
 import { ResultSchedule } from '../rounds/result-schedule';
 import { RoundFeed } from '../rounds/round-feed';
 import { RoundMembers } from '../rounds/round-members';
+import { TermsConsent } from '../rounds/terms-consent';
 import { TrialService } from '../rounds/trial-service';
 import { BudgetForecast } from '../rounds/budget-forecast';
 import { findExhaustedBudget } from '../rounds/vector-budget';
@@ -45,6 +46,7 @@ export interface RouterParts extends Node, IngestParts {
   readonly outcomePolls: Set<object>;
   readonly exposure: Exposure;
   readonly consent: ConversionConsent;
+  readonly terms: TermsConsent;
   readonly periods: PeriodService;
   readonly schedule: ResultSchedule;
   readonly budgetForecast: BudgetForecast;
@@ -84,6 +86,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     reports,
     rejectedBatches: new RejectedBatches(node.now),
     consent: trackConsent(node, stores),
+    terms: trackTerms(node, stores),
     periods,
     trial,
     roundFeed,
@@ -108,6 +111,20 @@ function trackConsent({ config, fleet }: Node, { store }: Stores): ConversionCon
   const consent = new ConversionConsent(config, store.sampledClusters, stored);
   fleet.onAccepted.push((view) => consent.observe(view));
   return consent;
+}
+
+function trackTerms({ config, fleet, log, tasks }: Node, { store }: Stores): TermsConsent {
+  const stored = store.journal.hasBegun ? store.journal.state.view : undefined;
+  const terms = new TermsConsent(config, store.termsRecord, log, stored ?? fleet.view);
+  const flush = () => terms.flush();
+  fleet.onAccepted.push((view) => {
+    terms.observe(view);
+    // The first attempt is synchronous, so that the record is durable before the next policy can arrive.
+    void tasks.attempt(TASKS.acceptedTerms, flush).then(async (isSaved) => {
+      if (!isSaved) await tasks.runUntilDone(TASKS.acceptedTerms, flush);
+    });
+  });
+  return terms;
 }
 
 /** Stores the evidence of misbehaviour that rejected fleet documents contain. */

@@ -199,6 +199,7 @@ withProofs('with a minimum per pair', () => {
     const layout = createSignedLayout({ pairs: { models: [REQUEST.model], maxRequests: 2500, minimum: MINIMUM } });
     harness.fleet.switchPolicy({ cluster: { layout } });
     await harness.adoptDocuments();
+    await harness.acceptPolicy();
   });
 
   it.each<[string, Attack]>([

@@ -25,6 +25,8 @@ const needsConsent = async (): Promise<boolean> =>
 async function convert(versions: number[]): Promise<void> {
   fleet.switchPolicy({ preset: 'basic', versions });
   await coordinator.adoptDocuments([node]);
+  // The conversion also adds speed, which needs a consent of its own.
+  await node.client.acceptPolicy(fleet.view.policy.version);
 }
 
 /** Release 0.18.0 has no record of sampled clusters, and its node's owner has not set `privacyUnit`. */

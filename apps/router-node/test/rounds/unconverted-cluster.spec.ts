@@ -51,6 +51,8 @@ describe.each(['request', 'router'] as const)('with the privacy unit %s', (unit)
   it('contributes the waiting requests after the conversion', async () => {
     fleet.switchPolicy({ preset: 'basic' });
     await coordinator.adoptDocuments([node]);
+    // The conversion adds speed.
+    await node.client.acceptPolicy(fleet.view.policy.version);
     await coordinator.publishRound([node], { minParticipantsPerGroup: 1, maxParticipants: 1 });
     await eventually('the result', async () => (await node.client.signal()) !== undefined);
     expect((await node.client.signal())?.signal.reward_signals['m1:t1'].total_samples).toBe(2);

@@ -52,6 +52,7 @@ const payload = { model: 'm', status: 'success', startTime: 1.8e9, endTime: 1.8e
 describe('when the body is nested too deeply', () => {
   /** The number of nesting levels that fit within each route's size limit. */
   const routes: Readonly<Record<string, number>> = {
+    'POST /v1/consent': 2000,
     'POST /v1/ingest/litellm': LEVELS,
     'POST /v1/logs': LEVELS,
     'POST /v1/names': LEVELS,

@@ -40,6 +40,8 @@ import {
   budgetHistorySchema,
   type Choices,
   choicesSchema,
+  type ConsentReceipt,
+  consentReceiptSchema,
   type EvidenceList,
   evidenceListSchema,
   type IngestAnswer,
@@ -154,6 +156,15 @@ export class RouterNodeClient extends PartyClient {
   /** Previews the result of {@link names} with the given aliases, without changing the node's state. */
   async tryAliases(aliases: Aliases, call?: CallOptions): Promise<NameReport> {
     return parseJson(nameReportSchema, await this.sendJson('/v1/names', aliases, call));
+  }
+
+  /**
+   * Accepts the weaker terms of a policy for the node's owner, as `secagg privacy accept` does.
+   * @param version the version that the problem `terms_weakened` in the node's status names
+   * @throws SecaggError `policy` if the node has not seen that version, or if a later policy is weaker still.
+   */
+  async acceptPolicy(version: number, call?: CallOptions): Promise<ConsentReceipt> {
+    return parseJson(consentReceiptSchema, await this.sendJson('/v1/consent', { policy_version: version }, call));
   }
 
   /**

@@ -46,15 +46,12 @@ it('uses the guarantee if there is no record', () =>
 
 it.each([
   ['edited', formatGuarantee(12)],
+  ['written for a later policy', formatGuarantee(13)],
   ['deleted', undefined],
   ['cut off in its version', 'The privacy guarantee under version 1'],
   ['saved on Windows', toWindowsText(formatGuarantee(12))],
   ['saved as UTF-16', toUtf16(formatGuarantee(12))],
 ])('uses the record if the guarantee was %s', (_, text) => expect(read(RECORD, text)).toEqual({ terms: RECORDED }));
-
-it.each([11, 13])('prefers a guarantee for another version of the policy (%i)', (version) =>
-  expect(read(RECORD, formatGuarantee(version)).terms).toMatchObject(STATED),
-);
 
 it.each([
   ['was saved on Windows', toWindowsText(RECORD)],

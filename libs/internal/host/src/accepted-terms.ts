@@ -1,7 +1,7 @@
 /**
  * The terms that a node's owner accepted by running `secagg join`, and that no setting of the node enforces. The command
- * records them in the node's directory, next to the guarantee that it writes for people
- * (docs/design/adr/0231-the-record-of-accepted-terms.md).
+ * records them in the node's directory, next to the guarantee that it writes for people. A node starts its own record from
+ * these terms (docs/design/adr/0231-the-record-of-accepted-terms.md).
  */
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -57,17 +57,14 @@ export function createTermsRecord(values: Values, policyVersion: number, nowMs: 
 }
 
 /**
- * Reads the record, or else the guarantee. Never throws, because the terms only decide whether the owner is warned.
+ * Reads the record, or else the guarantee. A file that cannot be used is returned as a problem.
  * @param schema validates the record's `relied_terms`, which are absent in releases before 0.18.0
  */
 export function readAcceptedTerms(directory: string, schema: z.ZodType<Values>): StoredTerms {
   const record = readIfPresent(locateTermsRecord(directory), (file) => readRecord(file, schema));
+  if (record.terms) return record;
   const guarantee = readIfPresent(locateGuarantee(directory), readGuarantee);
-  if (!record.terms) return { terms: guarantee.terms, problem: record.problem ?? guarantee.problem };
-  // The versions differ if an earlier release has repeated `join`, or if `join` was interrupted between its two writes.
-  // In both cases, the guarantee has the terms that the owner last saw.
-  const statedVersion = guarantee.terms?.policyVersion;
-  return statedVersion === undefined || statedVersion === record.terms.policyVersion ? record : guarantee;
+  return { terms: guarantee.terms, problem: record.problem ?? guarantee.problem };
 }
 
 function readIfPresent(file: string, read: (file: string) => AcceptedTerms): StoredTerms {

@@ -50,18 +50,28 @@ interface Wording {
 }
 export type Optional = string | false | undefined;
 
-/** A value that a member's guarantee relies on, and that no setting of its node enforces. */
+export interface ClusterWithRoster extends SignedCluster {
+  /** The number of the cluster's unrevoked routers on the roster. */
+  readonly routers: number;
+}
+
+/**
+ * A value that a member's guarantee relies on, and that no setting of its node enforces. If it becomes weaker, the node
+ * declines rounds until its owner consents.
+ */
 export interface Reliance<Value = unknown> {
-  /** The value's field in `accepted-terms.json`. Stored records have it, so it must never change. */
+  /** The value's field in a node's record of accepted terms. Stored records have it, so it must never change. */
   readonly key: string;
   readonly schema: z.ZodType<Value>;
-  read(signed: SignedCluster): Value;
+  read(signed: ClusterWithRoster): Value;
   /** Returns a clause that states the change if the active value is or may be weaker, and otherwise false. */
   describeWeaker(earlier: Value, active: Value): string | false;
-  /** Combines several earlier values if none of them is the strongest, so that the clause states every change. */
+  /** Combines several earlier values, so that the clause of a `note` states every change. */
   combine?(earlier: readonly Value[], active: Value): Value;
-  /** The reason of the node's condition, if the change is not reported as `terms_weakened`. */
-  readonly notice?: 'speed_added' | 'minimum_lowered' | 'quotas_removed' | 'candidates_changed';
+  /** Returns the value to record if the active one is not weaker. By default, that is the active value. */
+  record?(earlier: Value, active: Value): Value;
+  /** The change is not necessarily weaker, so the node reports it with this note, and needs no consent. */
+  readonly note?: 'candidates_changed';
 }
 
 /** Infers the type of the value from the schema. */

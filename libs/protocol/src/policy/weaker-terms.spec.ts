@@ -1,6 +1,12 @@
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { getReliedTerms, listWeakerTerms, reliedTermsSchema } from './weaker-terms';
+import {
+  getReliedTerms,
+  listTermsNeedingConsent,
+  listWeakerTerms,
+  reliedTermsSchema,
+  strengthenTerms,
+} from './weaker-terms';
 
 const HOUR_MS = 3_600_000;
 const COMMITTEE = { threshold: 3, candidates: ['a', 'b', 'c'], max_per_organisation: 1, max_epoch_ms: 24 * HOUR_MS };
@@ -13,9 +19,10 @@ interface Change {
   readonly cluster?: object;
   readonly pairs?: object;
   readonly measures?: string[];
+  readonly routers?: number;
 }
 
-function read({ fleet, committee, cluster, pairs, measures = MEASURES }: Change = {}) {
+function read({ fleet, committee, cluster, pairs, measures = MEASURES, routers = 32 }: Change = {}) {
   const policy = {
     committee: { ...COMMITTEE, ...committee },
     readers: 'members',
@@ -28,6 +35,7 @@ function read({ fleet, committee, cluster, pairs, measures = MEASURES }: Change 
   return getReliedTerms({
     policy: policy as unknown as FleetPolicy,
     cluster: { ...terms, ...cluster } as ClusterPolicy,
+    routers,
   });
 }
 
@@ -37,7 +45,7 @@ const WEAKER: [option: string, Change, text: string][] = [
   ['--max-per-organisation', { committee: { max_per_organisation: 2 } }, '2 committee seats instead of 1'],
   ['--max-per-organisation', { committee: { max_per_organisation: undefined } }, 'any number of committee seats'],
   ['--assumed-colluders', { cluster: { min_assumed_colluders: 2 } }, '2 colluding routers instead of 3'],
-  ['--min-participants', { cluster: { min_participants_per_group: 27 } }, '27 routers instead of 30'],
+  ['--min-participants', { cluster: { min_participants_per_group: 29 } }, '29 of 32 routers instead of 30 of 32'],
   ['--every-s', { cluster: { periods: { min_ms: HOUR_MS / 2 } } }, '0.5 hours instead of 6'],
   ['--every-s', { cluster: { periods: undefined } }, '0 hours instead of 6'],
   ['--max-epoch-hours', { committee: { max_epoch_ms: 25 * HOUR_MS } }, '25 hours instead of 24'],
@@ -60,6 +68,12 @@ describe.each(WEAKER)('when %s changes by %j', (option, change, text) => {
     expect(listWeakerTerms([read()], read(change))).toMatchObject([{ option, change: expect.stringContaining(text) }]);
   });
 
+  it('records only the stronger value, in either order', () => {
+    expect([strengthenTerms(read(), read(change)), strengthenTerms(read(change), read())]).toEqual([read(), read()]);
+  });
+
+  it('records the term if it was unknown', () => expect(strengthenTerms({}, read(change))).toEqual(read(change)));
+
   it('names nothing for the opposite change', () => expect(listWeakerTerms([read(change)], read())).toEqual([]));
 
   it('names nothing if the earlier term is unknown', () => expect(listWeakerTerms([{}], read(change))).toEqual([]));
@@ -72,8 +86,8 @@ describe.each(WEAKER)('when %s changes by %j', (option, change, text) => {
 
 it('names the quotas, and the limit on scores that depends on them', () => {
   expect(listWeakerTerms([read()], read({ pairs: { quotas: false } }))).toMatchObject([
-    { option: '--quotas', notice: 'quotas_removed' },
-    { option: '--max-scores-per-pair', notice: undefined },
+    { option: '--quotas' },
+    { option: '--max-scores-per-pair' },
   ]);
 });
 
@@ -83,7 +97,7 @@ it.each([
 ])('names a minimum per pair that falls to %j', (minimum, text) => {
   const earlier = read({ pairs: { minimum: { routers: 3, requests: 400 } } });
   const active = read({ pairs: { minimum } });
-  expect(listWeakerTerms([earlier], active)).toMatchObject([{ change: expect.stringContaining(text), earlier: 3 }]);
+  expect(listWeakerTerms([earlier], active)).toMatchObject([{ change: expect.stringContaining(text) }]);
   expect(listWeakerTerms([active], earlier)).toEqual([]);
 });
 
@@ -99,21 +113,54 @@ it('reports a policy that removes only the minimum per measure', () => {
 it('records the values under the keys that stored records have', () => {
   expect(Object.keys(read()).sort().join(' ')).toBe(
     'allows_x25519 assumed_colluders candidates freshness_hours has_measure_minimum has_proofs has_quotas max_epoch_hours ' +
-      'max_per_organisation measures measures_speed min_participants min_routers_per_pair period_hours readers ' +
+      'max_per_organisation measures measures_speed min_routers_per_pair period_hours quorum readers ' +
       'requests_per_pair scores_per_pair threshold',
   );
 });
 
 it.each<[string, Change]>([
-  ['a large fleet loses a router', { cluster: { min_participants_per_group: 28 } }],
   ['quality is removed with its limit', { measures: ['success'] }],
   ['a lower limit on requests replaces that on scores', { pairs: { maxRequests: 200 } }],
 ])('names nothing if %s', (_, change) => expect(listWeakerTerms([read()], read(change))).toEqual([]));
 
-it('names the strongest of several earlier values', () => {
-  const stated = [2, 3, 4].map((threshold) => read({ committee: { threshold } }));
-  expect(listWeakerTerms(stated, stated[0])).toMatchObject([{ earlier: 4 }]);
+describe('when the minimum of a round changes', () => {
+  type Quorum = [minimum: number, routers: number];
+  const readQuorum = ([minimum, routers]: Quorum) =>
+    read({ cluster: { min_participants_per_group: minimum }, routers });
+
+  function needsConsent(quorums: Quorum[]): boolean {
+    const policies = quorums.map(readQuorum);
+    return listTermsNeedingConsent(policies.reduce(strengthenTerms), policies[policies.length - 1]).length > 0;
+  }
+
+  // prettier-ignore
+  it.each<[string, Quorum[]]>([
+    ['routers leave one by one', [[8, 10], [7, 9], [6, 8], [6, 7], [5, 6]]],
+    ['many routers leave together', [[75, 100], [6, 8]]],
+    ['a fleet that needs all routers shrinks', [[6, 6], [5, 5]]],
+    ['routers join', [[5, 6], [5, 7]]],
+    ['the earlier roster was too small for a round', [[15, 2], [15, 12], [9, 12]]],
+    ['an unreachable minimum is withdrawn', [[5, 6], [50, 6], [5, 6]]],
+    ['too few routers remain for the earlier minimum', [[5, 5], [5, 4], [4, 4]]],
+  ])('needs no consent if %s', (_, quorums) => expect(needsConsent(quorums)).toBe(false));
+
+  // prettier-ignore
+  it.each<[string, Quorum[]]>([
+    ['a round no longer needs all routers', [[6, 6], [5, 6]]],
+    ['it falls further than the roster', [[10, 10], [8, 9]]],
+    ['it falls while the roster grows', [[6, 6], [5, 7]]],
+    ['it falls in small steps', [[100, 100], [99, 100], [98, 100]]],
+    ['an unreachable minimum precedes its fall', [[6, 6], [50, 6], [5, 6]]],
+    ['it falls below three quarters after an incomplete roster', [[15, 12], [8, 12]]],
+  ])('needs consent if %s', (_, quorums) => expect(needsConsent(quorums)).toBe(true));
 });
+
+it('records other candidates without consent', () => {
+  const active = read({ committee: { candidates: ['a', 'b', 'd'] } });
+  expect([listTermsNeedingConsent(read(), active), strengthenTerms(read(), active)]).toEqual([[], active]);
+});
+
+it('retains a recorded term that the other policy lacks', () => expect(strengthenTerms(read(), {})).toEqual(read()));
 
 it.each([
   [['a', 'b', 'c'], undefined],

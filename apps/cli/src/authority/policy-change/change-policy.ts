@@ -32,6 +32,7 @@ import { readExpectedRounds } from '../signing/pair-minimum';
 import { hasPairs } from '../policy/pair-cluster';
 import { checkFleetTerms, type PairReview, reviewPairTerms } from '../policy/review';
 import { checkPlanFits, type ConfiguredPlan, findLocalPlan, readConfiguredBounds } from '../policy/configured-terms';
+import { warnAboutConsent } from './member-consent';
 import { addClusterDefaults } from './new-cluster';
 import { dropRemovedModes } from './removed-modes';
 
@@ -93,6 +94,7 @@ export function prepareChange(
   if (policy) checkFleetTerms(directory, terms, policy);
   const review = cluster && reviewPairTerms(directory, terms, cluster, given.plannedKeys);
   const warnings = [
+    ...(policy ? warnAboutConsent(directory, policy, terms) : []),
     ...warnAboutNames('task', options.tasks),
     ...(directory.document('roster') && affectsMembership(options)
       ? warnAboutMembership(directory, terms, candidates)

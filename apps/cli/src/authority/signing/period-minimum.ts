@@ -1,21 +1,33 @@
 /** Makes the signed minimum of a cluster with periods follow the number of its routers. */
-import { applyPeriodQuorum, type ChosenMinimums, isClusterMember } from '@secagg/protocol/internal';
-import { type ClusterPolicy } from '@secagg/schema';
+import { applyPeriodQuorum, type ChosenMinimums, getLowestMinimum, isClusterMember } from '@secagg/protocol/internal';
+import { type Certificate, type ClusterPolicy } from '@secagg/schema';
+import { rosterMessage } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+
+const listRouters = (certificates: readonly Certificate[], revoked: readonly number[]): string[] =>
+  certificates.flatMap(({ id, roles, serial }) => (roles.includes('router') && !revoked.includes(serial) ? id : []));
+
+/** Returns the routers of the next roster. */
+const listCertifiedRouters = (directory: FleetDirectory): string[] =>
+  listRouters(
+    directory.certificates().map(({ certificate }) => certificate),
+    directory.record().revoked_serials,
+  );
+
+/** Returns the routers of the latest signed roster, which are those that the members count. */
+export function listRosterRouters(directory: FleetDirectory): string[] {
+  const roster = directory.document('roster');
+  return roster ? listRouters(directory.onRoster(), rosterMessage.decode(roster.body).revoked_serials) : [];
+}
 
 /** Includes the routers of `--nodes` that have not joined, because the coordinator could withhold their enrolments. */
 export function listCountedRouters(directory: FleetDirectory): string[] {
-  const { revoked_serials: revoked, invitations = {}, used_invitations: used, init_options: init } = directory.record();
+  const { invitations = {}, used_invitations: used, init_options: init } = directory.record();
   const named = JSON.parse(init?.['--nodes'] ?? '[]') as string[];
-  const certified = directory
-    .certificates()
-    .flatMap(({ certificate: { id, roles, serial } }) =>
-      roles.includes('router') && !revoked.includes(serial) ? id : [],
-    );
   const invited = Object.entries(invitations).flatMap(([key, { id, state }]) =>
     named.includes(id) && state !== 'cancelled' && used?.[key] === undefined ? id : [],
   );
-  return [...new Set([...certified, ...invited])];
+  return [...new Set([...listCertifiedRouters(directory), ...invited])];
 }
 
 export const countMembers = (cluster: ClusterPolicy, routers: readonly string[]): number =>
@@ -35,9 +47,20 @@ export function computeMinimum(
   return applyPeriodQuorum(chosen, countMembers(cluster, routers), cluster.min_assumed_colluders);
 }
 
-export const applyMinimums = (
-  clusters: readonly ClusterPolicy[],
-  routers: readonly string[],
-  minimums?: ChosenMinimums,
-): ClusterPolicy[] =>
-  clusters.map((cluster) => ({ ...cluster, min_participants_per_group: computeMinimum(cluster, routers, minimums) }));
+/**
+ * Returns the clusters with their minimums for the next roster. Call it before that roster is saved.
+ *
+ * Members cannot see invitations, so they could not distinguish a cancelled one from a weaker policy. A minimum
+ * therefore never falls further than they accept without consent.
+ */
+export function applyMinimums(directory: FleetDirectory, clusters: readonly ClusterPolicy[]): ClusterPolicy[] {
+  const [before, after, counted] = [listRosterRouters, listCertifiedRouters, listCountedRouters].map((list) =>
+    list(directory),
+  );
+  return clusters.map((cluster) => {
+    const earlier = { minimum: cluster.min_participants_per_group, routers: countMembers(cluster, before) };
+    const lowest = getLowestMinimum(earlier, countMembers(cluster, after));
+    const minimum = computeMinimum(cluster, counted, directory.record().chosen_minimums);
+    return { ...cluster, min_participants_per_group: Math.max(minimum, lowest) };
+  });
+}

@@ -1,4 +1,5 @@
 /** The terminal forms of the `privacy` and `budget` commands. */
+import { type ConsentReceipt } from '@secagg/client';
 import { roundUpCost } from '@secagg/dp-noise/internal';
 import { type BudgetHistory, type BudgetReport } from '../../privacy/budget-report';
 import { type planPrivacy } from '../../privacy/plan';
@@ -81,6 +82,11 @@ export const PRIVACY_FORMS = {
       ...(result.quotas && hide<PrivacyPlan>('at_limit_epsilon_in_window', 'at_limit_epsilon_of_budget')),
     },
     next: ['vary --routers and --requests to match your fleet, or add --json for the parameters of the noise'],
+  }),
+  'privacy accept': ({ policy_version: version, changes }: ConsentReceipt, invocation) => ({
+    title: `Your node accepts the terms of version ${version} of the policy.`,
+    fields: { policy_version: undefined, changes: changes.length > 0 ? changes : undefined },
+    next: ['check that the node can join rounds', suggestForService(invocation, 'status')],
   }),
   'budget show': (result: BudgetReport, invocation) => {
     const epsilon: Readonly<Record<string, number | null>> = result.epsilon;

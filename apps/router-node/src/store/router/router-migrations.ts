@@ -206,4 +206,10 @@ export const routerMigrations: readonly Migration[] = [
       -- The clusters that had sampled rounds, and whose conversion therefore needs the owner's consent.
       CREATE TABLE sampled_cluster (cluster TEXT NOT NULL PRIMARY KEY);
     `,
+  `
+      -- The terms that the node's owner has accepted, as JSON. The body is NULL if the node followed a policy before it
+      -- had this table. The node then accepts that policy.
+      CREATE TABLE accepted_terms (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT);
+      INSERT INTO accepted_terms (id) SELECT 1 WHERE EXISTS (SELECT 1 FROM event) OR EXISTS (SELECT 1 FROM snapshot);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

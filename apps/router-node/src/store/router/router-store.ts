@@ -12,6 +12,7 @@ import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';
 import { SampledClusterTable } from './sampled-clusters';
 import { SigningKeyTable } from './signing-keys';
+import { TermsRecordTable } from './terms-record';
 import { VectorResultTable } from './vector-results';
 
 export type RouterStore = ReturnType<typeof openRouterStore>;
@@ -47,6 +48,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   acceptedTokens: new AcceptedTokenTable(database),
   signingKeys: new SigningKeyTable(database),
   sampledClusters: new SampledClusterTable(database),
+  termsRecord: new TermsRecordTable(database),
   budgetHistory: journal.history,
   /** Set if this store was restored from a backup. Handle it before doing anything else. */
   restoreFlag: readRestoreFlag(database),

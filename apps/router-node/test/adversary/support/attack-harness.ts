@@ -221,6 +221,12 @@ export class AttackHarness {
     this.switchOff([]);
     this.fleet.switchPolicy({ preset: 'basic', ...options });
     await this.adoptDocuments();
+    await this.acceptPolicy();
+  }
+
+  /** Consents to the latest policy at every node, so that weaker terms do not mask an attack. */
+  async acceptPolicy(): Promise<void> {
+    for (const { client } of this.nodes.values()) await client.acceptPolicy(this.fleet.view.policy.version);
   }
 
   async stop(): Promise<void> {

@@ -9,18 +9,14 @@ import { type DueItem, DueList } from './verdict';
 const PRIVACY_LINES: Readonly<Partial<Record<string, string>>> = {
   dominates_measure: 'others may read your averages',
   dominates_sum: 'others may read your averages',
-  minimum_lowered: 'a sum now needs fewer routers',
   monitor_shows_results: 'the monitor port shows results',
   no_login: 'this page has no login',
   no_noise: 'a round had no noise',
   no_periods: 'a round can expose one router',
   quota_depleted: 'late reports can raise epsilon',
-  quotas_removed: 'traffic can now raise epsilon',
   signal_routing_not_covered: 'routed requests are not covered',
   small_committee: 'few routers can decrypt totals',
-  speed_added: 'the fleet now collects speed',
   store_full: 'a full store raises epsilon',
-  terms_weakened: 'the policy has become weaker',
 };
 
 interface Props {

@@ -59,6 +59,7 @@ export const checks = {
   'period.attempts': 'a router prepares a limited number of rounds within the length of one period',
   // A party's own limits, which apply in addition to the policy
   'limits.privacy_unit': 'the round uses the privacy unit that this router requires',
+  'limits.accepted_terms': "the policy is not weaker than the terms that this router's owner has accepted",
   'limits.honest_quorum': 'the round has enough honest routers',
   'limits.noise': 'the round adds noise',
   'limits.round_cost': "the privacy cost of the round is within this party's own limit",

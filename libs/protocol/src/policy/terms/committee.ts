@@ -47,7 +47,7 @@ export const threshold: Term<number> = {
           "If that many of its members collude, the guarantee fails, because they can read your node's totals with only " +
           `its own share of the noise. The committee is chosen from these candidates: ${committee.candidates.join(', ')}. ` +
           `The noise allows for ${countNoun(cluster.min_assumed_colluders, 'colluding router')} in a round. The fleet's ` +
-          "authority can sign other terms, and your node's status then has a note.",
+          'authority can name other candidates, but your node declines rounds under weaker terms until you consent.',
       ],
       summary: [
         `This assumes that fewer than ${committee.threshold} committee members collude, and that enough routers add their noise.`,
@@ -130,7 +130,7 @@ export const candidates: Term<readonly string[]> = {
       // An active candidate counts as added if any earlier policy lacked it.
       combine: (earlier, active) =>
         [...new Set(earlier.flat())].filter((id) => !active.includes(id) || earlier.every((ids) => ids.includes(id))),
-      notice: 'candidates_changed',
+      note: 'candidates_changed',
     }),
   ],
 };

@@ -55,7 +55,7 @@ export const measures: Term<readonly string[]> = {
     warnAboutChange: (before, after) => [
       hasSpeed(after) &&
         !hasSpeed(before) &&
-        'speed is derived from the lengths of answers, which nodes did not share before; each node notifies its owner',
+        'speed is derived from the lengths of answers, which nodes did not share before',
       before.layout && hasSpeed(before) !== hasSpeed(after) && POOLING_ENDS,
     ],
     consent: ({ cluster }) => hasSpeed(cluster) && stateBriefly(SPEED_STATEMENT),
@@ -79,7 +79,6 @@ export const measures: Term<readonly string[]> = {
         !earlier &&
         "the fleet's policy now has the measure speed, so the output tokens per second of this node's requests enter " +
           'its sums, with the same noise as the other measures',
-      notice: 'speed_added',
     }),
   ],
 };

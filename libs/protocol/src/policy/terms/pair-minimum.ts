@@ -118,11 +118,7 @@ export const minRoutersPerPair: Term<number> = {
     ],
     warnAboutChange(before, after) {
       const [earlier, routers] = [before, after].map(getRouters);
-      return [
-        routers < earlier &&
-          `members have relied on a minimum of ${earlier} routers per pair; each node notifies its owner`,
-        before.layout && earlier > 1 !== routers > 1 && POOLING_ENDS,
-      ];
+      return [before.layout && earlier > 1 !== routers > 1 && POOLING_ENDS];
     },
     consent: ({ cluster }, { unit }) => unit === 'request' && describeExposure(getRouters(cluster)),
   },
@@ -138,7 +134,6 @@ export const minRoutersPerPair: Term<number> = {
             'totals for a model that no other router uses'
           : `the fleet's policy now requires ${routers} routers per pair instead of ${earlier}, so fewer colluding ` +
             "routers can read this node's totals for a model"),
-      notice: 'minimum_lowered',
     }),
     MEASURE_RELIANCE,
   ],

@@ -15,13 +15,26 @@ import {
   type RecommendedQuorum,
   recommendQuorum,
 } from '../../core/fleet/recommended-terms';
+import { getPeriodQuorum } from '../../core/round/periods';
 import { type Draft, type SignedCluster } from '../draft';
 import { relyOn, type Term } from '../term';
 import { countNoun } from '../wording';
 import { isSizedFleet } from './committee';
 
-/** Every revocation can lower the minimum of a round by one, which matters only in a small fleet. */
-const NOTABLE_MINIMUM_SHARE = 0.9;
+/** The minimum of a round, and the number of routers on the roster while it applied. */
+const quorumSchema = z.object({ minimum: z.int(), routers: z.int() });
+type Quorum = z.infer<typeof quorumSchema>;
+
+const isReachable = ({ minimum, routers }: Quorum): boolean => minimum <= routers;
+
+/**
+ * Returns the lowest minimum that only follows the roster, and therefore needs no consent. It falls by one for each
+ * router that has left. If the earlier roster was too small for any round, only the quorum of periods remains.
+ */
+export const getLowestMinimum = (earlier: Quorum, routers: number): number =>
+  isReachable(earlier)
+    ? earlier.minimum - Math.max(0, earlier.routers - routers)
+    : Math.min(earlier.minimum, getPeriodQuorum(routers));
 
 const countCorrupt = ({ policy, cluster }: SignedCluster): number => corruptCandidates(policy.committee, cluster);
 
@@ -139,11 +152,14 @@ export const minParticipants: Term<number | 'all'> = {
   wording: {},
   weaker: [
     relyOn({
-      key: 'min_participants',
-      schema: z.int(),
-      read: ({ cluster }) => cluster.min_participants_per_group,
-      describeWeaker: (earlier, active) =>
-        active <= NOTABLE_MINIMUM_SHARE * earlier && `a sum needs only ${active} routers instead of ${earlier}`,
+      key: 'quorum',
+      schema: quorumSchema,
+      read: ({ cluster, routers }) => ({ minimum: cluster.min_participants_per_group, routers }),
+      describeWeaker: (earlier, { minimum, routers }) =>
+        minimum < getLowestMinimum(earlier, routers) &&
+        `a sum needs only ${minimum} of ${routers} routers instead of ${earlier.minimum} of ${earlier.routers}`,
+      // Otherwise, the operator could avoid consent by first signing a minimum that no round can reach.
+      record: (earlier, active) => (isReachable(earlier) && !isReachable(active) ? earlier : active),
     }),
   ],
 };

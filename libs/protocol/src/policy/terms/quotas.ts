@@ -77,7 +77,6 @@ export const quotas: Term<'on' | 'off'> = {
         !active &&
         "the fleet's policy no longer has quotas, so a request at one of this node's limits has a higher epsilon than " +
           'the ledger charges',
-      notice: 'quotas_removed',
     }),
   ],
 };
@@ -99,8 +98,7 @@ function warnAboutSwitch(before: ClusterPolicy, after: ClusterPolicy): string[] 
     ];
   return [
     discardsPeriod,
-    'members have relied on quotas, without which a busy router has a higher epsilon than its ledger shows; each ' +
-      'node notifies its owner',
+    'members have relied on quotas, without which a busy router has a higher epsilon than its ledger shows',
     `a node without maxRequestsPerRound now has that setting's default for all pairs; ${raiseLimit}`,
   ];
 }

@@ -30,6 +30,7 @@ const USUAL: Readonly<Record<string, readonly string[]>> = {
 export const BODIES: Readonly<Record<string, readonly string[]>> = {
   announcements: ['signed', 'round-config'],
   answers: ['answer-body'],
+  consent: ['consent'],
   contributions: ['contribution-body'],
   decisions: ['decision-proof'],
   enrolments: ['enrolment-request'],

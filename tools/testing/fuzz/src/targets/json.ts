@@ -81,6 +81,7 @@ export const JSON_BODIES: Readonly<Record<string, (subjects: { cluster: string; 
   signal: ({ cluster }) => createSignal(cluster),
   session: ({ token }) => ({ token }),
   vector: () => [0.5, -0.25, 0],
+  consent: () => ({ policy_version: 1 }),
   warnings: () => ({ client: 'litellm', warnings: [{ code: 'late', detail: 'cause', action: 'fix', count: 2 }] }),
 };
 

@@ -1,0 +1,28 @@
+/** Tells the operator which changes of the policy the members must consent to. */
+import { getReliedTerms, listTermsNeedingConsent, type PolicyTerms } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { clusterName } from '../../fleet-directory/fleet-lookup';
+import { countMembers, listRosterRouters } from '../signing/period-minimum';
+import { CONSENT_RELEASE } from './consenting-nodes';
+
+/** Returns a warning for each cluster whose terms become weaker, because a term of the fleet applies to all of them. */
+export function warnAboutConsent(directory: FleetDirectory, before: PolicyTerms, after: PolicyTerms): string[] {
+  const routers = listRosterRouters(directory);
+  // An invited router has already accepted the terms if it has run `secagg join`.
+  const members = [...routers, ...Object.values(directory.record().invitations ?? {}).map(({ id }) => id)];
+  const readTerms = (policy: PolicyTerms, cluster: ClusterPolicy) =>
+    getReliedTerms({ policy, cluster, routers: countMembers(cluster, routers) });
+  return after.clusters.flatMap((cluster) => {
+    const earlier = before.clusters.find((other) => other.cluster === cluster.cluster);
+    if (!earlier || countMembers(earlier, members) === 0) return [];
+    const weaker = listTermsNeedingConsent(readTerms(before, earlier), readTerms(after, cluster));
+    if (weaker.length === 0) return [];
+    return [
+      `the members of cluster ${clusterName(cluster.cluster, directory)} must consent to weaker terms, which their ` +
+        `nodes report as "${weaker.map(({ change }) => change).join('; ')}"; once this policy is published, each node ` +
+        `declines rounds until its owner runs secagg privacy accept ${after.version}, or sets acceptPolicyVersion to ` +
+        `${after.version}; only the nodes of fleet up --local, and nodes older than ${CONSENT_RELEASE}, do not wait`,
+    ];
+  });
+}
