@@ -3,6 +3,7 @@
 import { decodeCbor } from './cbor.mjs';
 import { check, createCheck } from './errors.mjs';
 import * as f from './fields.mjs';
+import { checkAnnouncedCounts, checkSignedCounts, COUNT_NAMES, OPTIONAL_MEASURES } from './measures.mjs';
 import { checkPairLimits, hasReservedTask, listSignedKeys } from './signed-pairs.mjs';
 
 const KIB = 1024;
@@ -45,7 +46,8 @@ const scoredLimit = { max_scored_per_router: f.uint(0, 2 ** 30) };
 const input = f.oneOf('requests', 'signals');
 const MEASURES = ['success', 'latency', 'quality', 'cost', 'speed'];
 
-const pairMinimum = f.map({ routers: f.uint(2, 100), requests: f.uint(1, MILLION) });
+const measureCaps = f.map(Object.fromEntries(OPTIONAL_MEASURES.map((name) => [name, f.optional(f.uint(1, MILLION))])));
+const pairMinimum = f.map({ routers: f.uint(2, 100), requests: f.uint(1, MILLION), measures: f.optional(measureCaps) });
 
 function signedPairs(value, path) {
   f.map({
@@ -56,6 +58,7 @@ function signedPairs(value, path) {
     minimum: f.optional(pairMinimum),
     quota: f.optional(f.uint(800, 1_280_000)),
     max_scores: f.optional(f.uint(1, MILLION - 1)),
+    counts_clipping: f.optional(f.oneOf(true)),
   })(value, path);
   checkPairLimits(value, path);
   const checkValid = createCheck('invalid', path);
@@ -92,6 +95,7 @@ function signedTerms(value, path) {
     'invalid',
     `${path}.pairs.max_scores: requires quality and requests`,
   );
+  checkSignedCounts(value, path);
 }
 
 const clusterPolicyFields = f.map({
@@ -227,11 +231,14 @@ const catalogueLayout = f.map({
 
 const signedField = (value, path) =>
   f.map({
-    name: f.oneOf(...FIELD_NAMES, 'presence', 'latency_knot', 'cost_knot', 'speed_knot'),
+    name: f.oneOf(...FIELD_NAMES, 'presence', 'latency_knot', 'cost_knot', 'speed_knot', ...COUNT_NAMES),
     ...fieldUnits,
     comparison_scale: f.optional(f.uint(2, 2 ** 44)),
     ...(['latency_knot', 'speed_knot'].includes(value?.name) && { successes_only: f.optional(f.oneOf(true)) }),
-    ...(value?.name === 'quality_samples' && { max_scores: f.optional(f.uint(1, MILLION - 1)) }),
+    ...(value?.name === 'quality_samples' && {
+      max_scores: f.optional(f.uint(1, MILLION - 1)),
+      as_presence: f.optional(f.oneOf(true)),
+    }),
   })(value, path);
 
 // The fields need no further rules here, because they must equal those that the policy determines.
@@ -261,6 +268,7 @@ function signedLayout(value, path) {
   );
   const hasPresence = value.fields.some(({ name }) => name === 'presence');
   checkValid(hasPresence === 'pair_minimum' in value, 'pair_minimum and the field presence require each other');
+  checkAnnouncedCounts(value, path);
 }
 
 const vectorLayout = f.map({

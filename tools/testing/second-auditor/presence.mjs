@@ -1,21 +1,33 @@
-// Determines the closed pairs of a round, and checks that no piece reveals them (docs/design/protocol.md,
-// "A minimum of routers per pair").
+// Determines the closed pairs and measures of a round, and checks that no piece reveals them (docs/design/protocol.md,
+// "A minimum of routers per pair", "A minimum per measure" and "The sequence of openings").
 import { check } from './errors.mjs';
 import { ceilDivide, ceilSqrt } from './integers.mjs';
+import { getMeasure, isPresenceCount } from './measures.mjs';
 import { hasReservedTask } from './signed-pairs.mjs';
 import { deriveDeviation } from './verified-inputs/parameters.mjs';
+
+function deriveNoiseMargin(privacy, size) {
+  const variance = 16n * BigInt(size) * BigInt(privacy.noise_variance_numerator);
+  return ceilSqrt(ceilDivide(variance, BigInt(privacy.noise_variance_denominator)));
+}
 
 export function deriveThreshold({ layout, privacy }, size) {
   const { routers: k, requests } = layout.pair_minimum;
   const { scale } = layout.fields.find(({ name }) => name === 'presence');
   const allowance = 10n * deriveDeviation(privacy) + 15n;
-  const variance = 16n * BigInt(size) * BigInt(privacy.noise_variance_numerator);
-  const noise = ceilSqrt(ceilDivide(variance, BigInt(privacy.noise_variance_denominator)));
-  return BigInt((k - 1) * requests * scale) + BigInt(Math.max(1, k - 2)) * allowance + noise;
+  return BigInt((k - 1) * requests * scale) + BigInt(Math.max(1, k - 2)) * allowance + deriveNoiseMargin(privacy, size);
 }
 
-// Returns the total with zeros in place of the words that remain masked. `pieces` holds the words of each piece.
-export function closePairs(config, size, total, pieces) {
+const findPresenceCount = (fields, measure) =>
+  fields.findIndex((spec) => isPresenceCount(spec) && getMeasure(spec.name) === measure);
+
+export function deriveMeasureThreshold({ layout, privacy }, size, measure) {
+  const { scale } = layout.fields[findPresenceCount(layout.fields, measure)];
+  return BigInt(layout.pair_minimum.measures[measure]) * BigInt(scale) + deriveNoiseMargin(privacy, size);
+}
+
+// Returns the total with zeros in place of the words that are not published. `pieces` holds the words of each piece.
+export function applyMinimums(config, size, total, pieces) {
   const { keys, fields, pair_minimum: minimum, word_bits: bits } = config.layout;
   if (!minimum) return total;
   const threshold = deriveThreshold(config, size);
@@ -23,10 +35,17 @@ export function closePairs(config, size, total, pieces) {
   return total.map((word, i) => {
     const k = Math.floor(i / fields.length);
     const f = i % fields.length;
-    const sum = BigInt.asIntN(bits, BigInt(total[k * fields.length + presence]));
-    if (f === presence || hasReservedTask(keys[k]) || sum > threshold) return word;
-    const isErased = pieces.every((words) => words[i] === 0n);
-    check(isErased, 'wrong_answer', `a piece reveals the closed pair ${keys[k]}`);
+    const readSum = (g) => BigInt.asIntN(bits, BigInt(total[k * fields.length + g]));
+    const isErased = () => pieces.every((words) => words[i] === 0n);
+    if (f === presence || hasReservedTask(keys[k])) return word;
+    if (readSum(presence) <= threshold) {
+      check(isErased(), 'wrong_answer', `a piece reveals the closed pair ${keys[k]}`);
+      return 0;
+    }
+    const measure = getMeasure(fields[f].name);
+    const count = findPresenceCount(fields, measure);
+    if (count < 0 || readSum(count) > deriveMeasureThreshold(config, size, measure)) return word;
+    check(f === count || isErased(), 'wrong_answer', `a piece reveals the closed ${measure} of ${keys[k]}`);
     return 0;
   });
 }
@@ -34,3 +53,7 @@ export function closePairs(config, size, total, pieces) {
 export const isClosed = (coordinates) =>
   coordinates.some(({ name }) => name === 'presence') &&
   coordinates.every(({ name, sum }) => name === 'presence' || sum === 0);
+
+export const isMeasureClosed = (coordinates, measure) =>
+  findPresenceCount(coordinates, measure) >= 0 &&
+  coordinates.every(({ name, sum }) => getMeasure(name) !== measure || sum === 0);

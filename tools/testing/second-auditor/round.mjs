@@ -9,7 +9,7 @@ import { checkIncreasing } from './fields.mjs';
 import { partyInRole } from './fleet.mjs';
 import { getDimension, parse, parseSigned } from './messages.mjs';
 import { unpack } from './packing.mjs';
-import { closePairs } from './presence.mjs';
+import { applyMinimums } from './presence.mjs';
 
 function checkInRound(context, body, what) {
   const { config, epoch } = context;
@@ -241,7 +241,7 @@ export function checkSums(context, decision, groups, ciphertextWords, counts, pi
       return cipher.openPiece(words, what);
     });
     const ciphertexts = members.map((header) => ciphertextWords.get(header));
-    const total = closePairs(config, members.length, cipher.total(ciphertexts, opened), opened);
+    const total = applyMinimums(config, members.length, cipher.total(ciphertexts, opened), opened);
     const published = unpack(sums.get(`${group}`), getDimension(config), config.layout.word_bits, `sum ${group}`);
     check(
       published.every((word, i) => word === total[i]),

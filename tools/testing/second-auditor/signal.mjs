@@ -4,7 +4,7 @@ import { centred } from './packing.mjs';
 import { computeNorm, implausibleGroups } from './plausibility.mjs';
 import { rhoToEpsilon } from './privacy.mjs';
 import { getChargeTolerance } from './sampling.mjs';
-import { isClosed } from './presence.mjs';
+import { isClosed, isMeasureClosed } from './presence.mjs';
 import { decodeKnots, isComparisonKey } from './signed-layout.mjs';
 import { hasPairs, hasReservedTask } from './signed-pairs.mjs';
 
@@ -86,7 +86,8 @@ function decodeKeys(config, totals, sigma) {
 }
 
 // Returns the estimate of a measure, the reason why it is unusable, or undefined if the layout lacks the measure.
-function decodeMeasure(name, coordinates, sigma) {
+function decodeMeasure(key, name, coordinates, sigma) {
+  if (!hasReservedTask(key) && isMeasureClosed(coordinates, name)) return { unusable: 'few_suppliers' };
   const knots = coordinates.filter((field) => field.name === `${name}_knot`);
   if (knots.length > 0) return decodeKnots(knots, sigma) ?? { unusable: sigma > 0 ? 'noise' : 'no_samples' };
   const [field, counted = coordinates[0]] = [name, `${name}_samples`].map((wanted) =>
@@ -105,7 +106,7 @@ function decodeKey(decoded, key, coordinates, sigma) {
     return;
   }
   const latency = sums.get('latency');
-  const timed = decodeMeasure('latency', coordinates, sigma) ?? { unusable: 'no_samples' };
+  const timed = decodeMeasure(key, 'latency', coordinates, sigma) ?? { unusable: 'no_samples' };
   if (timed.unusable) decoded.withheld.push({ key, measure: 'avg_latency', reason: timed.unusable });
   const bound = latency ? latency.bound_units / latency.scale : 4096;
   const measures = {
@@ -117,7 +118,7 @@ function decodeKey(decoded, key, coordinates, sigma) {
     ['quality_score', 'quality'],
     ['cost_efficiency', 'cost'],
   ]) {
-    const estimate = decodeMeasure(field, coordinates, sigma);
+    const estimate = decodeMeasure(key, field, coordinates, sigma);
     if (estimate?.unusable) decoded.withheld.push({ key, measure, reason: estimate.unusable });
     else if (estimate) measures[measure] = estimate;
   }
@@ -128,8 +129,9 @@ function decodeKey(decoded, key, coordinates, sigma) {
   decoded.details[key] = { standard_errors: pick('error'), unclamped: pick('unclamped'), clamped };
   if (timed.unusable) decoded.details[key].latency_withheld = true;
   if ('p50' in timed) Object.assign(decoded.details[key], { latency_p50: timed.p50, latency_p95: timed.p95 });
-  const speed = decodeMeasure('speed', coordinates, sigma);
+  const speed = decodeMeasure(key, 'speed', coordinates, sigma);
   if (speed && !speed.unusable) decoded.details[key].speed_p50 = speed.p50;
+  if (speed?.unusable === 'few_suppliers') decoded.withheld.push({ key, measure: 'speed_p50', reason: speed.unusable });
   const highest = Object.entries(pick('highest')).filter(([, knot]) => knot !== undefined);
   if (highest.length > 0) decoded.details[key].highest_knots = Object.fromEntries(highest);
 }

@@ -1,6 +1,7 @@
 // Derives and decodes the layout that a policy signs (docs/design/protocol.md, "Signed layouts").
 import { createCheck } from './errors.mjs';
 import { ceilDivide, ceilSqrt } from './integers.mjs';
+import { appendCounts } from './measures.mjs';
 import { checkSignedPairs, hasReservedTask } from './signed-pairs.mjs';
 
 function doubleFrom(first, length) {
@@ -77,8 +78,9 @@ export function deriveFields(signed, isSampled) {
     const scale = Number(ceilSqrt(BigInt(sum.bound_units ** 2 - (sum.bound_units - sum.centre_units) ** 2)));
     Object.assign(count, { scale, bound_units: scale, max_scores: signed.pairs.max_scores });
   }
-  const squares = specs.reduce((sum, spec) => sum + (spec.bound_units - spec.centre_units) ** 2, 0);
-  const fields = specs.flatMap((spec) => Array(KNOTS[spec.name]?.length ?? 1).fill(spec));
+  const counted = appendCounts(signed, specs);
+  const squares = counted.reduce((sum, spec) => sum + (spec.bound_units - spec.centre_units) ** 2, 0);
+  const fields = counted.flatMap((spec) => Array(KNOTS[spec.name]?.length ?? 1).fill(spec));
   const step = Math.floor(Math.sqrt(squares / 29));
   const scales = isSampled ? {} : { quality: 10 * step, quality_samples: 2 * step };
   return fields.map((spec) => (scales[spec.name] ? { ...spec, comparison_scale: scales[spec.name] } : spec));
@@ -93,6 +95,7 @@ const formatFields = (fields) =>
     'comparison_scale',
     'successes_only',
     'max_scores',
+    'as_presence',
   ]);
 
 export function checkSignedLayout({ layout: signed }, config) {

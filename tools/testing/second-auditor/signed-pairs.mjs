@@ -1,5 +1,6 @@
 // Checks the keys and limits of a round against the policy (docs/design/protocol.md, "Signed pairs").
 import { createCheck } from './errors.mjs';
+import { OPTIONAL_MEASURES } from './measures.mjs';
 
 export const RESERVED_KEY_LIMIT = 200;
 
@@ -35,6 +36,8 @@ export function checkPairLimits(
   checkValid(models.length * tasks.length * quota <= 1_280_000, 'quota times the pairs must not exceed 1280000');
 }
 
+const formatMinimum = (minimum) => JSON.stringify(minimum, ['routers', 'requests', 'measures', ...OPTIONAL_MEASURES]);
+
 export function checkSignedPairs(pairs, { layout, privacy, groups }) {
   const checkPolicy = createCheck('policy', 'announcement');
   checkPolicy(
@@ -42,7 +45,7 @@ export function checkSignedPairs(pairs, { layout, privacy, groups }) {
     'layout.max_requests_per_pair differs from the policy',
   );
   checkPolicy(
-    ['routers', 'requests'].every((name) => layout.pair_minimum?.[name] === pairs?.minimum?.[name]),
+    formatMinimum(layout.pair_minimum) === formatMinimum(pairs?.minimum),
     'layout.pair_minimum differs from the policy',
   );
   if (!pairs) return;

@@ -2,18 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult, roundOf, signDocument, splitTranscript } from '@secagg/protocol/internal';
+import { type OpenedRound, publishedResult, signDocument, splitTranscript } from '@secagg/protocol/internal';
 import { type RoundConfig, type Transcript, transcriptMessage } from '@secagg/schema';
-import {
-  accumulate,
-  answerMessage,
-  buildWatchKeys,
-  createSignedLayout,
-  roundConfigMessage,
-} from '@secagg/schema/internal';
+import { accumulate, buildWatchKeys, createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
 import { domainHash } from '../crypto.mjs';
 import { deriveThreshold } from '../presence.mjs';
-import { auditTwice, runRound } from './verified-rounds';
+import { auditTwice, revealWord, runRound } from './verified-rounds';
 
 /** The number of requests that each router has for a model. */
 const USAGE = { lone: [0, 100, 0, 0], shared: [40, 0, 100, 40], two: [100, 100, 0, 0] };
@@ -77,19 +71,7 @@ it('rejects the first opening as the transcript of the round', () => {
 });
 
 it('rejects a nonzero mask for a closed pair, although every member signed it', () => {
-  const start = 6 * round.config.layout.keys.indexOf('lone:general') * round.config.layout.fields.length;
-  const pieces = transcript.pieces.map((piece) => ({ ...piece, words: piece.words.slice().fill(1, start, start + 1) }));
-  const decisionHash = roundOf(fleet.coordinator.state, round.key).decision?.hash as Uint8Array;
-  const answers = transcript.answers.map(({ body }) => {
-    const answer = answerMessage.decode(body);
-    const hashes = answer.hashes.map(({ group, piece }) => {
-      const words = pieces.find((entry) => entry.piece === piece)?.words as Uint8Array;
-      return { group, piece, hash: domainHash('piece-sum', round.configHash, decisionHash, group, piece, words) };
-    });
-    const secret = fleet.members[answer.member].state.seats.get(round.config.epoch)?.secrets?.voteSecret as Uint8Array;
-    return signDocument(answerMessage, 'local', { ...answer, hashes }, secret);
-  });
-  expect(audit({ pieces, answers })).toEqual(both('wrong_answer'));
+  expect(audit(revealWord({ fleet, round, transcript }, 'lone:general', 'samples'))).toEqual(both('wrong_answer'));
 });
 
 it.each<[string, Partial<RoundConfig['layout']>]>([

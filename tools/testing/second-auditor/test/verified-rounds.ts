@@ -9,14 +9,16 @@ import {
   LocalFleet,
   roundOf,
   runCommittee,
+  signDocument,
   type TranscriptFiles,
   type VerifiedRound,
 } from '@secagg/protocol/internal';
-import { type Bytes, type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
-import { accumulate, defaultFields } from '@secagg/schema/internal';
+import { type Bytes, type ClusterPolicy, type FleetPolicy, type Transcript } from '@secagg/schema';
+import { accumulate, answerMessage, defaultFields } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { announceWithRouterLimits } from '../../../../libs/protocol/test/stored-rounds/router-limit-rounds';
 import { audit } from '../audit.mjs';
+import { domainHash } from '../crypto.mjs';
 import { announceGroups, type GroupedPlan } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
 
 export const now = Date.UTC(2026, 0, 1);
@@ -101,6 +103,28 @@ export function runRound(options: RoundOptions) {
   return { fleet, round, transcript: coordinator.transcript(key), contributions: coordinator.contributions(key) };
 }
 
+/** Returns pieces that have a nonzero mask for one word, and answers in which every member has signed them. */
+export function revealWord(
+  { fleet, round, transcript }: Pick<ReturnType<typeof runRound>, 'fleet' | 'round' | 'transcript'>,
+  key: string,
+  field: string,
+): Pick<Transcript, 'pieces' | 'answers'> {
+  const { keys, fields } = round.config.layout;
+  const start = 6 * (keys.indexOf(key) * fields.length + fields.findIndex(({ name }) => name === field));
+  const pieces = transcript.pieces.map((piece) => ({ ...piece, words: piece.words.slice().fill(1, start, start + 1) }));
+  const decisionHash = roundOf(fleet.coordinator.state, round.key).decision?.hash as Uint8Array;
+  const answers = transcript.answers.map(({ body }) => {
+    const answer = answerMessage.decode(body);
+    const hashes = answer.hashes.map(({ group, piece }) => {
+      const words = pieces.find((entry) => entry.piece === piece)?.words as Uint8Array;
+      return { group, piece, hash: domainHash('piece-sum', round.configHash, decisionHash, group, piece, words) };
+    });
+    const secret = fleet.members[answer.member].state.seats.get(round.config.epoch)?.secrets?.voteSecret as Uint8Array;
+    return signDocument(answerMessage, 'local', { ...answer, hashes }, secret);
+  });
+  return { pieces, answers };
+}
+
 /** Returns each auditor's verdict, which is `accepted` or a problem code. */
 export function auditTwice(files: TranscriptFiles): { first: string; second: string } {
   const directory = mkdtempSync(join(tmpdir(), 'second-auditor-'));
@@ -115,7 +139,7 @@ export function auditTwice(files: TranscriptFiles): { first: string; second: str
   }
 }
 
-function getVerdict(run: () => unknown): string {
+export function getVerdict(run: () => unknown): string {
   try {
     run();
     return 'accepted';

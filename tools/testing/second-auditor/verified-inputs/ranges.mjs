@@ -2,6 +2,7 @@
 // (docs/design/verified-inputs.md, "The statement for signed pairs"). A term is a field's index and its coefficient.
 import { check } from '../errors.mjs';
 import { abs, ceilDivide, ceilSqrt, gcd, sum } from '../integers.mjs';
+import { getMeasure } from '../measures.mjs';
 import { isComparisonKey, KNOTS, rescaleForComparison } from '../signed-layout.mjs';
 import { getFieldLimit, hasReservedTask } from '../signed-pairs.mjs';
 import { deriveDeviation, max, sumSquares } from './parameters.mjs';
@@ -17,8 +18,8 @@ function listInequalities(fields, f) {
   const up = (units, g) => [g, ceilDivide(PRECISION * BigInt(units), BigInt(fields[g].scale))];
   const samples = find('samples');
   const successes = find('successes');
-  if (f === samples || name === 'presence' || f !== find(name)) return [];
-  if (!KNOTS[name] && !name.endsWith('_samples')) {
+  if (f === samples || name.endsWith('presence') || f !== find(name)) return [];
+  if (!KNOTS[name] && !/_(samples|clipped)$/.test(name)) {
     const count = f === successes ? samples : find(`${name}_samples`);
     return [
       [up(bound - centre, count), [f, -PRECISION]],
@@ -32,12 +33,18 @@ function listInequalities(fields, f) {
   return [[[successes, u], [samples, uncentred], ...counted]];
 }
 
+function getRowLimit(layout, key, name) {
+  if (name === 'presence') return layout.pair_minimum.requests;
+  if (name.endsWith('_presence')) return layout.pair_minimum.measures[getMeasure(name)];
+  return getFieldLimit(layout, key, name);
+}
+
 function listForms(layout, key) {
   const isComparison = isComparisonKey(key, layout.fields);
   const fields = isComparison ? layout.fields.map(rescaleForComparison) : layout.fields;
   const coordinates = fields.map(({ name, bound_units: bound, centre_units: centre }, f) => {
-    const rows = name === 'presence' ? layout.pair_minimum.requests : getFieldLimit(layout, key, name);
-    const limit = isComparison && !name.startsWith('quality') ? 0n : BigInt(rows);
+    const isUnused = isComparison && name !== 'quality' && name !== 'quality_samples';
+    const limit = isUnused ? 0n : BigInt(getRowLimit(layout, key, name));
     return { terms: [[f, 1n]], lo: -limit * BigInt(centre), hi: limit * BigInt(bound - centre) };
   });
   const inequalities = fields

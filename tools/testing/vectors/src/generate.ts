@@ -2,6 +2,7 @@ import { generateCommitmentVectors, generateCommitteeVectors } from './committee
 import { generateHashingVectors, generateMerkleVectors, generateMessageHashVectors } from './hashing';
 import { generateLatticeVectors } from './lattice';
 import { generateLayoutVectors } from './layouts';
+import { generateMeasureVectors } from './measures';
 import { generateEncryptionVectors, generateKeystreamVectors, generatePackingVectors } from './pad';
 import { generatePresenceVectors } from './presence';
 import { generateSealingVectors } from './sealing';
@@ -21,14 +22,21 @@ export function generate(): Map<string, string> {
       'commitments.json': generateCommitmentVectors(),
       'encryption.json': generateEncryptionVectors(),
       'lattice.json': generateLatticeVectors(),
+      'measures.json': generateMeasureVectors(),
       'messages.json': generateMessageHashVectors(),
       'presence.json': generatePresenceVectors(),
       'sealing.json': generateSealingVectors(),
       'signed-pairs.json': generateSignedPairVectors(),
       'verified-inputs.json': generateVerifiedInputVectors(),
-    }).map(([name, content]) => [name, `${format(content)}\n`]),
+    }).map(([name, content]) => [name, `${format(JSON.parse(JSON.stringify(content, orderPairs)))}\n`]),
   );
 }
+
+const PAIR_MEMBERS = ['models', 'tasks', 'max_requests', 'proofs', 'minimum', 'quota', 'max_scores', 'counts_clipping'];
+
+/** Lists the members of signed pairs in the order of the specification, whichever order the library sets them in. */
+const orderPairs = (name: string, value: Record<string, unknown>): unknown =>
+  name === 'pairs' ? { ...Object.fromEntries(PAIR_MEMBERS.map((member) => [member, undefined])), ...value } : value;
 
 const LINE = 140;
 

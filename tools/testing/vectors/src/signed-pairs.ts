@@ -15,6 +15,7 @@ import { CASE_NAMES, caseContext, type ProofCase, proveCase } from './verified-i
 
 const LIMIT = 2500;
 const STD_DEV = 1000;
+const PER_MEASURE = { routers: 3, requests: 1, measures: { latency: 1, quality: 20, cost: 30, speed: 40 } };
 const ROWS = [
   {
     model: 'm',
@@ -44,6 +45,7 @@ interface StatementOptions {
   readonly measures?: readonly string[];
   readonly quotas?: boolean;
   readonly maxScores?: number;
+  readonly countsClipping?: boolean;
 }
 
 function buildStatement(
@@ -64,7 +66,7 @@ function buildStatement(
     input,
     ...limits,
     ...(signed.version && { version: signed.version }),
-    ...(minimum && { pair_minimum: minimum }),
+    ...(minimum && { pair_minimum: signed.pairs?.minimum }),
   };
   const terms = { layout: shape, maxScored: total, variance: { numerator: 2 * STD_DEV ** 2 - 1, denominator: 2 } };
   const layout = { ...shape, word_bits: verifiedWordBits(terms) };
@@ -105,5 +107,7 @@ export const generateSignedPairVectors = (): SignedPairVectors => ({
     buildStatement('requests', { measures: ['success', 'speed'] }),
     buildStatement('signals', { minimum: { routers: 3, requests: 1 }, quotas: true }),
     buildStatement('requests', { measures: ['success', 'quality'], quotas: true, maxScores: 1 }),
+    buildStatement('requests', { measures: ['success', 'quality', 'speed'], minimum: PER_MEASURE }),
+    buildStatement('signals', { minimum: PER_MEASURE, quotas: true, countsClipping: true }),
   ],
 });
