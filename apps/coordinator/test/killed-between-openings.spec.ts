@@ -1,4 +1,4 @@
-/** Kills the coordinator at each crash point of a first opening, and expects the same round to finish. */
+/** Kills the coordinator at each crash point of the first two openings, and expects the same round to finish. */
 import { rmSync } from 'node:fs';
 import { auditTranscript } from '@secagg/protocol';
 import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
@@ -8,12 +8,17 @@ import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { TestCoordinator } from './support/test-coordinator';
 
-const LATER_POINTS = ['in-durable:presence-opened', 'after-durable:presence-opened', 'before-reply:get-presence'];
-const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum: { routers: 3, requests: 10 } };
+const OPENING_POINTS = ['before', 'in', 'after']
+  .map((when) => `${when}-durable:presence-opened`)
+  .concat('before-reply:get-presence');
+/** Each opening before the last passes the same points. */
+const [FIRST_POINT, ...LATER_POINTS] = [...OPENING_POINTS, ...OPENING_POINTS];
+const minimum = { routers: 3, requests: 10, measures: { quality: 10 } };
+const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum };
 const fleet = new CoordinatorFleet({
   routers: 3,
   committee: { size: 3, threshold: 2 },
-  policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success'], pairs }) },
+  policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success', 'quality'], pairs }) },
   fleetPolicy: { protocol_versions: [1, 5] },
 });
 const { cluster } = fleet;
@@ -35,7 +40,7 @@ afterAll(async () => {
 });
 
 it('publishes the round after a crash at every point', async () => {
-  await start('before-durable:presence-opened');
+  await start(FIRST_POINT);
   serving = members.map((member) => member.serve(() => running.origin));
   await until(async () => (await running.client.currentEpoch()) !== undefined, 60_000);
   const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster });

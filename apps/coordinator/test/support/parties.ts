@@ -10,6 +10,7 @@ import {
   checkClosing,
   checkRound,
   contribute,
+  countOpened,
   decidedSet,
   deriveEpoch,
   emptyMember,
@@ -19,6 +20,7 @@ import {
   evolveRouter,
   type FleetView,
   type Identity,
+  limitAudit,
   type MemberEvent,
   type MemberState,
   type OpenedViews,
@@ -94,6 +96,15 @@ export function buildVector(round: VerifiedRound, requests: number, latency = 1)
   return vector;
 }
 
+/** Audits the transcript of an opening before the last. */
+export function auditOpening(authorityKey: Bytes, transcript: Transcript): VerifiedPresence {
+  const steps = auditPresence(authorityKey, transcript);
+  for (;;) {
+    const { done, value } = steps.next();
+    if (done) return value;
+  }
+}
+
 /** Replaces a party's random source and clock, to make a run deterministic. */
 export interface UnsafeHost {
   readonly random: RandomBytes;
@@ -159,7 +170,7 @@ export class HttpMember {
   /** The unexpected error that ended `serve`, if any. */
   failure: Error | undefined;
   /** The kinds of work that this member silently skips. */
-  readonly ignores = new Set<WorkItem['kind'] | 'second-answer'>();
+  readonly ignores = new Set<WorkItem['kind'] | 'second-answer' | 'third-answer'>();
 
   constructor(
     view: FleetView,
@@ -221,7 +232,8 @@ export class HttpMember {
   }
 
   private isIgnored(item: WorkItem): boolean {
-    return this.ignores.has(item.kind) || ('presence_opened' in item && this.ignores.has('second-answer'));
+    if (this.ignores.has(item.kind)) return true;
+    return 'presence_opened' in item && this.ignores.has('counts_opened' in item ? 'third-answer' : 'second-answer');
   }
 
   protected async handle(client: CoordinatorClient, item: WorkItem, certificates: readonly Bytes[]): Promise<void> {
@@ -247,17 +259,11 @@ export class HttpMember {
     if (item.kind === 'transfer') return undefined;
     if (item.kind === 'attest') return this.attest(client, round, member);
     const decided = decidedSet(opened, item.proposal, item.decision);
-    const presence = item.presence_opened && this.auditPresence(await client.presence(cluster, number));
+    const presence =
+      item.presence_opened &&
+      limitAudit(auditOpening(this.state.view.authorityKey, await client.presence(cluster, number)), countOpened(item));
     const body = this.commit(answer(this.state, opened, { ...decided, presence }, item.pieces));
     return client.sendAnswer(cluster, number, body);
-  }
-
-  private auditPresence(transcript: Transcript): VerifiedPresence {
-    const steps = auditPresence(this.state.view.authorityKey, transcript);
-    for (;;) {
-      const { done, value } = steps.next();
-      if (done) return value;
-    }
   }
 
   /** Attests the round's outcome, unless its transcript fails verification. */

@@ -17,11 +17,27 @@ import {
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';
-import { ACCOMPLICE, AttackHarness, HONEST, RejectedError, REQUEST, VICTIM } from './support/attack-harness';
+import {
+  ACCOMPLICE,
+  AttackHarness,
+  HONEST,
+  type MemberReply,
+  RejectedError,
+  REQUEST,
+  VICTIM,
+} from './support/attack-harness';
 import { reheaded } from './support/forge';
 import { openWithSeeds } from './support/open-sum';
 import { empties, openAll, same } from './support/rounds';
-import { MINIMUM, openPresence, raisePresence, revealPair } from './support/two-openings';
+import {
+  MINIMUM,
+  openCounts,
+  openPresence,
+  openSharedPair,
+  raiseCount,
+  requestNextAnswers,
+  revealPair,
+} from './support/openings';
 
 const FORGER = ACCOMPLICE;
 
@@ -124,14 +140,14 @@ const publishInvalidProof = (): Promise<boolean> =>
 async function skipFirstOpening(): Promise<boolean> {
   const first = await openPresence(harness);
   const pieces = first.transcript.pieces.map((entry) => ({ ...entry, words: new Uint8Array(entry.words.length) }));
-  const invented = raisePresence(harness, first.round, { ...first.transcript, answers: [], pieces });
+  const invented = raiseCount(harness, { ...first, transcript: { ...first.transcript, answers: [], pieces } });
   return revealPair(harness, first, () => invented);
 }
 
 /** Shows the true sum of presence to one honest member, and a higher sum to the two others, who hold every piece. */
 async function splitPresence(): Promise<boolean> {
   const first = await openPresence(harness);
-  const raised = raisePresence(harness, first.round, first.transcript);
+  const raised = raiseCount(harness, first);
   return revealPair(harness, first, (id) => (id === HONEST[2] ? first.transcript : raised));
 }
 
@@ -139,6 +155,13 @@ async function splitPresence(): Promise<boolean> {
 async function acceptFalsePresence(): Promise<boolean> {
   const first = await openPresence(harness, MINIMUM.routers * MINIMUM.requests);
   return revealPair(harness, first, () => first.transcript);
+}
+
+/** Shows the members a higher count of scores than the victim's, which is the only one. */
+async function raiseScoreCount(): Promise<boolean> {
+  const second = await openCounts(harness, await openSharedPair(harness, 1));
+  const raised = raiseCount(harness, second);
+  return revealPair(harness, second, () => raised);
 }
 
 type Weakening = (config: RoundConfig) => Partial<RoundConfig>;
@@ -224,5 +247,46 @@ withProofs('with a minimum per pair', () => {
     await harness.restart(HONEST[0]);
     expect(await revealPair(harness, first, () => first.transcript)).toBe(true);
     harness.switchOff([]);
+  });
+});
+
+withProofs('with a minimum per measure', () => {
+  beforeAll(async () => {
+    const minimum = { ...MINIMUM, measures: { quality: MINIMUM.requests } };
+    const pairs = { models: [REQUEST.model], maxRequests: 2500, minimum };
+    harness.fleet.switchPolicy({
+      cluster: { layout: createSignedLayout({ measures: ['success', 'quality'], pairs }) },
+    });
+    await harness.adoptDocuments();
+  });
+
+  it('stops a higher count of scores', () => expectLayers(harness, { layers: ['piece.agreed'], run: raiseScoreCount }));
+
+  it("reveals the victim's scores in no opening", async () => {
+    const first = await openSharedPair(harness, 1);
+    const second = await openCounts(harness, first);
+    const last = await requestNextAnswers(harness, second, () => second.transcript);
+    const listRevealed = (replies: readonly MemberReply[]): string[] => {
+      const sum = harness.opened(first.round, replies);
+      return first.round.config.layout.fields.flatMap(({ name }, f) => (sum[f] === first.expected[f] ? name : []));
+    };
+    expect([first.replies, second.replies, last].map(listRevealed)).toEqual([
+      ['presence'],
+      ['presence', 'quality_presence'],
+      ['samples', 'successes', 'presence', 'quality_presence'],
+    ]);
+  });
+
+  it('gives no last answer without the opening of the counts', async () => {
+    const first = await openSharedPair(harness, 2);
+    const replies = await requestNextAnswers(harness, { ...first, stage: 'counts' }, () => first.transcript);
+    expect(replies.map(({ refused }) => refused?.code)).toEqual(HONEST.map(() => 'no_decision'));
+  });
+
+  it('opens the exact sum although a member is killed before the last opening', async () => {
+    await harness.moveToProcess(HONEST[0]);
+    const second = await openCounts(harness, await openSharedPair(harness, 2));
+    await harness.restart(HONEST[0]);
+    expect(await revealPair(harness, second, () => second.transcript)).toBe(true);
   });
 });

@@ -1,4 +1,4 @@
-/** Tests a round with a minimum of routers per pair across restarts, and on two replicas. */
+/** Tests the three openings of a round across restarts, and on two replicas. */
 import { rmSync } from 'node:fs';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
@@ -7,12 +7,13 @@ import { createSignedLayout, roundConfigMessage } from '@secagg/schema/internal'
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
-import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
+import { auditOpening, HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 const server = TestPostgres.start();
 afterAll(() => server?.stop());
 
-const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum: { routers: 3, requests: 10 } };
+const minimum = { routers: 3, requests: 10, measures: { quality: 10 } };
+const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum };
 
 describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] as const)('on %s', (_, replicas) => {
   let fleet: CoordinatorFleet;
@@ -26,20 +27,31 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
   }
 
   const stop = () => Promise.all(running.map((each) => each.stop()));
-  const isPresenceOpened = () => running[0].client.presence(fleet.cluster, 1).then(Boolean, () => false);
+  const countOpenings = (): Promise<number> =>
+    running[0].client.presence(fleet.cluster, 1).then(
+      (transcript) => auditOpening(fleet.authority.publicKey, transcript).completed,
+      () => 0,
+    );
+
+  async function expectSameAfterRestart(): Promise<void> {
+    const before = await running[0].client.presence(fleet.cluster, 1);
+    await stop();
+    await start();
+    for (const { client } of running) expect(await client.presence(fleet.cluster, 1)).toEqual(before);
+  }
 
   beforeAll(async () => {
     fleet = new CoordinatorFleet({
       store: replicas > 1 ? server : 'sqlite',
       routers: 4,
       committee: { size: 4, threshold: 2 },
-      policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success'], pairs }) },
+      policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success', 'quality'], pairs }) },
       fleetPolicy: { protocol_versions: [1, 5] },
     });
     await start();
     let turn = 0;
     members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
-    for (const member of members) member.ignores.add('second-answer');
+    for (const member of members) member.ignores.add('second-answer').add('third-answer');
     serving = members.map((member) => member.serve(() => running[turn++ % replicas].origin));
     await running[0].waitForEpoch();
   });
@@ -63,19 +75,30 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
       const router = new HttpRouter(fleet.view, identity);
       await router.send(client, open, router.build(open, 10));
     }
-    await until(isPresenceOpened);
+    await until(async () => (await countOpenings()) === 1);
     await expect(client.transcript(cluster, 1)).rejects.toMatchObject({ code: 'no_decision' });
     expect(await client.roundStatus(cluster, 1)).toMatchObject({ phase: 'answering' });
   });
 
-  it('serves the same first opening after a restart', async () => {
-    const before = await running[0].client.presence(fleet.cluster, 1);
-    await stop();
-    await start();
-    for (const { client } of running) expect(await client.presence(fleet.cluster, 1)).toEqual(before);
+  it('serves the same first opening after a restart', expectSameAfterRestart);
+
+  it('replaces it with the second opening, still without a result', async () => {
+    for (const member of members.slice(0, -1)) member.ignores.delete('second-answer');
+    await until(async () => (await countOpenings()) === 2);
+    await expect(running[0].client.transcript(fleet.cluster, 1)).rejects.toMatchObject({ code: 'no_decision' });
   });
 
-  it('publishes the shared pair although one member gives no second answer', async () => {
+  it('serves the same second opening after a restart', expectSameAfterRestart);
+
+  it('omits only the ciphertexts on request', async () => {
+    const [{ client }] = running;
+    const full = await client.presence(fleet.cluster, 1);
+    expect(full.contributions.map(({ ciphertext }) => ciphertext !== undefined)).toEqual([true, true, true]);
+    const contributions = full.contributions.map(({ header }) => ({ header }));
+    expect(await client.presence(fleet.cluster, 1, {}, { omitCiphertexts: true })).toEqual({ ...full, contributions });
+  });
+
+  it('publishes the shared pair although one member gives no third answer', async () => {
     for (const member of members.slice(1)) member.ignores.clear();
     const [{ client }] = running;
     await until(async () => (await client.roundStatus(fleet.cluster, 1))?.phase === 'published');
@@ -83,5 +106,6 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
     const { signal, withheld } = publishedResult(audited as OpenedRound);
     expect(signal.reward_signals).toMatchObject({ 'm1:t1': { total_samples: 30 } });
     expect(withheld).toContainEqual({ key: 'm1:general', reason: 'few_routers' });
+    expect(withheld).toContainEqual({ key: 'm1:t1', measure: 'quality_score', reason: 'few_suppliers' });
   });
 });
