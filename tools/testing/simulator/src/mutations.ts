@@ -281,6 +281,13 @@ export const mutations: readonly Mutation[] = [
     replace: '(routers - 3) * requests * scale',
   },
   {
+    name: 'a measure opens although only one router supplied it',
+    file: 'libs/protocol/src/core/round/pair-minimum.ts',
+    find: 'cap * scale + getNoiseMargin(',
+    replace: 'getNoiseMargin(',
+    scene: 'between-openings',
+  },
+  {
     name: 'a round does not wait for the outcome of an interrupted round',
     file: 'apps/coordinator/src/schedule/period-wait.ts',
     find: 'if (announcedAtMs <= publishedMs) return 0;',

@@ -5,8 +5,9 @@
  */
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { setTimeout as pause } from 'node:timers/promises';
+import { decisionHash, getOpeningHash, sameBytes } from '@secagg/protocol/internal';
 import { type RoundPhase, SecaggError } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { answerMessage, HOUR_MS } from '@secagg/schema/internal';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
@@ -158,11 +159,11 @@ const daysOff: Scene = async (fixture, { lose, platform }) => {
   const all = [...subjects.values()];
   // Settle earlier rounds first, so that the test knows which observations this round uses.
   await waitUntilSettled(fixture, fleet.routers);
-  const answered = holdLastOpening(fixture, lose);
+  const answered = holdOpening(fixture, lose);
   const seated = lose({ messages: ['POST seats'], from: [fleet.members[0]] });
   const acknowledged = lose({ messages: ['POST contributions'], from: [fleet.routers[4]], trouble: 'reply-lost' });
   await runRound(fixture, 'ordinary', async ({ round }) => {
-    await untilLastOpening(fixture, round);
+    await untilFirstOpening(fixture, round);
     await requestEpoch(fixture);
     await pause(5000);
     await Promise.all(all.map((service) => service.kill()));
@@ -209,6 +210,41 @@ const manyRosters: Scene = async (fixture, { lose }) => {
   });
 };
 
+/**
+ * The coordinator and the members restart after the counts of the measures are open, and before the last opening. The
+ * members have then lost both audits, and the round must still be published. Quality is closed in one of the two rounds.
+ */
+const betweenOpenings: Scene = async (fixture, { lose }) => {
+  const { coordinator, fleet } = fixture;
+  if (!getPairMinimum(fleet.kind)) return;
+  const hasOpenedCounts = async (round: number): Promise<true | undefined> => {
+    const { answers, decision } = await coordinator.presence(fleet.cluster, round);
+    const named = answerMessage.decode(answers[0].body).decision_hash;
+    return sameBytes(named, getOpeningHash(decisionHash(decision.body), 'counts')) || undefined;
+  };
+  const restart = async ({ round }: { round: number }, releaseFirst: () => void): Promise<void> => {
+    await untilFirstOpening(fixture, round);
+    // The members audit the first opening while their answers are lost, and then answer without another download.
+    const answered = lose({ messages: ['POST answers'] });
+    releaseFirst();
+    await pause(10_000);
+    const releaseSecond = holdOpening(fixture, lose);
+    answered();
+    await retryUntil(`the second opening of round ${round}`, PHASE_LIMIT_MS, () => hasOpenedCounts(round));
+    await subject(fixture, 'coordinator').kill();
+    await restartMembers(fixture);
+    await subject(fixture, 'coordinator').start();
+    await until(fixture, round, 'answering');
+    releaseSecond();
+    await until(fixture, round, 'published');
+  };
+  for (let left = 2; left > 0; left--) {
+    await waitUntilSettled(fixture, fleet.routers);
+    const releaseFirst = holdOpening(fixture, lose);
+    await runRound(fixture, 'ordinary', (started) => restart(started, releaseFirst));
+  }
+};
+
 export const scenes: Readonly<Record<string, Scene>> = {
   'late-votes': lateVotes,
   'too-late-votes': tooLate(['POST votes'], 'published', 2),
@@ -224,13 +260,14 @@ export const scenes: Readonly<Record<string, Scene>> = {
   'days-off': daysOff,
   'clocks-ahead': clocksAhead,
   'many-rosters': manyRosters,
+  'between-openings': betweenOpenings,
 };
 
-/** Members give no second answer until they have fetched the first opening. */
-const holdLastOpening = ({ fleet }: Fixture, lose: Stage['lose']): (() => void) =>
+/** Members do not answer a later opening until they have fetched the previous one. */
+const holdOpening = ({ fleet }: Fixture, lose: Stage['lose']): (() => void) =>
   lose({ messages: [getPairMinimum(fleet.kind) ? 'GET presence' : 'POST answers'] });
 
-async function untilLastOpening(fixture: Fixture, round: number): Promise<void> {
+async function untilFirstOpening(fixture: Fixture, round: number): Promise<void> {
   const { coordinator, fleet } = fixture;
   await until(fixture, round, 'answering');
   if (!getPairMinimum(fleet.kind)) return;

@@ -38,6 +38,10 @@ describe('the recommended fleet', () => {
     expect((await run({ seed: 110, scene: 'days-off' })).rounds).toMatchObject({ undecided: 1 });
   });
 
+  it('finishes rounds whose committee restarts before the last opening', async () => {
+    expect((await run({ seed: 110, scene: 'between-openings' })).problems).toEqual([]);
+  });
+
   it('keeps publishing after a candidate fails permanently', async () => {
     expect((await run({ seed: 1, scene: 'dead-node' })).rounds).toEqual({ published: 4 });
   });

@@ -83,7 +83,8 @@ function drawOrder(fixture: Fixture, draw: UnsafeDraw): KillOrder {
   const others = blackout ? ['coordinator', ...fixture.fleet.routers].filter((other) => other !== name) : [];
   if (instant || blackout) return { name, others, afterMs, gently, occurrence: 1 };
   // Only the points of an ordinary round are reached several times.
-  return { name, others, afterMs, gently, at: point, occurrence: point.need === 'round' ? occurrence : 1 };
+  const isRepeated = point.need === 'round' || point.need === 'presence';
+  return { name, others, afterMs, gently, at: point, occurrence: isRepeated ? occurrence : 1 };
 }
 
 const MAX_ATTEMPTS = 4;

@@ -5,7 +5,16 @@
 import { sum } from '@secagg/sandbox/statistics';
 import { type RewardObservation } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/test-support/random';
-import { getSlotKey, LATENCY_BOUND_S, MAX_REQUESTS_PER_PAIR, SHARED_PAIR, SLOTS } from './terms';
+import {
+  countScores,
+  getSlotKey,
+  isScored,
+  LATENCY_BOUND_S,
+  MAX_REQUESTS_PER_PAIR,
+  SHARED_PAIR,
+  SHARED_SCORE,
+  SLOTS,
+} from './terms';
 
 export interface Batch {
   readonly id: string;
@@ -58,6 +67,7 @@ export class Backlog {
       ...(i < size ? getSlotKey(router, slot) : SHARED_PAIR),
       success: draw.chance(0.6),
       latency_s: draw.below(LATENCY_BOUND_S * 1000) / 1000,
+      ...(i >= size && i < size + countScores(shared) && isScored(router, slot) && { quality: SHARED_SCORE }),
     }));
     const batch: Batch = {
       id: `${router}-${this.batches.length}`,

@@ -10,11 +10,11 @@ const draw = (backlog: Backlog, router: string): Batch =>
 /** @param open the request count of each open pair */
 function check(routers: number, presence: number, open: Record<string, number>): string[] {
   const backlog = new Backlog();
-  const included = Array.from({ length: routers }, (_, i) => draw(backlog, `router-${i}`));
+  const included = Array.from({ length: routers }, (_, i) => draw(backlog, `router-${i + 1}`));
   const entries = Object.entries(open).map(([key, total_samples]) => [key, { total_samples }] as const);
   const result = {
     signal: { reward_signals: Object.fromEntries(entries) },
-    withheld: [SHARED, OWN].filter((key) => !(key in open)).map((key) => ({ key, reason: 'few_routers' })),
+    withheld: [SHARED, OWN].map((key) => ({ key, reason: key in open ? 'few_suppliers' : 'few_routers' })),
     presence: { [SHARED]: presence, [OWN]: 10 },
   };
   return checkOpenings('recommended', result as unknown as Parameters<typeof checkOpenings>[1], included);
@@ -32,6 +32,31 @@ describe('checking the openings of a round', () => {
     ['a wrong presence', [3, 61, { [SHARED]: 60 }], 'presence: expected 60, got 61'],
     ['a lost request', [3, 60, { [SHARED]: 59 }], 'total_samples: expected 60, got 59'],
   ])('detects %s', (_, round, problem) => expect(check(...round)).toEqual([expect.stringContaining(problem)]));
+});
+
+describe('checking the quality of the shared pair', () => {
+  /** @param quality the published mean, or undefined if the measure is closed */
+  function checkQuality(routers: readonly number[], quality?: number): string[] {
+    const backlog = new Backlog();
+    const included = routers.map((i) => draw(backlog, `router-${i}`));
+    const result = {
+      signal: { reward_signals: { [SHARED]: { total_samples: 60 } } },
+      details: { [SHARED]: { unclamped: { quality_score: quality }, standard_errors: { quality_score: 0.01 } } },
+      withheld: quality ? [] : [{ key: SHARED, measure: 'quality_score', reason: 'few_suppliers' }],
+      presence: { [SHARED]: 60 },
+    };
+    return checkOpenings('recommended', result as unknown as Parameters<typeof checkOpenings>[1], included);
+  }
+
+  it('accepts a quality that two routers open', () => expect(checkQuality([0, 1, 2], 0.76)).toEqual([]));
+
+  it('accepts a quality that one router leaves closed', () => expect(checkQuality([0, 2, 3])).toEqual([]));
+
+  it.each<[string, Parameters<typeof checkQuality>, string]>([
+    ["one router's open quality", [[0, 2, 3], 0.75], 'quality is open'],
+    ['a quality that two routers leave closed', [[0, 1, 2]], 'quality is closed'],
+    ['a wrong mean', [[0, 1, 2], 0.5], 'expected 0.75, got 0.5'],
+  ])('detects %s', (_, round, problem) => expect(checkQuality(...round)).toEqual([expect.stringContaining(problem)]));
 });
 
 it("keeps a node's waiting batches within the limit per pair", () => {

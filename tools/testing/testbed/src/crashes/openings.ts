@@ -1,12 +1,16 @@
-/** Checks that a round with a minimum per pair opened only the pair that the nodes share, and with the right sums. */
+/**
+ * Checks that a round with a minimum per pair opened only the pair that the nodes share, and with the right sums. Its
+ * quality must open only if two nodes supplied it.
+ */
 import { type PublishedResult } from '@secagg/protocol';
 import { sum } from '@secagg/sandbox/statistics';
 import { signalKey } from '@secagg/schema';
 import { type Batch, countShared } from './backlog';
 import { type FinishedRound } from './fixture';
-import { type FleetKind, getPairMinimum, isCount, SHARED_PAIR } from './terms';
+import { countScores, type FleetKind, getPairMinimum, isCount, SHARED_PAIR, SHARED_SCORE } from './terms';
 
 const SHARED_KEY = signalKey(SHARED_PAIR.model, SHARED_PAIR.task);
+const MAX_STANDARD_ERRORS = 8;
 
 /**
  * Lists the differences between a result and the batches that it contains. The means are checked separately.
@@ -14,9 +18,10 @@ const SHARED_KEY = signalKey(SHARED_PAIR.model, SHARED_PAIR.task);
  */
 export function checkOpenings(
   kind: FleetKind,
-  { signal, withheld, presence }: PublishedResult & Pick<FinishedRound, 'presence'>,
+  result: PublishedResult & Pick<FinishedRound, 'presence'>,
   included: readonly Batch[],
 ): string[] {
+  const { signal, withheld, presence } = result;
   const minimum = getPairMinimum(kind);
   if (!minimum) return [];
   if (!presence) return ['the round has no minimum per pair'];
@@ -37,5 +42,26 @@ export function checkOpenings(
   const fullRouters = expectedPresence / minimum.requests;
   if (isOpen ? fullRouters <= minimum.routers - 1 : fullRouters >= minimum.routers)
     problems.push(`${SHARED_KEY} is ${isOpen ? 'open' : 'closed'} with a presence of ${expectedPresence}`);
-  return problems;
+  return isOpen ? [...problems, ...checkQuality(result, included, countScores(minimum.requests))] : problems;
+}
+
+/** @param batchScores the number of scores in a full batch */
+function checkQuality(
+  { details, withheld }: PublishedResult,
+  included: readonly Batch[],
+  batchScores: number,
+): string[] {
+  const scorers = included.flatMap(({ router, observations }) =>
+    observations.flatMap(({ quality }) => (quality === undefined ? [] : router)),
+  );
+  const counts = [...new Set(scorers)].map((id) => scorers.filter((scorer) => scorer === id).length);
+  // Unless two routers each have a full batch, the outcome depends on the noise.
+  const mustOpen = counts.filter((count) => count >= batchScores).length >= 2;
+  if (withheld.some(({ key, reason }) => key === SHARED_KEY && reason === 'few_suppliers'))
+    return mustOpen ? [`quality is closed with ${scorers.length} scores`] : [];
+  if (counts.length < 2) return ['quality is open, although at most one router supplied it'];
+  const value = details[SHARED_KEY]?.unclamped.quality_score ?? NaN;
+  const error = details[SHARED_KEY]?.standard_errors.quality_score ?? 0;
+  const isClose = Math.abs(value - SHARED_SCORE) <= MAX_STANDARD_ERRORS * error + 1e-4;
+  return isClose ? [] : [`${SHARED_KEY} quality_score: expected ${SHARED_SCORE}, got ${value}`];
 }

@@ -14,7 +14,7 @@ interface AttributionOptions {
   readonly periodMs: number;
   /** The limit per pair. Defaults to the recommended limit. */
   readonly maxRequests?: number;
-  /** Closes each router's own pairs, so that only their presence shows its requests. Defaults to none. */
+  /** Closes each router's own pairs, so that only their presence shows its requests, and adds quality. Defaults to none. */
   readonly minimum?: PairMinimum | undefined;
   /** Defaults to true. */
   readonly quotas?: boolean;
@@ -25,7 +25,10 @@ interface AttributionOptions {
  * whose requests it contains.
  */
 export const createAttributionTerms = ({ routers, periodMs, ...pairs }: AttributionOptions): Partial<ClusterPolicy> =>
-  createRecommendedTerms({ ...pairs, models: routers, measures: MEASURES }, periodMs);
+  createRecommendedTerms(
+    { ...pairs, models: routers, measures: pairs.minimum ? [...MEASURES, 'quality'] : MEASURES },
+    periodMs,
+  );
 
 interface BasicOptions extends Pick<AttributionOptions, 'routers' | 'tasks'> {
   readonly input: SignedLayout['input'];

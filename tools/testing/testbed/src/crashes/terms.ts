@@ -29,6 +29,7 @@ export const SEND_DELAY_MS = 100;
 export const MAX_REQUESTS_PER_PAIR = 64;
 export const PERIOD_MS = 1000;
 export const LATENCY_BOUND_S = 4;
+const SCORE_MARGIN = 4;
 
 const isNoisy = (kind: FleetKind): boolean => kind.endsWith('noisy') || kind === 'undecided';
 export const isRecommended = (kind: FleetKind): boolean => kind.startsWith('recommended') || kind === 'undecided';
@@ -72,11 +73,22 @@ export function isCount(kind: FleetKind, count: number, size: number): boolean {
  * Returns the fleet's minimum of routers per pair, if it has one. The cap is the size of the largest batch, so the
  * presence of a slot's closed pair equals the size of its batch.
  */
-export const getPairMinimum = (kind: FleetKind): PairMinimum | undefined =>
-  isRecommended(kind) && hasProofs(kind) ? { routers: 3, requests: fleetTerms(kind).batch[1] } : undefined;
+export function getPairMinimum(kind: FleetKind): PairMinimum | undefined {
+  if (!isRecommended(kind) || !hasProofs(kind)) return undefined;
+  const [, requests] = fleetTerms(kind).batch;
+  return { routers: 3, requests, measures: { quality: requests + SCORE_MARGIN } };
+}
 
 /** With a minimum, every node also reports this pair, so that it opens. A further model would lengthen the proofs. */
 export const SHARED_PAIR = { model: 'router-0', task: GENERAL_TASK };
+
+/** The score of the first requests that a scored batch has for the shared pair. */
+export const SHARED_SCORE = 0.75;
+/** Returns their number. One batch stays below the cap of quality, and two exceed its threshold by many standard errors. */
+export const countScores = (sharedRequests: number): number => sharedRequests - SCORE_MARGIN;
+/** The second router scores only every other batch, so that quality is open in some rounds and closed in others. */
+export const isScored = (router: string, slot: number): boolean =>
+  router === 'router-0' || (router === 'router-1' && slot % 2 === 0);
 
 /** Slots per node. Each slot has its own model–task pair, so that batches can be identified in a result. */
 export const SLOTS = 4;

@@ -47,11 +47,15 @@ describe('Witness', () => {
     const hash = decisionHash(new Uint8Array([1]));
     witness.onRequest({ method: 'POST', path: `${path}/votes`, body: vote(1) });
     sendAnswer(getOpeningHash(hash, 'presence'), 1);
+    sendAnswer(getOpeningHash(hash, 'counts'), 4);
     sendAnswer(hash, 2);
     expect(problems).toEqual([]);
     sendAnswer(getOpeningHash(hash, 'presence'), 3);
     sendAnswer(digest, 2);
-    expect(problems).toEqual([expect.stringContaining('first opening'), expect.stringContaining('decision that')]);
+    expect(problems).toEqual([
+      expect.stringContaining('opening of presence'),
+      expect.stringContaining('decision that'),
+    ]);
   });
 
   it('records only the receipts that were actually issued', () => {

@@ -43,8 +43,8 @@ export class Witness {
   /** The round and router of every contribution that was sent. */
   readonly contributions = new Set<string>();
   private readonly statements = new Map<string, string>();
-  /** Maps the hash of a first opening to the hash of its decision. Both are hex-encoded. */
-  private readonly firstOpenings = new Map<string, string>();
+  /** Maps the hash of each opening before the last to its stage and its decision. Both hashes are hex-encoded. */
+  private readonly openings = new Map<string, { readonly stage: string; readonly decision: string }>();
 
   /** @param onContradiction called when a party sends a message that conflicts with an earlier one */
   constructor(private readonly onContradiction: (problem: string) => void) {}
@@ -74,17 +74,16 @@ export class Witness {
         const vote = voteMessage.decode(body);
         const hash = decisionHash(vote.body);
         for (const stage of ['presence', 'counts'] as const)
-          this.firstOpenings.set(hex(getOpeningHash(hash, stage)), hex(hash));
+          this.openings.set(hex(getOpeningHash(hash, stage)), { stage, decision: hex(hash) });
         return this.record(`vote of member ${vote.member} in round ${round}`, sha256(vote.body));
       }
       case 'answers': {
         const answer = answerMessage.decode(answerBodyMessage.decode(body).answer.body);
         const named = hex(answer.decision_hash);
-        const decision = this.firstOpenings.get(named) ?? named;
+        const { stage, decision } = this.openings.get(named) ?? { stage: 'values', decision: named };
         this.record(`decision that member ${answer.member} answers in round ${round}`, decision);
-        const opening = decision === named ? 'round' : 'the first opening of round';
         for (const { group, piece, hash } of answer.hashes)
-          this.record(`piece ${piece} of group ${group} in ${opening} ${round}`, hex(hash));
+          this.record(`piece ${piece} of group ${group} in the opening of ${stage} in round ${round}`, hex(hash));
       }
     }
   }
