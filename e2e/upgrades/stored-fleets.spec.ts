@@ -187,6 +187,64 @@ describe.each([...selectReleases(), ...REMOVED_MODES])('the stored fleet %s', (n
         expect(report).toMatchObject({ rounds: published, unavailable_rounds: [] });
         expect(await read(fleet.ids[0], '/v1/regressions')).toEqual(report);
       });
+
+      if (name === '0.18.0')
+        describe('after `fleet upgrade` has added the minimum per measure', () => {
+          const PAIR = 'm:chat';
+          const REQUESTS = 1000;
+          const readPooled = async () => (await read(fleet.ids[0], '/v1/signal?rounds=10')) as PublishedSignal;
+          const readResults = (rounds: readonly number[]) =>
+            Promise.all(rounds.map((round) => fleet.readResult(round)));
+          let earlier: { rounds: number[]; results: PublishedSignal[]; pooled: PublishedSignal };
+
+          /** Publishes a round in which every node reports scores, and this many nodes report a cost. */
+          async function publish(payers: number): Promise<void> {
+            for (const [i, id] of fleet.ids.entries()) {
+              const cost = i < payers && { cost_usd: 0.011, tokens: 1000 };
+              const row = { ...fleet.manifest.pair, success: true, latency_s: 1, quality: 0.75, ...cost };
+              await fleet.node(id).client.postObservations(new Array(REQUESTS).fill(row));
+            }
+            published.push(await fleet.runRound());
+            await waitForHistory(published.length);
+          }
+
+          beforeAll(async () => {
+            await publish(fleet.ids.length);
+            earlier = { rounds: [...published], results: await readResults(published), pooled: await readPooled() };
+            expect(fleet.directory.policy().clusters[0].layout?.pairs?.minimum).not.toHaveProperty('measures');
+            await fleet.operate('fleet upgrade');
+            await fleet.waitForPolicy(fleet.ids);
+            await publish(1);
+          });
+
+          it("leaves one node's cost encrypted", async () => {
+            const [{ withheld }] = await readResults(published.slice(-1));
+            expect(withheld).toContainEqual({ key: PAIR, measure: 'cost_efficiency', reason: 'few_suppliers' });
+            expect(await runSecondAuditor(fleet, published[published.length - 1])).toContain('OK');
+          });
+
+          it('retains every stored result', async () => {
+            expect(await readResults(earlier.rounds)).toEqual(earlier.results);
+          });
+
+          it('pools the rounds from before and after the upgrade', async () => {
+            const { pooled, details } = await readPooled();
+            const [before, after] = [earlier.pooled.details[PAIR], details[PAIR]];
+            expect(pooled?.rounds).toEqual(published.toReversed());
+            const added = after.unclamped.total_samples - before.unclamped.total_samples;
+            expect(Math.abs(added - fleet.ids.length * REQUESTS)).toBeLessThan(6 * after.standard_errors.total_samples);
+            expect(after.standard_errors.quality_score).toBeLessThan(Number(before.standard_errors.quality_score));
+            // The closed cost adds neither zeros nor noise.
+            expect(Number(after.unclamped.cost_efficiency) / Number(before.unclamped.cost_efficiency)).toBeCloseTo(
+              1,
+              6,
+            );
+          });
+
+          it('gives no member a false alarm', async () => {
+            for (const id of fleet.ids) expect(JSON.stringify((await fleet.status(id)).due)).not.toMatch(FALSE_ALARMS);
+          });
+        });
     });
 
   describe('when its databases are lost', () => {
