@@ -118,6 +118,12 @@ it.each([SIGNAL, REQUESTS])('has the same three commands as the guide under "%s"
   expect(readGuideCommands('reward-signals', heading)).toEqual(commands);
 });
 
+it('previews a fleet with the shipped sample', async () => {
+  const [command] = /npx secagg preview [^`]+/.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [''];
+  expect(readGuideCommands('join-a-fleet', 'When to join')).toEqual([command.replace('npx ', '')]);
+  expect(await run(command)).toMatch(/^small:chat +\d+ ±.*\n +true +\d+/m);
+});
+
 describe(`"${TRIAL}"`, () => {
   const [up, send, round] = readGuideCommands('README', TRIAL);
   let fleet: Terminal;

@@ -58,6 +58,7 @@ export const LAYERS = {
       'installer',
       'joining',
       'local-fleet',
+      'preview',
       'privacy',
       'rounds',
       'source-check',

@@ -18,6 +18,7 @@ import { joinCommand, rejectJoinWithoutUrl } from './commands/join';
 import { litellmCommand } from './commands/litellm';
 import { loginCommand } from './commands/login';
 import { namesCommand } from './commands/names';
+import { previewCommand } from './commands/preview';
 import { privacyCommand } from './commands/privacy';
 import { programCommands } from './commands/executables';
 import { roundCommand } from './commands/round';
@@ -70,6 +71,7 @@ export function createProgram(output: Output): Command {
     loginCommand,
     litellmCommand,
     checkSourceCommand,
+    previewCommand,
     namesCommand,
     backupCommand,
     restoreCommand,

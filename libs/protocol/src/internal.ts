@@ -402,7 +402,7 @@ export {
   warnAboutLiars,
 } from './policy/terms/pair-minimum';
 export { getLowestMinimum } from './policy/terms/participants';
-export { describePeriods } from './policy/terms/periods';
+export { describePeriods, MAX_PERIOD_MS } from './policy/terms/periods';
 export { explainOversizedQuotas, hasQuotas } from './policy/terms/quotas';
 export { describeReaders } from './policy/terms/readers';
 export { hasOneOwnerLimit, retainRequestLimit } from './policy/terms/request-limit';

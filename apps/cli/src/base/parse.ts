@@ -14,7 +14,7 @@ export const rejectValue = (what: string): never => {
 /** Returns the flag of an option's property, such as `--dry-run` for `dryRun`. */
 export const toFlag = (name: string): string => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
 
-function asArgument<Value>(parse: () => Value): Value {
+export function asArgument<Value>(parse: () => Value): Value {
   try {
     return parse();
   } catch (error) {
@@ -77,6 +77,15 @@ export const list = (text: string): string[] => {
     .filter((entry) => entry !== '');
   return entries.length > 0 ? entries : rejectValue('a list, separated by commas');
 };
+
+/** Returns false for a name that an option would split or change, such as one with a comma. */
+export function canBeListed(name: string): boolean {
+  try {
+    return list(name)[0] === name;
+  } catch {
+    return false;
+  }
+}
 
 export const nameList = (text: string): string[] => [...new Set(list(text))];
 

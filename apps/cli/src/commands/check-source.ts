@@ -1,5 +1,6 @@
 /** The `check-source` command, which shows how a node would count the owner's own spans or signals. */
 import { type Command as Commander } from 'commander';
+import { parseRouters } from '../authority/init/node-defaults';
 import { command } from './command';
 import { UsageError } from '../base/output';
 import { collect, oneOf, parseText, positive, positiveCount, rejectValue } from '../base/parse';
@@ -14,8 +15,6 @@ import { checkFilePath, checkOutputFile } from '../base/files';
 const DEFAULT_TIMEOUT_S = 60;
 const MAX_TIMEOUT_S = 3600;
 const DEFAULT_ROUTERS = 6;
-const MIN_ROUTERS = 3;
-const MAX_ROUTERS = 1000;
 
 const DETAILS = `
 For spans, the check runs the command once per case against a mock provider, and
@@ -42,13 +41,6 @@ const appendVerbatim = (word: string, previous: string[] = []): string[] => [...
 
 /** The command appends to this file, so a stream such as /dev/stdout works too. */
 const parseRecordFile = (text: string): string => (text === '-' ? checkOutputFile : checkFilePath)(parseText(text));
-
-function parseRouters(text: string): number {
-  const routers = positiveCount(text);
-  return routers >= MIN_ROUTERS && routers <= MAX_ROUTERS
-    ? routers
-    : rejectValue(`from ${MIN_ROUTERS} to ${MAX_ROUTERS}`);
-}
 
 export function checkSourceCommand(): Commander {
   const check = command(

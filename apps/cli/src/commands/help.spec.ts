@@ -45,6 +45,7 @@ describe('examples', () => {
     ['join', 'join-a-fleet', 'Start the node'],
     ['round', 'README', 'Start a fleet'],
     ['round start', 'README', 'Start a fleet'],
+    ['preview', 'join-a-fleet', 'When to join'],
     ['check-source', 'connect-a-gateway', 'Check your instrumentation'],
     ['check-source', 'reward-signals', 'Connect your own router'],
     ['start', 'docs/features/route-requests', 'Quick start'],

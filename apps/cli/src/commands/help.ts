@@ -12,6 +12,7 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     fleet: 'create and run a fleet (fleet up), and manage its policy',
     join: 'join a fleet with an invitation, and start the node',
     round: 'start a round, and show its status or result',
+    preview: 'show what a fleet would publish for your own logs',
     demo: 'run a demonstration on this machine',
   },
   'Operate:': {
@@ -69,6 +70,7 @@ const EXAMPLES: Readonly<Record<string, string | readonly string[] | undefined>>
   join: 'secagg join https://secagg.example @berlin.txt --start',
   round: ROUND_START,
   'round start': ROUND_START,
+  preview: 'secagg preview node_modules/secagg/examples/sample-log.csv.gz',
   start: 'secagg start',
   'check-source': ['secagg check-source -- python ask.py', 'secagg check-source --signals signals.jsonl'],
   compare:

@@ -86,14 +86,14 @@ const CONVERTIBLE_NAMES = [
 /** A spreadsheet that splits on another separator ignores the quotes, and can start a formula inside a name. */
 const SEPARATOR_BEFORE_FORMULA = /[;\t\r\n](?=[\s"]*[-+=@])/g;
 
-function quoteName(name: string): string {
+export function quoteName(name: string): string {
   const prefix = CONVERTIBLE_NAMES.some((pattern) => pattern.test(name)) ? "'" : '';
   return `"${prefix}${name.replace(SEPARATOR_BEFORE_FORMULA, "$&'").replaceAll('"', '""')}"`;
 }
 
-const formatNumber = (value: number): string => String(Number(value.toFixed(MAX_DECIMALS)));
+export const formatNumber = (value: number): string => String(Number(value.toFixed(MAX_DECIMALS)));
 
-function formatCells(cell: DisplayedValue | undefined): string[] {
+export function formatCells(cell: DisplayedValue | undefined): string[] {
   if (!cell) return ['', '', ''];
   const [value, low, high] = [cell.value, cell.low, cell.high].map(formatNumber);
   if (cell.high === Infinity) return ['', low, ''];
@@ -121,7 +121,11 @@ const formatRow = (row: Row): string => COLUMNS.flatMap(({ format }) => format(r
 /** @param results the served result of each round, in the order of the rows */
 export function formatResultCsv(results: readonly PublishedSignal[]): string {
   const header = COLUMNS.flatMap(({ headings }) => headings).join(',');
-  const text = [header, ...results.flatMap(listRows).map(formatRow)].join('\n');
+  return joinCsvLines([header, ...results.flatMap(listRows).map(formatRow)]);
+}
+
+export function joinCsvLines(lines: readonly string[]): string {
+  const text = lines.join('\n');
   // Excel needs a byte order mark to recognise UTF-8.
   return /\P{ASCII}/u.test(text) ? `\ufeff${text}` : text;
 }

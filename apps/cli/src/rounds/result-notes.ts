@@ -1,6 +1,6 @@
 /** Selects the notes below the table of a result. Each explains something that the table shows or lacks. */
 import { type PublishedSignal } from '@secagg/client';
-import { type RoundLayout, type Withheld } from '@secagg/schema';
+import { type DecodedSums, type RoundLayout, type Withheld } from '@secagg/schema';
 import {
   CAP_NOTE,
   capsLatency,
@@ -20,7 +20,9 @@ import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
 
 export type Layout = Pick<RoundLayout, 'fields' | 'input' | 'max_requests_per_router' | 'max_requests_per_pair'>;
 
-interface Table {
+type ExplainedResult = DecodedSums & Pick<PublishedSignal, 'latency_of'>;
+
+export interface Table {
   readonly columns: readonly Quantity[];
   /** The cells of each row. A cell is undefined if the table shows a dash. */
   readonly cells: readonly (readonly (DisplayedValue | undefined)[])[];
@@ -33,7 +35,7 @@ const MAX_MODELS_SHOWN = 20;
 const isGeneral = (key: string): boolean => splitKey(key).task === GENERAL_TASK;
 const lacksRequests = ({ reason }: Withheld): boolean => reason === 'noise' || reason === 'no_samples';
 const improvesWithRounds = (entry: Withheld): boolean => lacksRequests(entry) || entry.reason === 'lower_bound';
-const listKeys = (served: PublishedSignal): string[] => [
+const listKeys = (served: DecodedSums): string[] => [
   ...new Set([...listPublishedKeys(served), ...served.withheld.map(({ key }) => key)]),
 ];
 
@@ -93,7 +95,8 @@ function describeWithheldPairs(withheld: readonly Withheld[]): string[] {
   );
 }
 
-function explainCells(served: PublishedSignal, layout: Layout, { columns, cells }: Table): string[] {
+/** Returns the notes on how to read the cells of a table. */
+export function explainCells(served: ExplainedResult, layout: Layout, { columns, cells }: Table): string[] {
   const shown = columns.filter((_, c) => cells.some((row) => row[c]));
   const hasLatency = shown.some(({ measure }) => measure === 'latency');
   const countColumn = columns.findIndex(({ name }) => name === 'total_samples');

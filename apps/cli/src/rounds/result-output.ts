@@ -1,5 +1,6 @@
 /** Presents a verified result in `round result`, with the same withholding rule as the services. */
 import { type PublishedSignal } from '@secagg/client';
+import { type DecodedSums } from '@secagg/schema';
 import {
   type DisplayedValue,
   findHistogram,
@@ -13,7 +14,7 @@ import {
 } from '@secagg/schema/internal';
 import { alignColumns } from '../base/output';
 import { readCell } from './result-cells';
-import { type Layout, listResultNotes } from './result-notes';
+import { type Layout, listResultNotes, type Table } from './result-notes';
 
 const MAX_DECIMALS = 4;
 
@@ -23,21 +24,30 @@ const MAX_DECIMALS = 4;
  * @param advice further notes that have a remedy, which precede the others
  */
 export function formatResultTable(served: PublishedSignal, layout: Layout, advice: readonly string[] = []): string {
+  const { keys, columns, cells, heading, rows } = tabulateResult(served, layout);
+  return [
+    formatTitle(served),
+    ...(keys.length > 0 ? alignColumns([heading, ...rows]) : []),
+    ...advice,
+    ...listResultNotes(served, layout, { columns, cells }),
+  ].join('\n');
+}
+
+interface ResultTable extends Table {
+  readonly keys: readonly string[];
+  readonly heading: readonly string[];
+  /** The texts of each row, starting with its key. */
+  readonly rows: readonly (readonly string[])[];
+}
+
+export function tabulateResult(served: DecodedSums, layout: Layout): ResultTable {
   const keys = listPublishedKeys(served);
   const columns = QUANTITIES.filter(
     ({ name }) => !isPercentile(name) || findHistogram(layout.fields, PERCENTILE_BY_NAME[name].measure),
   );
   const cells = keys.map((key) => columns.map((column) => readCell(served, key, column)));
-  const rows = alignColumns([
-    ['model:task', ...columns.map(({ heading }) => heading)],
-    ...keys.map((key, i) => [key, ...cells[i].map((cell) => formatCell(cell) + markLimit(cell))]),
-  ]);
-  return [
-    formatTitle(served),
-    ...(keys.length > 0 ? rows : []),
-    ...advice,
-    ...listResultNotes(served, layout, { columns, cells }),
-  ].join('\n');
+  const rows = keys.map((key, i) => [key, ...cells[i].map((cell) => formatCell(cell) + markLimit(cell))]);
+  return { keys, columns, cells, heading: ['model:task', ...columns.map(({ heading }) => heading)], rows };
 }
 
 function formatTitle({ signal, pooled }: PublishedSignal): string {

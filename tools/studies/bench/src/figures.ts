@@ -28,6 +28,7 @@ import { importBenchmarks } from './imports';
 import { ingestionBenchmarks } from './ingestion/benchmarks';
 import { measureSignalBacklog } from './ingestion/signal-backlog';
 import { ownersProofBenchmarks } from './owners-proofs';
+import { previewBenchmarks } from './preview';
 import { ownersRoundBenchmarks } from './owners/benchmarks';
 import { type Floor, type Targets } from './targets';
 import { verifiedInputBenchmarks } from './verified-inputs';
@@ -135,6 +136,7 @@ export const figures: readonly Benchmark[] = [
   isolated('router_loop_block_1m_ms', loopBlockTargets, (bench) => bench.onNode(longestBlockMs, { quotas: false })),
   ...idleBenchmarks,
   ...importBenchmarks,
+  ...previewBenchmarks,
   isolated('rank_p99_ms', rankTargets, (bench) => bench.onNode(rankP99Ms)),
   isolated('rank_cpu_ratio', { target: 4, stretch: 2 }, (bench) => bench.onNode(rankCpuRatio)),
   isolated('litellm_batch_cpu_ms', batchTargets, (bench) => bench.onNode(batchCpuMs)),

@@ -12,6 +12,7 @@ import { getFloors } from './floors';
 import { load, parseLoadOptions } from './load/command';
 import { measureEncryption } from './original-classes';
 import { measureInSubprocess } from './subprocess';
+import { readLog } from './preview';
 import { describeProfiles } from './profile';
 import { cells, header, isWorse, line, noteLine } from './table';
 import { createResult, getUnit, judge, type Result } from './targets';
@@ -113,4 +114,6 @@ const parseLoad = () => parseLoadOptions(args.slice(1));
 if (args[0] === 'load') process.exitCode = await runTool(parseLoad, (options) => load(options, scripts));
 // `Bench.timeEncryption` starts this script as `encrypt PAIRS --json FILE`.
 else if (args[0] === 'encrypt') writeJson(args[3], measureEncryption(Number(args[1])));
+// The preview's benchmarks start this script as `read-log FILE`.
+else if (args[0] === 'read-log') await readLog(args[1]);
 else process.exitCode = await runTool(() => parseOptions(args), run);

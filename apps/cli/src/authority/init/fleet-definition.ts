@@ -25,3 +25,6 @@ export interface FleetDefinition extends FirstPolicyOptions, VectorOptions {
 
 /** The defaults of `fleet up`, and of `fleet init` with `--nodes`. */
 export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0.1:8400' };
+
+/** The fleet's name in the commands that `preview` and `check-source` propose. */
+export const FLEET_NAME = 'my-fleet';

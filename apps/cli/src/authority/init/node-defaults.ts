@@ -2,8 +2,9 @@
 import { minCommitteeSize, type PolicyTerms } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { UsageError } from '../../base/output';
-import { collect, wordList } from '../../base/parse';
+import { collect, positiveCount, rejectValue, wordList } from '../../base/parse';
 import { type Invitee, parsePartyName } from '../membership/invitations';
+import { MAX_PARTICIPANTS } from '../policy/first-plan';
 
 const RESERVED_NAMES = ['coordinator', 'operator'];
 
@@ -43,4 +44,14 @@ export function listInvitees(nodes: readonly PartyId[], candidates: readonly Par
     ...nodes.map((id): Invitee => ({ id, roles: candidates.includes(id) ? ['committee', 'router'] : ['router'] })),
     ...candidates.filter((id) => !nodes.includes(id)).map((id): Invitee => ({ id, roles: ['committee'] })),
   ];
+}
+
+const MIN_ROUTERS = 3;
+
+/** Parses the size of a fleet that a command only simulates. */
+export function parseRouters(text: string): number {
+  const routers = positiveCount(text);
+  return routers >= MIN_ROUTERS && routers <= MAX_PARTICIPANTS
+    ? routers
+    : rejectValue(`from ${MIN_ROUTERS} to ${MAX_PARTICIPANTS}`);
 }

@@ -15,6 +15,12 @@ export const ownersOption = [
   parsers.oneOf<Owners>('one', 'several'),
 ] as const;
 
+export const deltaOption = [
+  '--delta <d>',
+  'delta for --epsilon and --budget-epsilon (default: 1e-6)',
+  parsers.delta,
+] as const;
+
 /** How a command's help presents a term. */
 interface Presentation {
   /** Introduces the default. The help omits the default if this is undefined. */
@@ -53,7 +59,7 @@ export const addPolicyOptions = <Result, Arguments extends unknown[], Options, T
     .option('--dry-run', 'print the fault tolerance and collusion assumptions without signing anything')
     .option('--cluster <id>', clusterHelp)
     .option('--salt <text>', 'salt that hides the cluster id in its hash (16 random bytes by default)')
-    .option('--delta <d>', 'delta for --epsilon and --budget-epsilon (default: 1e-6)', parsers.delta);
+    .option(...deltaOption);
 export type PolicyOptions = OptionsOf<typeof addPolicyOptions> & TermOptions;
 
 /** Returns the values of options by flag, as a fleet's record stores them. */

@@ -7,7 +7,7 @@ import { replaySignals } from '../node-thread';
 import { formatFleetCommands, formatTrialCommands } from './commands';
 import { gatherEvidence } from './evidence';
 import { contradict, type Finding, note } from './finding';
-import { type PlannedRounds } from './plan-rounds';
+import { type PlannedRounds } from '../../authority/init/plan-rounds';
 import { type Prediction, predictRound } from './predict-round';
 import { type FleetChoices, proposeFleet } from './propose-fleet';
 import {

@@ -1,13 +1,14 @@
 /** Formats the commands that create a proposed fleet, in production and as a trial on this machine. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatWithVariable, shellQuote } from '@secagg/host';
+import { formatWithVariable } from '@secagg/host';
 import { recommendQuorum } from '@secagg/protocol/internal';
-import { toFlag } from '../../base/parse';
+import { FLEET_NAME } from '../../authority/init/fleet-definition';
+import { formatCommand } from '../../base/format-command';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { INVITATION_FILE, locateOwnInvitation } from '../../invitation-format/invitation-file';
 import { locateExample } from '../../base/executables';
-import { FLEET_NAME, type Proposal } from './propose-fleet';
+import { type Proposal } from './propose-fleet';
 import { type SamplePeriod } from './sample-periods';
 
 /** Each local node is a process of its own. */
@@ -84,15 +85,4 @@ function findUnusedPath(name: string): string {
   let path = name;
   for (let number = 2; existsSync(path); number++) path = `${name}-${number}`;
   return path;
-}
-
-/** Omits the options whose value is undefined. */
-function formatCommand(executable: string, words: readonly string[], options: object): string {
-  const flags = Object.entries(options)
-    .filter(([, value]) => value !== undefined)
-    .flatMap(([name, value]: [string, unknown]) => {
-      const flag = toFlag(name);
-      return value === true ? [flag] : [flag, String(value)];
-    });
-  return [executable, ...[...words, ...flags].map(shellQuote)].join(' ');
 }

@@ -12,7 +12,7 @@ import {
   parseLocalSignal,
   unlessRefused,
 } from '@secagg/schema/internal';
-import { list } from '../../base/parse';
+import { canBeListed } from '../../base/parse';
 import { contradict, type Finding, note } from './finding';
 import { type ValidSignal } from './read-sample';
 import { checkRepeatedRequests, MAX_RESTART_SHARE } from './repeated-requests';
@@ -67,15 +67,6 @@ function findCommonest(values: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
   return [...counts].sort(([, a], [, b]) => b - a)[0][0];
-}
-
-/** Returns false for a name that an option would split or change, such as one with a comma. */
-function canBeListed(name: string): boolean {
-  try {
-    return list(name)[0] === name;
-  } catch {
-    return false;
-  }
 }
 
 function listNames(signals: readonly RequestSignal[]): Pick<Evidence, 'models' | 'tasks'> {

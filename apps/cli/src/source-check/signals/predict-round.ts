@@ -11,7 +11,7 @@ import {
   reportTotals,
   type SignalTotals,
 } from '@secagg/schema/internal';
-import { type PlannedRounds } from './plan-rounds';
+import { type PlannedRounds } from '../../authority/init/plan-rounds';
 import { type RoundTraffic } from './round-traffic';
 
 type Field = keyof RewardSignal;

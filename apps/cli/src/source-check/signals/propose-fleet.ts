@@ -11,14 +11,12 @@ import {
   type SignedLayout,
 } from '@secagg/schema/internal';
 import { draftFleet, type FleetDraft } from '../../authority/init/fleet-draft';
-import { type FleetDefinition, LOCAL_DEFAULTS } from '../../authority/init/fleet-definition';
+import { FLEET_NAME, type FleetDefinition, LOCAL_DEFAULTS } from '../../authority/init/fleet-definition';
 import { declareMeasures, type NodeDeclarations, pickDeclarations } from '../../joining/signal-declarations';
 import { pluralise, UsageError } from '../../base/output';
 import { type Evidence } from './evidence';
 import { type Finding, note } from './finding';
-import { type PlannedRounds, planRounds } from './plan-rounds';
-
-export const FLEET_NAME = 'my-fleet';
+import { type PlannedRounds, planRounds } from '../../authority/init/plan-rounds';
 
 /** The options of `fleet init` that only the owner may choose. */
 export interface FleetChoices extends Pick<FleetDefinition, 'maxLatencyS' | 'maxUsdPerMillionTokens' | 'everyS'> {

@@ -1,6 +1,6 @@
 /** Summarises what one router contributes to the rounds of a sample. */
 import { addTotals, findScales, type SignalTotals } from '@secagg/schema/internal';
-import { type PlannedRounds } from './plan-rounds';
+import { type PlannedRounds } from '../../authority/init/plan-rounds';
 
 type PairTotals = SignalTotals['pairs'][string];
 

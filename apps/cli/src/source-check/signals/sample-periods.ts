@@ -1,7 +1,7 @@
 /** Measures the time that a sample covers, and selects the period that a local fleet receives. */
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { DAY_MS, type SignalTotals } from '@secagg/schema/internal';
-import { type PlannedRounds } from './plan-rounds';
+import { type PlannedRounds } from '../../authority/init/plan-rounds';
 import { type ValidSignal } from './read-sample';
 import { listSteps } from './series';
 

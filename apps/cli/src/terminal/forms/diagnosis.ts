@@ -1,8 +1,9 @@
-/** The terminal forms of `status`, `doctor` and `check-source`. If one fails, its report already lists the fixes. */
+/** The terminal forms of `status`, `doctor`, `check-source` and `preview`. If one fails, its report already lists the fixes. */
 import { type Overview, type ParentCohorts } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { type Diagnosis } from '../../doctor/finding';
+import { type Preview } from '../../preview/report';
 import { type SpanCheck } from '../../source-check/report';
 import { type SignalCheck } from '../../source-check/signals/report';
 import { type ServiceStatus } from '../../status/service-status';
@@ -58,6 +59,7 @@ export const DIAGNOSIS_FORMS = {
         : "export your application's spans to your node, and run `secagg names`",
     ],
   }),
+  preview: (_preview: Preview) => ({ next: ['try other options, or create the fleet with one of these commands'] }),
   doctor: ({ well }: Diagnosis) => ({
     next: well
       ? ['monitor the running service with `secagg status`']

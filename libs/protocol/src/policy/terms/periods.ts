@@ -7,7 +7,7 @@ import { relyOn, type Term } from '../term';
 import { formatLimit } from '../wording';
 
 /** A node deletes its data after a week by default, and a round may be late. */
-const MAX_PERIOD_MS = 6 * DAY_MS;
+export const MAX_PERIOD_MS = 6 * DAY_MS;
 
 export function describePeriods(cluster: ClusterPolicy): string | undefined {
   if (cluster.periods)

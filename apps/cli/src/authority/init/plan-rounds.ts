@@ -4,9 +4,9 @@ import { costOfRound, fitSchedule, honestQuorum, windowMs } from '@secagg/dp-noi
 import { applySignedLayout, clusterBudget, leastColluders, planLayout } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
 import { getAdaptiveMinimum, MAX_WORD_BITS, MINUTE_MS } from '@secagg/schema/internal';
-import { type FleetDraft } from '../../authority/init/fleet-draft';
-import { planCost } from '../../authority/policy/first-plan';
-import { getFirstInterval } from '../../authority/policy/vector-options';
+import { type FleetDraft } from './fleet-draft';
+import { planCost } from '../policy/first-plan';
+import { getFirstInterval } from '../policy/vector-options';
 
 export interface PlannedRounds extends Pick<RoundConfig, 'layout'> {
   readonly privacy: Omit<RoundConfig['privacy'], 'delta_inverse'>;
@@ -53,7 +53,7 @@ export function planRounds({ policy: { terms }, content, cost }: FleetDraft, rou
       unit: 'request',
       clip_norm: sensitivity,
       assumed_colluders: colluders,
-      noise_variance_numerator: shareVariance.numerator,
+      noise_variance_numerator: cluster.unsafe_no_noise ? 0 : shareVariance.numerator,
       noise_variance_denominator: shareVariance.denominator,
     },
   };

@@ -1,0 +1,76 @@
+/** Explains why a result lacks a pair, or one of a pair's measures. */
+import { type Withheld } from '@secagg/schema';
+import {
+  findEntry,
+  findPresence,
+  locateGatedMeasures,
+  MEASURES,
+  type MeasureSpec,
+  QUANTITY_BY_NAME,
+} from '@secagg/schema/internal';
+import { getMeasureThreshold, getPresenceThreshold } from '@secagg/protocol/internal';
+import { pluralise } from '../base/output';
+import { readCell } from '../rounds/result-cells';
+import { type SimulatedWeek } from './simulate-week';
+import { type PairTruth } from './true-values';
+
+export interface Missing {
+  /** The measure's name in the policy. Absent if the whole pair is missing. */
+  readonly measure?: string;
+  /** The reason in the result, `no_requests` for an unused pair, or `not_logged` for a measure that no call has. */
+  readonly reason: Withheld['reason'] | 'no_requests' | 'not_logged';
+  /** The numbers behind the reason. */
+  readonly detail: string;
+}
+
+export const formatCount = (count: number): string => count.toLocaleString('en');
+
+/** Returns nothing for a pair that is published with every measure of the policy. */
+export function explainMissing(simulated: SimulatedWeek, pair: number, { supply }: PairTruth): Missing[] {
+  const { plan, traffic, result, week } = simulated;
+  const { key, requests, presence } = traffic[pair];
+  const withheld = result.withheld.filter((entry) => entry.key === key);
+  const describeSupply = (measure: string): string =>
+    `${formatCount(supply[measure].requests)} from ${pluralise(supply[measure].routers, 'router')}`;
+
+  if (!findEntry(result, key)) {
+    if (requests === 0) return [{ reason: 'no_requests', detail: 'no requests' }];
+    const reason = withheld.find(({ measure }) => measure === undefined)?.reason ?? 'noise';
+    const progress = reason === 'few_routers' ? `, of which at most ${formatCount(presence)} count in one round` : '';
+    return [{ reason, detail: `requests: ${describeSupply('success')}${progress}` }];
+  }
+
+  const isMissing = ({ policyName, quantities }: MeasureSpec): boolean =>
+    plan.measures.includes(policyName) &&
+    quantities.every(({ name }) => !readCell(result, key, QUANTITY_BY_NAME[name]));
+  return MEASURES.filter(isMissing).map(({ policyName: measure, plural, quantities }) => {
+    if (supply[measure].requests === 0) return { measure, reason: 'not_logged', detail: `no ${plural}` };
+    const stated = withheld.find((entry) => quantities.some(({ name }) => name === entry.measure));
+    const detail = `${plural}: ${describeSupply(measure)} in ${pluralise(week.rounds, 'round')}`;
+    return { measure, reason: stated?.reason ?? 'noise', detail };
+  });
+}
+
+/** A round decrypts a sum only above `needed` values, of which one router supplies at most `per_router`. */
+export interface Threshold {
+  readonly needed: number;
+  readonly per_router: number;
+}
+
+/** Returns the threshold of a pair under `requests`, and of each measure that has one under its name. */
+export function listThresholds({ plan: { rounds } }: SimulatedWeek): Partial<Record<string, Threshold>> {
+  const { layout, privacy, routers } = rounds;
+  const { fields, pair_minimum: minimum } = layout;
+  if (!minimum) return {};
+  const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
+  const measures = locateGatedMeasures(fields).map(({ name, presence }) => {
+    const [cap, { scale }] = [minimum.measures?.[name] as number, fields[presence]];
+    return [
+      name,
+      { needed: Math.ceil(getMeasureThreshold(cap, scale, variance, routers) / scale), per_router: cap },
+    ] as const;
+  });
+  const { scale } = fields[findPresence(fields)];
+  const needed = Math.ceil(getPresenceThreshold(minimum, scale, variance, routers) / scale);
+  return { requests: { needed, per_router: minimum.requests }, ...Object.fromEntries(measures) };
+}

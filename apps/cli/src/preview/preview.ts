@@ -1,0 +1,73 @@
+/** Shows what a fleet would publish for some routers' logs (docs/reference/preview.md). */
+import { resolve } from 'node:path';
+import { type ColumnMap } from '@secagg/call-logs';
+import { ASSUMED_ROUTERS, type PolicyChoices } from '@secagg/protocol/internal';
+import { type PartyId } from '@secagg/schema';
+import { UsageError } from '../base/output';
+import { findChanges } from './changes';
+import { nameRouters, planFleet, proposeFleet } from './fleet-plan';
+import { readLog, type RouterLog, type ShowProgress } from './read-logs';
+import { buildReport, type Preview } from './report';
+import { type SimulatedWeek, simulateWeek } from './simulate-week';
+import { findTimeline } from './timeline';
+
+export interface PreviewOptions extends PolicyChoices {
+  readonly routers?: number;
+  readonly nodes?: readonly PartyId[];
+  readonly columns?: ColumnMap;
+  /** The time that each log covers, in milliseconds. */
+  readonly covers?: number;
+}
+
+/** In a larger fleet, the limits leave so many requests that a further sample would hardly change a value. */
+const MAX_SAMPLES = 32;
+
+/**
+ * @throws UsageError if the options do not describe a fleet
+ * @throws CommandError if a log is unreadable, or if the time that it covers is unknown
+ */
+export async function runPreview(
+  paths: readonly string[],
+  { routers, nodes, columns, covers, ...choices }: PreviewOptions,
+  showProgress: ShowProgress,
+): Promise<{ readonly report: Preview; readonly simulated: SimulatedWeek }> {
+  const given = { nodes: nodes ?? nameRouters(routers ?? Math.max(ASSUMED_ROUTERS, paths.length)), ...choices };
+  checkFiles(paths, given.nodes.length);
+  if (choices.input === 'signals')
+    throw new UsageError(
+      'a preview reads single calls; for a fleet with --input signals, run secagg check-source --signals',
+    );
+  // Reject invalid options before the logs are read, which can take minutes.
+  planFleet({ models: ['model'], ...given });
+
+  const logs: RouterLog[] = [];
+  for (const path of paths) logs.push(await readLog(path, { columns, tasks: choices.tasks }, showProgress));
+  const plan = proposeFleet(
+    given,
+    logs.flatMap(({ calls }) => calls.names),
+  );
+  const timeline = findTimeline(logs, plan.rounds.intervalMs, covers);
+
+  const showRound = (subject: string) => (done: number, rounds: number) =>
+    showProgress(`Simulating round ${done + 1} of ${rounds}: ${subject}`);
+  const simulated = simulateWeek(logs, timeline, plan, {
+    maxSamples: MAX_SAMPLES,
+    onRound: showRound('the proposed fleet'),
+  });
+  const changes = findChanges(
+    simulated,
+    [...new Set(logs.flatMap(({ calls }) => calls.listMeasures()))],
+    (changed, description) => simulateWeek(logs, timeline, changed, { maxSamples: 1, onRound: showRound(description) }),
+  );
+  showProgress('Computing the true values');
+  return { report: buildReport(simulated, changes), simulated };
+}
+
+function checkFiles(paths: readonly string[], routers: number): void {
+  const resolved = paths.map((path) => resolve(path));
+  const repeated = paths.find((_, index) => resolved.indexOf(resolved[index]) < index);
+  if (repeated !== undefined)
+    throw new UsageError(`${repeated} is listed twice; to assume more routers with the same calls, raise --routers`);
+  if (paths.length > routers)
+    throw new UsageError(`each file is one router's log, but there are ${paths.length} files for ${routers} routers`);
+}

@@ -1,0 +1,192 @@
+/** Formats the preview's report for people. */
+import { describeAccount } from '@secagg/call-logs';
+import { formatDuration, formatShortList, type Quantity } from '@secagg/schema/internal';
+import { alignColumns, pluralise } from '../base/output';
+import { wrap } from '../base/text-layout';
+import { explainCells } from '../rounds/result-notes';
+import { tabulateResult } from '../rounds/result-output';
+import { formatCount, type Missing } from './missing';
+import { type Outcome } from './outcome';
+import { NAMES_NOTICE, type Preview, type PreviewedChange, type PreviewedPair } from './report';
+import { type SimulatedWeek } from './simulate-week';
+
+const WIDTH = 120;
+/** The number of missing pairs that the text lists for each reason. */
+const MAX_LISTED = 8;
+const TRUE_DIGITS = 3;
+
+const indent = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+const wrapAll = (texts: readonly string[]): string[] => texts.flatMap((text) => wrap(text, WIDTH));
+const getRequests = ({ values }: PreviewedPair): number => values.total_samples?.true ?? 0;
+
+/** Never rounds a share to 0% or 100%. */
+function formatShare(share: number): string {
+  if (share > 0 && share < 0.01) return '<1%';
+  return share > 0.99 && share < 1 ? '>99%' : `${Math.round(100 * share)}%`;
+}
+
+function formatTitle({ routers, rounds, period_s: periodS, epsilon, end, best_case: isBestCase }: Preview): string {
+  const noise = epsilon === undefined ? 'no noise' : `epsilon ${Number(epsilon.toPrecision(3))}`;
+  const until = end === undefined ? '' : ` until ${end.slice(0, 16).replace('T', ' ')} UTC`;
+  const schedule = `${pluralise(rounds, 'round')} of ${formatDuration(1000 * periodS)}${until}`;
+  return `Preview${isBestCase ? ' (best case)' : ''}: ${routers} routers, ${schedule}, ${noise}`;
+}
+
+const formatFiles = ({ files }: Preview): string[] =>
+  files.flatMap((file) => {
+    const [summary, ...details] = describeAccount(file);
+    const outside = `  ${formatCount(file.outside_week)} of the counted calls ${file.outside_week === 1 ? 'is' : 'are'} before or after the simulated rounds`;
+    return [`${file.path}: ${summary}`, ...details, ...(file.outside_week > 0 ? [outside] : [])];
+  });
+
+/** Formats what a reader of the CSV must know in addition. */
+export const formatReading = (report: Preview): string =>
+  [...formatFiles(report), ...formatIntroduction(report), ...formatReach(report)].join('\n');
+
+const formatIntroduction = (report: Preview): string[] => [
+  formatTitle(report),
+  ...wrapAll(report.notices.filter((notice) => notice !== NAMES_NOTICE)),
+];
+
+function formatReach({
+  requests,
+  reached_share: share,
+  published_pairs: published,
+  used_pairs: used,
+}: Outcome): string[] {
+  const { total, reached, counted, encrypted, withheld, unlisted } = requests;
+  const losses = [
+    [encrypted, 'stay encrypted'],
+    [withheld, 'are withheld as noise'],
+    [unlisted, 'are for unlisted models'],
+  ] as const;
+  const lost = losses.filter(([count]) => count > 0).map(([count, fate]) => `${formatShare(count / total)} ${fate}`);
+  return wrapAll([
+    `Published: ${published} of ${pluralise(used, 'model–task pair')} with requests. ` +
+      `${formatShare(share)} of ${formatCount(total)} requests reach a result${lost.map((loss) => `, ${loss}`).join('')}.` +
+      (counted < reached ? ` The result counts a random sample of ${formatCount(counted)}.` : ''),
+  ]);
+}
+
+function formatTrueValue({ values }: PreviewedPair, { name, factor, measure }: Quantity): string {
+  const value = values[name]?.true;
+  if (value === undefined) return '-';
+  return String(measure ? Number((factor * value).toPrecision(TRUE_DIGITS)) : value);
+}
+
+function formatTable({ pairs, rounds }: Preview, { result, plan }: SimulatedWeek): string[] {
+  const { keys, columns, cells, heading, rows } = tabulateResult(result, plan.rounds.layout);
+  if (keys.length === 0) return [];
+  const byKey = new Map(pairs.map((pair) => [pair.key, pair]));
+  const lines = keys.flatMap((key, index) => {
+    const pair = byKey.get(key) as PreviewedPair;
+    const label = pair.open_rounds < rounds ? `  true (${pair.open_rounds} of ${rounds} rounds open)` : '  true';
+    return [rows[index], [label, ...columns.map((column) => formatTrueValue(pair, column))]];
+  });
+  const partial = pairs.flatMap(({ key, is_published: isPublished, measure_open_rounds: open }) =>
+    Object.entries(open).flatMap(([measure, count]) =>
+      isPublished && count > 0 ? `${measure} of ${key} (${count} of ${rounds})` : [],
+    ),
+  );
+  const gaps = partial.length > 0 ? [`Only some rounds decrypt the ${formatShortList(partial, MAX_LISTED)}.`] : [];
+  const truth = 'A true value describes all calls in these rounds, including those that a limit or a minimum excludes.';
+  return [
+    ...alignColumns([heading, ...lines]),
+    ...wrapAll([truth, ...gaps, ...explainCells(result, plan.rounds.layout, { columns, cells })]),
+  ];
+}
+
+function explainReason({ measure, reason }: Missing, { minimums }: Preview): string {
+  const subject = measure === undefined ? 'The pair' : `The measure ${measure}`;
+  if (reason === 'not_logged') return `${subject} is not in the logs`;
+  if (reason === 'no_requests') return `${subject} has no requests`;
+  if (reason === 'noise' || reason === 'no_samples') return `${subject} is withheld, because it is mostly noise`;
+  const threshold = minimums[measure ?? 'requests'];
+  if (!threshold || (reason !== 'few_routers' && reason !== 'few_suppliers'))
+    return `${subject} is withheld (${reason})`;
+  return (
+    `${subject} stays encrypted, because a round needs more than about ${formatCount(threshold.needed)} ` +
+    `${measure ? 'values' : 'requests'}, of which a router supplies at most ${formatCount(threshold.per_router)}`
+  );
+}
+
+/** Groups the missing pairs and measures by their reason, and starts with the busiest. */
+function formatMissing(report: Preview): string[] {
+  const entries = report.pairs
+    .toSorted((a, b) => getRequests(b) - getRequests(a))
+    .flatMap(({ key, missing }) => missing.map((entry) => ({ key, ...entry })));
+  const groups = [...Map.groupBy(entries, (entry) => explainReason(entry, report))].flatMap(([explanation, group]) => {
+    const title = `${explanation} (${pluralise(group.length, 'pair')})`;
+    const keys = formatShortList(
+      group.map(({ key }) => key),
+      MAX_LISTED,
+    );
+    if (['no_requests', 'not_logged'].includes(group[0].reason)) return wrap(`${title}: ${keys}.`, WIDTH);
+    const listed = alignColumns(group.slice(0, MAX_LISTED).map(({ key, detail }) => [key, detail]));
+    const rest = group.length - listed.length;
+    return [
+      ...wrap(`${title}:`, WIDTH),
+      ...indent([...listed, ...(rest > 0 ? [`and ${rest} more, which --csv lists`] : [])]),
+    ];
+  });
+  const unlisted = report.unlisted_models.map(({ model, requests }) => `${model} (${formatCount(requests)})`);
+  if (unlisted.length > 0)
+    groups.push(...wrap(`The model is not listed: ${formatShortList(unlisted, MAX_LISTED)}.`, WIDTH));
+  return groups.length === 0 ? [] : ['Missing', ...indent(groups)];
+}
+
+function describeEffect(change: PreviewedChange, before: Preview): string {
+  const formatMargin = (margin: number): string => `±${Number((100 * margin).toPrecision(2))}`;
+  const compare = (now: string, earlier: string | undefined): string =>
+    earlier === undefined || earlier === now ? now : `${now} instead of ${earlier}`;
+  const reach = (outcome: Outcome, measure = 'success'): string => formatShare(outcome.measure_shares[measure]);
+  // A measure that every published pair has would only repeat the share of requests.
+  const isPartial = (measure: string): boolean =>
+    [before, change].some((outcome) => reach(outcome, measure) !== reach(outcome));
+  const measures = Object.keys(change.measure_shares).filter(
+    (measure) => isPartial(measure) && reach(change, measure) !== reach(before, measure),
+  );
+  const { success_margin: margin, extrapolated_by: repeats } = change;
+  const earlierMargin = before.success_margin === undefined ? undefined : formatMargin(before.success_margin);
+  return [
+    `Published: ${change.published_pairs} of ${pluralise(change.used_pairs, 'pair')}.`,
+    `Requests that reach a result: ${compare(reach(change), reach(before))}.`,
+    ...measures.map((measure) => `With ${measure}: ${compare(reach(change, measure), reach(before, measure))}.`),
+    ...(margin === undefined
+      ? []
+      : [`Typical margin of success: ${compare(formatMargin(margin), earlierMargin)} points.`]),
+    ...(change.period_s !== before.period_s && change.rounds < change.rounds_per_week && repeats === 1
+      ? [`The logs fill only ${change.rounds} of a week's ${change.rounds_per_week} rounds.`]
+      : []),
+    ...(change.best_case && !before.best_case ? ['Best case: the new routers make the same calls as the others.'] : []),
+    ...(repeats > 1 ? [`Extrapolated: each call counts ${Number(repeats.toPrecision(3))} times.`] : []),
+  ].join(' ');
+}
+
+function formatChanges(report: Preview): string[] {
+  if (report.changes.length === 0) return ['None of the simulated changes would help noticeably.'];
+  const changes = report.changes.flatMap((change, index) => {
+    const { description, command } = change;
+    const texts = [`${description[0].toUpperCase()}${description.slice(1)}.`, describeEffect(change, report)];
+    const lines = [...texts.flatMap((text) => wrap(text, WIDTH - 5)), command];
+    return lines.map((line, position) => `${position === 0 ? `${index + 1}.` : '  '} ${line}`);
+  });
+  return ['Changes that would help most, at the same epsilon', ...indent(changes)];
+}
+
+export function formatPreview(report: Preview, simulated: SimulatedWeek): string {
+  const advice = "Before you run a command, put your members' names in --nodes, and add --coordinator with its URL.";
+  return [
+    formatFiles(report),
+    formatIntroduction(report),
+    formatTable(report, simulated),
+    formatReach(report),
+    formatMissing(report),
+    ['The simulated fleet', ...indent([report.command])],
+    formatChanges(report),
+    wrapAll([`${advice} ${NAMES_NOTICE}`]),
+  ]
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n');
+}

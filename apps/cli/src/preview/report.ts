@@ -1,0 +1,193 @@
+/** Builds the preview's report, which is its JSON output. */
+import { type LogAccount } from '@secagg/call-logs';
+import { type DecodedSums } from '@secagg/schema';
+import {
+  type DisplayedQuantity,
+  type DisplayedValue,
+  findEntry,
+  formatDuration,
+  formatShortList,
+  MEASURES,
+  QUANTITIES,
+  readDisplayedValue,
+  splitKey,
+} from '@secagg/schema/internal';
+import { FLEET_NAME } from '../authority/init/fleet-definition';
+import { formatCommand } from '../base/format-command';
+import { pluralise } from '../base/output';
+import { getExecutable } from '../base/own-command';
+import { type ChangeKind, type SimulatedChange } from './changes';
+import { type FleetPlan } from './fleet-plan';
+import { explainMissing, listThresholds, type Missing, type Threshold } from './missing';
+import { countUnlisted, type Outcome, summariseWeek } from './outcome';
+import { type SimulatedWeek } from './simulate-week';
+import { exceedsLength, getSpan, type Week } from './timeline';
+import { computeTruth } from './true-values';
+
+const MAX_LISTED_TASKS = 5;
+const PRIVATE_NOTICE =
+  'The true values are not private, and the simulated noise protects nothing. Share this report only with people who may read the logs.';
+export const NAMES_NOTICE = 'All members see the names of the models and tasks in the command that creates the fleet.';
+
+/** A fleet's terms, and the assumptions of its simulation. */
+interface FleetDescription {
+  readonly routers: number;
+  /** The highest epsilon of a round. Absent if rounds have no noise. */
+  readonly epsilon: number | undefined;
+  readonly period_s: number;
+  /** The number of rounds that the result pools. */
+  readonly rounds: number;
+  /** The number of rounds in a week, which exceeds `rounds` if the logs are too short. */
+  readonly rounds_per_week: number;
+  /** True if some routers have no log, so that they are assumed to resemble the others. */
+  readonly best_case: boolean;
+  /** The number of times that each call counts. It exceeds 1 if the logs are shorter than one period. */
+  readonly extrapolated_by: number;
+  readonly command: string;
+}
+
+/** A quantity in the units of a signal. `high` is null if only a lower bound is known. */
+interface PreviewedValue {
+  readonly true: number | undefined;
+  readonly published: (Pick<DisplayedValue, 'value' | 'low'> & { readonly high: number | null }) | undefined;
+}
+
+export interface PreviewedPair {
+  readonly key: string;
+  readonly model: string;
+  readonly task: string;
+  readonly is_published: boolean;
+  /** The number of rounds that decrypt the pair. */
+  readonly open_rounds: number;
+  /** For each measure that some of those rounds leave encrypted, the number of rounds that decrypt it. */
+  readonly measure_open_rounds: Readonly<Record<string, number>>;
+  readonly values: Partial<Record<DisplayedQuantity, PreviewedValue>>;
+  readonly missing: readonly Missing[];
+}
+
+export interface PreviewedChange extends FleetDescription, Outcome {
+  readonly kind: ChangeKind;
+  readonly description: string;
+}
+
+export interface Preview extends FleetDescription, Outcome {
+  /** What the simulation assumes, and what the reader must know before sharing the report or using a command. */
+  readonly notices: readonly string[];
+  readonly files: readonly (LogAccount & {
+    readonly path: string;
+    readonly routers: number;
+    readonly outside_week: number;
+  })[];
+  /** The end of the latest round. Absent with `--covers`. */
+  readonly end: string | undefined;
+  readonly minimums: Partial<Record<string, Threshold>>;
+  readonly pairs: readonly PreviewedPair[];
+  readonly unlisted_models: readonly { readonly model: string; readonly requests: number }[];
+  readonly changes: readonly PreviewedChange[];
+}
+
+const describeFleet = ({ options, rounds, epsilon }: FleetPlan, week: Week, logs: number): FleetDescription => ({
+  routers: rounds.routers,
+  epsilon,
+  period_s: week.periodMs / 1000,
+  rounds: week.rounds,
+  rounds_per_week: week.fullRounds,
+  best_case: logs < rounds.routers,
+  extrapolated_by: week.repeats,
+  command: formatCommand(getExecutable(), ['fleet', 'init', FLEET_NAME], {
+    ...options,
+    members: options.members?.length === 0 ? '*' : options.members,
+  }),
+});
+
+function listAssumptions({ plan, week, sources }: SimulatedWeek): string[] {
+  const { routers, intervalMs, scheduledMs } = plan.rounds;
+  const missing = routers - sources.length;
+  const tasks = [...new Set(sources.flatMap(({ calls }) => calls.unlistedTasks))];
+  const covered = formatDuration(week.coveredMs, 'nearest');
+  return [
+    missing > 0 &&
+      `Best case: ${missing} of the ${routers} routers ${missing === 1 ? 'has no log, and is' : 'have no log, and are'} assumed to make the same ` +
+        'calls as the others. Real members have fewer models and tasks in common.',
+    week.endMs === undefined && `As --covers states, the calls of each log are spread evenly over ${covered}.`,
+    ...sources.map(
+      ({ calls: { log } }) =>
+        week.endMs === undefined &&
+        exceedsLength(log, week.coveredMs) &&
+        `The times in ${log.path} span ${formatDuration(getSpan(log), 'nearest')}, so that may overstate its traffic.`,
+    ),
+    week.repeats > 1 &&
+      `Extrapolated: each call counts ${Number(week.repeats.toPrecision(3))} times, to fill one period of ${formatDuration(week.periodMs)}.`,
+    week.rounds < week.fullRounds &&
+      `The logs ${sources.length > 1 && week.endMs !== undefined ? 'overlap for' : 'cover'} ${covered}, so the result pools only ` +
+        `${pluralise(week.rounds, 'round')} instead of a week's ${week.fullRounds}, and has wider margins.`,
+    tasks.length > 0 &&
+      `The fleet does not list ${pluralise(tasks.length, 'task')}, whose calls count under general: ${formatShortList(tasks, MAX_LISTED_TASKS)}.`,
+    intervalMs > scheduledMs && `The privacy budget pays only for a round every ${formatDuration(intervalMs)}.`,
+    ...plan.warnings.map((warning) => `Warning: ${warning}.`),
+  ].filter((notice) => notice !== false);
+}
+
+/** A coordinator selects the shortest period that decrypts at least half as much as its longest period would. */
+function warnAboutQuietFleet({ reached_share: share }: Outcome, changes: readonly SimulatedChange[]): string[] {
+  const index = changes.findIndex(({ kind, outcome }) => kind === 'longer_period' && outcome.reached_share > 2 * share);
+  if (index < 0) return [];
+  return [
+    'This period decrypts so little that a coordinator would lengthen it by itself. ' +
+      `Change ${index + 1} shows the result with a period of ${formatDuration(changes[index].week.periodMs)}.`,
+  ];
+}
+
+function readPublished(result: DecodedSums, key: string, quantity: DisplayedQuantity): PreviewedValue['published'] {
+  const shown = readDisplayedValue(result, key, quantity);
+  if (!shown || shown.isWithheld) return undefined;
+  return { value: shown.value, low: shown.low, high: shown.high === Infinity ? null : shown.high };
+}
+
+function describePair(simulated: SimulatedWeek, pair: number): PreviewedPair {
+  const { plan, result, traffic } = simulated;
+  const { key, openRounds, closedMeasures } = traffic[pair];
+  const closed = [...Map.groupBy(closedMeasures, ({ measure }) => measure)];
+  const truth = computeTruth(simulated, pair);
+  const omitted = MEASURES.filter(({ policyName }) => !plan.measures.includes(policyName)).map(({ name }) => name);
+  const values = QUANTITIES.filter(({ measure }) => !measure || !omitted.includes(measure)).map(
+    ({ name }) => [name, { true: truth.values[name], published: readPublished(result, key, name) }] as const,
+  );
+  return {
+    key,
+    ...splitKey(key),
+    is_published: findEntry(result, key) !== undefined,
+    open_rounds: openRounds,
+    measure_open_rounds: Object.fromEntries(closed.map(([measure, { length }]) => [measure, openRounds - length])),
+    values: Object.fromEntries(values),
+    missing: explainMissing(simulated, pair, truth),
+  };
+}
+
+export function buildReport(simulated: SimulatedWeek, changes: readonly SimulatedChange[]): Preview {
+  const { plan, week, sources, traffic } = simulated;
+  const outcome = summariseWeek(simulated);
+  return {
+    notices: [PRIVATE_NOTICE, ...listAssumptions(simulated), ...warnAboutQuietFleet(outcome, changes), NAMES_NOTICE],
+    ...describeFleet(plan, week, sources.length),
+    end: week.endMs === undefined ? undefined : new Date(week.endMs).toISOString(),
+    minimums: listThresholds(simulated),
+    files: sources.map(({ calls: { log, outside }, routers }) => ({
+      path: log.path,
+      routers,
+      ...log.account,
+      outside_week: outside,
+    })),
+    ...outcome,
+    pairs: traffic.map((_, pair) => describePair(simulated, pair)),
+    unlisted_models: [...countUnlisted(simulated)]
+      .map(([model, requests]) => ({ model, requests }))
+      .sort((a, b) => b.requests - a.requests),
+    changes: changes.map((change) => ({
+      kind: change.kind,
+      description: change.description,
+      ...describeFleet(change.plan, change.week, sources.length),
+      ...change.outcome,
+    })),
+  };
+}

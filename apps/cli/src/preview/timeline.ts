@@ -1,0 +1,86 @@
+/** Determines the time that the logs cover, and assigns each call to one of the latest week's rounds. */
+import { clamp, formatDuration, isWithinDays, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { CommandError } from '../base/output';
+import { drawNumber } from './draws';
+import { type RouterLog } from './read-logs';
+
+const WEEK_DAYS = 7;
+/** A log starts with its first call and ends with its last, so it is slightly shorter than the time that it covers. */
+const MISSING_SHARE = 0.1;
+const COVERS_HINT = 'state how long each log covers, such as --covers 7d';
+
+export interface Timeline {
+  readonly coveredMs: number;
+  /** The end of the time that all logs cover. Undefined if the user has stated the length, so that times are ignored. */
+  readonly endMs: number | undefined;
+}
+
+/** The rounds whose sums a week's table pools. */
+export interface Week extends Timeline {
+  readonly periodMs: number;
+  readonly rounds: number;
+  /** The number of rounds if the logs were long enough. */
+  readonly fullRounds: number;
+  /** The number of times that each call counts. It exceeds 1 if the logs are shorter than one period. */
+  readonly repeats: number;
+}
+
+export const getSpan = ({ account }: RouterLog): number => (account.lastTimeMs ?? 0) - (account.firstTimeMs ?? 0);
+export const exceedsLength = (log: RouterLog, lengthMs: number): boolean =>
+  getSpan(log) > (1 + MISSING_SHARE) * lengthMs;
+const countPeriods = (coveredMs: number, periodMs: number): number => Math.floor(coveredMs / periodMs + MISSING_SHARE);
+
+/**
+ * @param statedMs the value of `--covers`
+ * @throws CommandError if the logs' own times do not cover a period, or contradict the stated length
+ */
+export function findTimeline(logs: readonly RouterLog[], periodMs: number, statedMs: number | undefined): Timeline {
+  if (statedMs !== undefined) {
+    // A log in which only some calls have a time cannot do without the option, so the report only warns about it.
+    const longer = logs.find((log) => log.account.untimed === 0 && exceedsLength(log, statedMs));
+    if (!longer) return { coveredMs: statedMs, endMs: undefined };
+    throw new CommandError(
+      `the calls in ${longer.path} span ${formatDuration(getSpan(longer), 'nearest')}, but --covers states only ` +
+        `${formatDuration(statedMs)}; correct or omit that option`,
+    );
+  }
+
+  const period = `a period of ${formatDuration(periodMs)}`;
+  for (const log of logs) {
+    const { untimed, counted } = log.account;
+    if (untimed > 0)
+      throw new CommandError(`${untimed} of ${counted} calls in ${log.path} have no time; ${COVERS_HINT}`);
+    if (countPeriods(getSpan(log), periodMs) === 0)
+      throw new CommandError(
+        `the calls in ${log.path} span ${formatDuration(getSpan(log), 'nearest')}, which is less than ${period}; ${COVERS_HINT}`,
+      );
+  }
+  const starts = logs.map(({ account }) => account.firstTimeMs as number);
+  const ends = logs.map(({ account }) => account.lastTimeMs as number);
+  const [startMs, endMs] = [Math.max(...starts), Math.min(...ends)];
+  if (countPeriods(endMs - startMs, periodMs) > 0) return { coveredMs: endMs - startMs, endMs };
+  throw new CommandError(
+    `the logs overlap for less than ${period}, because ${logs[starts.indexOf(startMs)].path} starts at ` +
+      `${new Date(startMs).toISOString()} and ${logs[ends.indexOf(endMs)].path} ends at ${new Date(endMs).toISOString()}; ` +
+      `export the same days, or ${COVERS_HINT}`,
+  );
+}
+
+/** Like the pages, a week includes every round that ends in it. It has fewer rounds if the logs are shorter. */
+export function planWeek(timeline: Timeline, periodMs: number): Week {
+  const covered = countPeriods(timeline.coveredMs, periodMs);
+  let fullRounds = 1;
+  while (fullRounds < MAX_POOLED_ROUNDS && isWithinDays(WEEK_DAYS, 0, fullRounds * periodMs)) fullRounds++;
+  const repeats = covered === 0 ? periodMs / timeline.coveredMs : 1;
+  return { ...timeline, periodMs, rounds: clamp(covered, 1, fullRounds), fullRounds, repeats };
+}
+
+/** Returns a call's round, where 0 is the latest, or -1 if the call is outside the week. */
+export function findRound(week: Week, { calls }: RouterLog, row: number): number {
+  if (week.repeats > 1) return 0;
+  // The order of rows is no substitute for their times, because a log can be sorted by model.
+  const ageMs =
+    week.endMs === undefined ? (drawNumber(row, -1) / 2 ** 32) * week.coveredMs : week.endMs - calls.getTime(row);
+  const round = Math.floor(ageMs / week.periodMs);
+  return round >= 0 && round < week.rounds ? round : -1;
+}

@@ -1,0 +1,85 @@
+/** Computes a pair's values from all of the week's calls, without limits, minimums or noise. */
+import { type DisplayedQuantity, MEASURES, type MeasureSpec } from '@secagg/schema/internal';
+import { type SimulatedWeek } from './simulate-week';
+
+export interface PairTruth {
+  /** In the units of a signal. A quantity is absent if no call has its measure. */
+  readonly values: Partial<Record<DisplayedQuantity, number>>;
+  /** The number of the fleet's requests and routers that have each measure, by its name in the policy. */
+  readonly supply: Readonly<Record<string, { readonly requests: number; readonly routers: number }>>;
+}
+
+/** One log's values of a measure, and the number of routers for which the log stands. */
+interface Sample {
+  readonly values: Float32Array;
+  readonly routers: number;
+}
+
+/** Enough to narrow any range of values down to single precision. */
+const BISECTIONS = 64;
+
+const sumSamples = (samples: readonly Sample[], read: (values: Float32Array) => number): number =>
+  samples.reduce((sum, { values, routers }) => sum + routers * read(values), 0);
+const countValues = (samples: readonly Sample[]): number => sumSamples(samples, ({ length }) => length);
+
+export function computeTruth({ sources, traffic, result, week }: SimulatedWeek, pair: number): PairTruth {
+  const { key, requests } = traffic[pair];
+  const values: PairTruth['values'] = { total_samples: requests };
+  const supply: Record<string, PairTruth['supply'][string]> = {};
+  const samplesByMeasure = sources.map((source) => readSamples(source, pair));
+  for (const [index, measure] of MEASURES.entries()) {
+    const samples = samplesByMeasure.map((ofLog) => ofLog[index]).filter((sample) => sample.values.length > 0);
+    const routers = sumSamples(samples, () => 1);
+    supply[measure.policyName] = { requests: Math.round(week.repeats * countValues(samples)), routers };
+    if (routers === 0) continue;
+    if (measure.quantities.some((quantity) => 'rank' in quantity)) for (const sample of samples) sample.values.sort();
+    // The table defines the mean latency with a cap.
+    const cap =
+      (measure.name === 'latency' && Object.hasOwn(result.details, key) && result.details[key].latency_limit_s) ||
+      Infinity;
+    for (const quantity of measure.quantities)
+      values[quantity.name] = 'rank' in quantity ? findQuantile(samples, quantity.rank) : computeMean(samples, cap);
+  }
+  return { values, supply };
+}
+
+/** Returns one sample for each of `MEASURES`. */
+function readSamples({ calls, routers }: SimulatedWeek['sources'][number], pair: number): Sample[] {
+  const rows = calls.list(pair);
+  const buffers = MEASURES.map(() => new Float32Array(rows.length));
+  const lengths = MEASURES.map(() => 0);
+  for (const row of rows) {
+    const call = calls.log.calls.read(row, '', '');
+    for (let index = 0; index < MEASURES.length; index++) {
+      const measure: MeasureSpec = MEASURES[index];
+      const value = measure.histogram?.omitsFailures && !call.success ? undefined : measure.read(call);
+      if (value !== undefined) buffers[index][lengths[index]++] = value;
+    }
+  }
+  return buffers.map((buffer, index) => ({ values: buffer.subarray(0, lengths[index]), routers }));
+}
+
+const computeMean = (samples: readonly Sample[], cap: number): number =>
+  sumSamples(samples, (values) => values.reduce((sum, value) => sum + Math.min(value, cap), 0)) / countValues(samples);
+
+/** Returns the lowest value that at least the share `rank` of the sorted samples does not exceed. */
+function findQuantile(samples: readonly Sample[], rank: number): number {
+  const needed = rank * countValues(samples);
+  let [low, high] = [0, Math.max(...samples.map(({ values }) => values[values.length - 1]))];
+  for (let step = 0; step < BISECTIONS; step++) {
+    const middle = (low + high) / 2;
+    if (sumSamples(samples, (values) => countAtMost(values, middle)) >= needed) high = middle;
+    else low = middle;
+  }
+  return Math.fround(high);
+}
+
+function countAtMost(sorted: Float32Array, limit: number): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle] <= limit) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
