@@ -55,6 +55,15 @@ describe('when three new routers would raise the minimum above the six running r
       expect(await listDeferred(23, latest)).toEqual(['h', 'i']);
     });
 
+    it.each([
+      ['is unreachable', undefined, null],
+      ['states no time', { ...latest, next: undefined }, RESULT],
+      ['has begun that round', { ...latest, round: 2, phase: 'collecting' }, RESULT],
+    ])('continues to wait if the coordinator %s', async (_, later, result) => {
+      await listDeferred(0, latest);
+      expect(await listDeferred(24, later, result)).toEqual(['h', 'i']);
+    });
+
     it('admits them if that round is a period late', async () => {
       await listDeferred(0, latest);
       expect(await listDeferred(30, latest)).toEqual([]);
