@@ -2,9 +2,10 @@
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { verifyDecisionProof, verifyEvidence } from '@secagg/protocol/internal';
 import { type OpenRound, SecaggError } from '@secagg/schema';
-import { decisionProofMessage, roundConfigMessage } from '@secagg/schema/internal';
+import { decisionProofMessage, roundConfigMessage, signedMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
+import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
@@ -168,6 +169,23 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     ).toEqual([]);
     await connection.end();
     expect((await two.client.transcript(fleet.cluster, 1)).contributions).toHaveLength(4);
+  });
+
+  it('ends a session at both replicas after a logout at one', async () => {
+    const login = await request(`${one.origin}/v1/session/signed`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/cbor' },
+      body: signedMessage.encode(operatorRequest(fleet, fleet.operator, { action: 'log-in' })),
+    });
+    const headers = { cookie: String(login.headers['set-cookie']).split(';')[0] };
+    const read = async ({ origin }: TestCoordinator): Promise<number> => {
+      const { statusCode, body } = await request(`${origin}/v1/clusters/${fleet.cluster}/routers`, { headers });
+      await body.dump();
+      return statusCode;
+    };
+    expect([await read(one), await read(two)]).toEqual([200, 200]);
+    expect((await request(`${two.origin}/v1/session`, { method: 'DELETE', headers })).statusCode).toBe(204);
+    expect([await read(one), await read(two)]).toEqual([401, 401]);
   });
 
   it('serves new documents from the other replica immediately', async () => {

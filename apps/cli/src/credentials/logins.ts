@@ -15,12 +15,11 @@ import { CommandError } from '../base/output';
 
 const TOKEN_BYTES = 32;
 
+const readLines = (file: string): string[] => (existsSync(file) ? readText(file).trimEnd().split('\n') : []);
+const isEntryOf = (name: string, line: string): boolean => line.trim().split(/\s+/)[0] === name;
+
 /** Returns the file's lines, including comments, except for the entry for `name`. */
-function linesWithout(file: string, name: string): string[] {
-  if (!existsSync(file)) return [];
-  const lines = readText(file).trimEnd().split('\n');
-  return lines.filter((line) => line.trim().split(/\s+/)[0] !== name);
-}
+const linesWithout = (file: string, name: string): string[] => readLines(file).filter((line) => !isEntryOf(name, line));
 
 /** Validates the lines with the coordinator's parser before writing them. */
 function write(file: string, lines: readonly string[]): void {
@@ -35,8 +34,12 @@ export async function addLogin(file: string, name: string, role: LoginRole) {
   const token = Buffer.from(systemRandom(TOKEN_BYTES)).toString('base64url');
   const line = loginLine({ name, role, tokenHash: hashToken(token) });
   makeDirectory(dirname(file));
-  await withFileLock(file, () => write(file, [...linesWithout(file, name), line]));
-  return { name, role, token };
+  const replaced = await withFileLock(file, () => {
+    const hasLogin = readLines(file).some((existing) => isEntryOf(name, existing));
+    write(file, [...linesWithout(file, name), line]);
+    return hasLogin;
+  });
+  return { name, role, token, replaced };
 }
 
 export async function removeLogin(file: string, name: string) {

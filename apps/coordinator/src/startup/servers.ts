@@ -92,8 +92,11 @@ function createReplayCutoff({ runtime: { journal } }: SharedParts): ReplayCutoff
 }
 
 function createLogins({ config, runtime }: SharedParts): Logins {
-  const { journal, context, now } = runtime;
+  const { journal, store, context, now } = runtime;
   const { loginsFile } = config;
   const listLogins = loginsFile === undefined ? () => [] : createLoginReader(formatSetting('loginsFile'), loginsFile);
-  return new Logins(listLogins, context.identity.secretKey, now, (name) => certifiedLogin(journal.state, name, now()));
+  return new Logins(listLogins, context.identity.secretKey, now, {
+    ended: store.endedSessions,
+    certified: (name) => certifiedLogin(journal.state, name, now()),
+  });
 }

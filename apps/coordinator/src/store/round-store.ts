@@ -14,6 +14,7 @@ import { ContactStore } from './contact-store';
 import { IdentityStore } from './identity-store';
 import { type StoredContribution, yieldAfterLargePage } from './journal-log';
 import { ParticipationStore } from './participation-store';
+import { SessionStore } from './session-store';
 import { SummaryStore } from './summary-store';
 import { type Tables } from './tables';
 import { fillOutline, type TranscriptOutline } from './transcript-parts';
@@ -66,6 +67,7 @@ export class RoundStore {
   readonly contacts: ContactStore;
   readonly identity: IdentityStore;
   readonly participation: ParticipationStore;
+  readonly endedSessions: SessionStore;
   readonly transcripts: TranscriptStore;
   protected readonly ask: RoundStoreOptions['ask'];
 
@@ -77,6 +79,7 @@ export class RoundStore {
     this.contacts = new ContactStore(db, options.ask);
     this.identity = new IdentityStore(db, options.ask);
     this.participation = new ParticipationStore(db, options.ask);
+    this.endedSessions = new SessionStore(db, options.ask);
     this.summaries = new SummaryStore(db, options.ask);
     this.transcripts = new TranscriptStore(db, options.ask, options.sliceBytes);
   }

@@ -22,7 +22,8 @@ const REQUEST_OPERATIONS = new Set(['post-litellm', 'post-observations', 'post-t
 export function createServers(router: RouterParts, monitoring: Monitoring, { listLogins }: StartFiles): HttpServers {
   const { config, context, log, metrics, now } = router;
   const tokens = listLogins && new KnownTokens(router, router.store.acceptedTokens, listLogins);
-  const logins = tokens && new Logins(tokens.listLogins, context.identity.secretKey, now);
+  const logins =
+    tokens && new Logins(tokens.listLogins, context.identity.secretKey, now, { ended: router.store.endedSessions });
   const page = new URL('./dashboard/', import.meta.url);
   const operations = createOperations(router, monitoring.statusSources, { logins, page }, monitoring.refreshGauges);
   return httpServers(operations, config, {

@@ -1,11 +1,12 @@
 /** Handles the login, and then shows a service's page. */
 import { type Session } from '@secagg/http';
 import { type ComponentChildren, type ComponentType, render } from 'preact';
-import { useCallback, useEffect, useState } from 'preact/hooks';
+import { useCallback, useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { type ApiResult, type Problem, request } from './api/request';
 import { type PageProps } from './parts/page-header';
 import { Sign } from './parts/panel';
 import { renderInlineCode } from './parts/inline-code';
+import { forgetPendingView, restorePendingView, savePendingView } from './view/pending-view';
 import 'uplot/dist/uPlot.min.css';
 import './style/base.css';
 import './style/parts.css';
@@ -33,6 +34,7 @@ export function startDashboard(props: AppProps): void {
 function App({ Page, loginHelp, linkCommand }: AppProps) {
   const [result, setResult] = useState<ApiResult<Session>>();
   const [isLinkRejected, setIsLinkRejected] = useState(false);
+  const [logoutProblem, setLogoutProblem] = useState<Problem>();
   const loadSession = useCallback(async () => {
     setIsLinkRejected((await followLink()) === false);
     setResult(await request<Session>('/v1/session'));
@@ -49,6 +51,24 @@ function App({ Page, loginHelp, linkCommand }: AppProps) {
     const timer = isUnreachable ? setTimeout(() => void loadSession(), RETRY_MS) : undefined;
     return () => clearTimeout(timer);
   }, [result, isUnreachable, loadSession]);
+  const logOut = useCallback(async () => {
+    // Unmount the page first so that it stops polling before the session ends.
+    setResult(undefined);
+    const response = await request('/v1/session', 'DELETE');
+    setLogoutProblem('problem' in response ? response.problem : undefined);
+    if ('data' in response) await loadSession();
+  }, [loadSession]);
+  useEffect(() => {
+    const timer = logoutProblem && setTimeout(() => void logOut(), RETRY_MS);
+    return () => clearTimeout(timer);
+  }, [logoutProblem, logOut]);
+  // This must precede the reader's next step, so it cannot wait for the browser to paint.
+  useLayoutEffect(() => {
+    if (!result || 'problem' in result) return;
+    if (result.data.needs_login && !result.data.login) savePendingView();
+    else forgetPendingView();
+  }, [result]);
+  if (logoutProblem) return <Notice text={describeFailedLogout(logoutProblem)} />;
   if (!result) return <p class="loading">Loading …</p>;
   if ('problem' in result)
     return <Notice text={result.problem.code === 'unreachable' ? UNREACHABLE_TEXT : result.problem.detail} />;
@@ -62,12 +82,6 @@ function App({ Page, loginHelp, linkCommand }: AppProps) {
       </LoginPage>
     );
   }
-  const logOut = async () => {
-    // Unmount the page first so that it stops polling before the session ends.
-    setResult(undefined);
-    await request('/v1/session', 'DELETE');
-    await loadSession();
-  };
   return <Page session={session} onLogOut={() => void logOut()} onExpired={() => void loadSession()} />;
 }
 
@@ -81,6 +95,7 @@ async function followLink(): Promise<boolean | undefined> {
   const [, signed] = LOGIN_LINK.exec(location.hash) ?? [];
   if (signed === undefined) return undefined;
   history.replaceState(null, '', location.pathname + location.search);
+  restorePendingView();
   let bytes: Uint8Array;
   try {
     bytes = Uint8Array.from(atob(signed.replaceAll('-', '+').replaceAll('_', '/')), (character) =>
@@ -104,7 +119,7 @@ const LoginPage = ({ id, children }: { id: string | undefined; children: Compone
   </main>
 );
 
-/** Explains why it is not possible to log in. */
+/** Explains why it is not possible to log in or out. */
 const Notice = ({ id, text }: { id?: string; text: string }) => (
   <LoginPage id={id}>
     <p class="message" role="status">
@@ -115,6 +130,10 @@ const Notice = ({ id, text }: { id?: string; text: string }) => (
 );
 
 const UNREACHABLE_TEXT = 'The service is not responding. Retrying every few seconds.';
+
+const describeFailedLogout = ({ code }: Problem): string =>
+  `You are not logged out yet, because the service ${code === 'unreachable' ? 'is not responding' : 'could not end the session'}. ` +
+  'Leave this page open until it confirms the logout by asking you to log in. Retrying every few seconds.';
 
 const describeRejectedLink = (command: string): string =>
   `This link has expired or was already used. Run \`${command}\` to get a new one.`;

@@ -17,7 +17,7 @@ export {
 export { type DirectCaller } from './direct-caller';
 export { type HttpServers, httpServers } from './servers';
 export { limitsSchema } from './limits';
-export { Logins, readBearerToken, type Session, sessionOperations } from './logins';
+export { type EndedSessions, Logins, readBearerToken, type Session, sessionOperations } from './logins';
 export { restrictResults } from './monitor-access';
 export { getOpenApi } from './openapi';
 export {

@@ -19,6 +19,7 @@ let server: HttpServer;
 let origin: string;
 let operators: LoginEntry[];
 let nowMs: number;
+let isStoreDown: boolean;
 
 beforeEach(async () => {
   operators = [alice, bob];
@@ -26,10 +27,17 @@ beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'secagg-logins-'));
   writeFileSync(join(directory, 'index.html'), '<!doctype html>');
   writeFileSync(join(directory, 'main-5QX2ZK7A.js'), 'export {};');
+  isStoreDown = false;
+  const ended = new Set<string>();
+  const openStore = async (): Promise<Set<string>> => {
+    if (isStoreDown) throw new Error('the database is unreachable');
+    return ended;
+  };
   const logins = new Logins(
     () => operators,
     new Uint8Array(32),
     () => nowMs,
+    { ended: { add: async (id) => void (await openStore()).add(id), has: async (id) => (await openStore()).has(id) } },
   );
   const act = { summary: '', replies: {}, handle: async () => noContent } as const;
   const operations = [
@@ -79,6 +87,48 @@ it('rate-limits failed logins without locking out valid ones', async () => {
   expect((await logIn("alice's token", from('192.0.2.1'))).status).toBe(200);
 });
 
+describe('a logout', () => {
+  const logOut = (cookie: Headers) => call('DELETE', '/v1/session', cookie);
+
+  it('ends a copy of the cookie, but no other session', async () => {
+    const [cookie, other] = [pair(await logIn("alice's token")), pair(await logIn("alice's token"))];
+    expect((await logOut(cookie)).status).toBe(204);
+    expect([await see(cookie), await see(other)]).toEqual([401, 204]);
+  });
+
+  it('ends the cookie that a second login replaced', async () => {
+    const first = pair(await logIn("alice's token"));
+    nowMs += HOUR_MS;
+    await logOut(pair(await logIn("alice's token", first)));
+    expect(await see(first)).toBe(401);
+  });
+
+  it('allows a new login with the ended cookie', async () => {
+    const ended = pair(await logIn("alice's token"));
+    await logOut(ended);
+    expect(await see(pair(await logIn("alice's token", ended)))).toBe(204);
+  });
+
+  describe('while the store is down', () => {
+    let cookie: Headers;
+    beforeEach(async () => {
+      cookie = pair(await logIn("alice's token"));
+      isStoreDown = true;
+    });
+
+    it('fails, and retains the cookie for a retry', async () =>
+      expect(await logOut(cookie)).toMatchObject({ status: 503, cookie: '' }));
+
+    it('cannot be ruled out, so the cookie grants no access', async () => expect(await see(cookie)).toBe(503));
+
+    it('affects neither tokens nor the files of the page', async () => {
+      operators = [{ ...alice, tokenHash: hashToken('token') }, alice];
+      expect(await see({ ...cookie, authorization: 'Bearer token' })).toBe(204);
+      expect((await call('GET', '/dashboard/', cookie)).status).toBe(200);
+    });
+  });
+});
+
 describe('session cookies', () => {
   it('sets HttpOnly and SameSite, and Secure behind TLS', async () => {
     const { cookie } = await logIn("alice's token");
@@ -106,11 +156,12 @@ describe('session cookies', () => {
 
   it('rejects a forged or altered cookie', async () => {
     const { cookie } = pair(await logIn("bob's token"));
-    const [, name, expires, mac] = /^(.+)=(\d+)\.bob\.(.+)$/.exec(cookie) ?? [];
-    expect(await see({ cookie: `${name}=${expires}.bob.${mac}` })).toBe(204);
-    expect(await see({ cookie: `${name}=${expires}.alice.${mac}` })).toBe(401);
-    expect(await see({ cookie: `${name}=${Number(expires) + 1}.bob.${mac}` })).toBe(401);
-    expect(await see({ cookie: `${name}=${expires}.bob.${'A'.repeat(43)}` })).toBe(401);
+    const [, name, expires, id, mac] = /^(.+)=(\d+)\.(\w+)\.bob\.(.+)$/.exec(cookie) ?? [];
+    expect(await see({ cookie: `${name}=${expires}.${id}.bob.${mac}` })).toBe(204);
+    expect(await see({ cookie: `${name}=${expires}.${id}.alice.${mac}` })).toBe(401);
+    expect(await see({ cookie: `${name}=${expires}.${'0'.repeat(32)}.bob.${mac}` })).toBe(401);
+    expect(await see({ cookie: `${name}=${Number(expires) + 1}.${id}.bob.${mac}` })).toBe(401);
+    expect(await see({ cookie: `${name}=${expires}.${id}.bob.${'A'.repeat(43)}` })).toBe(401);
   });
 
   it("enforces the login's role", async () => {

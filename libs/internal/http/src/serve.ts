@@ -191,6 +191,8 @@ async function answer(
     let settled: (() => Promise<void>) | undefined;
     try {
       const address = callerAddress(request, shared.limits.trustedProxies);
+      // Only a valid cookie causes a query, so an anonymous client cannot reach the database before admission control.
+      if (request.headers.cookie !== undefined) await shared.access.logins?.loadSession(request.headers);
       requireLogin(operation, request.headers, shared.access);
       const query = extractQuery(request.url);
       // Apply admission control first, so that rejected requests never reach the database.

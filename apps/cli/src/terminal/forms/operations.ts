@@ -1,13 +1,14 @@
 /** The terminal forms of the commands for keys, logins, backups and settings. */
 import { type settingRows } from '@secagg/host';
 import { type createNextIdentity, type sealIdentity } from '../../credentials/identity-keys';
-import { type removeLogin } from '../../credentials/logins';
+import { type addLogin, type removeLogin } from '../../credentials/logins';
 import { hide, ownText, type TerminalForms } from '../form';
 import { repeatOptions, suggest } from '../suggestions';
 
 type SettingRow = ReturnType<typeof settingRows>[number];
 type NextIdentity = Awaited<ReturnType<typeof createNextIdentity>>;
 type SealedIdentity = ReturnType<typeof sealIdentity>;
+type AddedLogin = Awaited<ReturnType<typeof addLogin>>;
 type RemovedLogin = Awaited<ReturnType<typeof removeLogin>>;
 
 interface LoginLink {
@@ -50,8 +51,11 @@ export const OPERATION_FORMS = {
     title: 'You can share this public key.',
     next: ["send it to the fleet's authority if it needs a certificate"],
   }),
-  'login add': () => ({
-    title: 'Created the login. Its token is secret, and is shown only once.',
+  'login add': ({ replaced }: AddedLogin) => ({
+    title: replaced
+      ? 'Replaced the existing login, which revokes its token and ends its sessions. The new token is secret, and is shown only once.'
+      : 'Created the login. Its token is secret, and is shown only once.',
+    fields: hide<AddedLogin>('replaced'),
     next: [
       "log in with the token; if this file is not yet the coordinator's loginsFile, first set that and restart it",
     ],

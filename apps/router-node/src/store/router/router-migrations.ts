@@ -212,4 +212,8 @@ export const routerMigrations: readonly Migration[] = [
       CREATE TABLE accepted_terms (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT);
       INSERT INTO accepted_terms (id) SELECT 1 WHERE EXISTS (SELECT 1 FROM event) OR EXISTS (SELECT 1 FROM snapshot);
     `,
+  `
+      -- The sessions of the node's page that a logout has ended.
+      CREATE TABLE ended_session (id TEXT NOT NULL PRIMARY KEY, until_ms INTEGER NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -7,6 +7,7 @@ import { AcceptedTokenTable } from './accepted-tokens';
 import { BudgetHistory } from './budget-history';
 import { ClaimOutcomeTable } from './claim-outcomes';
 import { DecidedRoundTable } from './decided-rounds';
+import { EndedSessionTable } from './ended-sessions';
 import { EvidenceTable, MisbehaviourTable } from './evidence';
 import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';
@@ -46,6 +47,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   misbehaviour: new MisbehaviourTable(database),
   decided: new DecidedRoundTable(database),
   acceptedTokens: new AcceptedTokenTable(database),
+  endedSessions: new EndedSessionTable(database),
   signingKeys: new SigningKeyTable(database),
   sampledClusters: new SampledClusterTable(database),
   termsRecord: new TermsRecordTable(database),

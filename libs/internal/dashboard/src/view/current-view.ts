@@ -38,6 +38,13 @@ function writeLink(changes: Partial<View>, isTyped: boolean): void {
   isTyping = isTyped;
 }
 
+/** Shows the view of an earlier visit, without adding an entry to the browser's history. */
+export function restoreView(query: string): void {
+  const view = parseView(query);
+  history.replaceState(null, '', location.pathname + formatView(view));
+  show(view);
+}
+
 export function changeView(changes: Partial<View>): void {
   show({ ...current, ...changes });
   writeLink(changes, false);
