@@ -100,7 +100,7 @@ export const SERIES = {
         warns: /does not allow rounds without noise; change the plan/,
         finish: applyPlan({ privacy: { epsilon: 0.5 } }),
       },
-      { command: `${POLICY} --unit request --verified-inputs off` },
+      { command: `${POLICY} --unit request --verified-inputs off`, isWeaker: true },
       { command: `${POLICY} --verified-inputs off --input signals --max-latency-s 30 --max-usd-per-million-tokens 50` },
       {
         command:
@@ -159,7 +159,6 @@ export const SERIES = {
       { command: `${POLICY} --max-latency-s 10`, warns: /each owner must update .* signalMaxLatencyS/ },
       {
         command: `${POLICY} --input requests --every-s 120`,
-        isWeaker: true,
         warns: /nodes now reject precomputed signals/,
       },
       {

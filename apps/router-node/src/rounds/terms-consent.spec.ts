@@ -135,6 +135,20 @@ describe.each<[string, TermChanges[], number, boolean]>([
   });
 });
 
+describe('when a declined policy is followed by many documents', () => {
+  it('can still accept it after many rosters', () => {
+    const { consent, latest } = follow([STRONG, WEAK, WEAK]);
+    for (let rosters = 0; rosters < 100; rosters++) consent.observe(latest);
+    consent.accept(2, 3);
+    expect(declines({ consent, latest })).toBe(false);
+  });
+
+  it('forgets its number after many policies', () => {
+    const { consent } = follow([STRONG, ...Array<TermChanges>(100).fill(WEAK)]);
+    expect(() => consent.accept(2, 101)).toThrow('needs your consent to version 101');
+  });
+});
+
 describe('when no policy needs consent', () => {
   it('lets the command be repeated', () => expect(follow([STRONG, STRONG]).consent.accept(2, 2)).toEqual([]));
 
