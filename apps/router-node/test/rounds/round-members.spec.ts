@@ -98,6 +98,20 @@ it('finds a replacement without a transcript, and retains it after a restart', a
   expect(await readMembers()).toEqual(expected);
 });
 
+it('updates a history that was read during the search', async () => {
+  const held: (() => void)[] = [];
+  coordinator.intercept = (request, response) => {
+    const isHeld = String(request.url).includes('router=router-2');
+    if (isHeld) held.push(() => coordinator.answerTo(request, response));
+    return isHeld;
+  };
+  await publish(1);
+  await eventually('the unknown round', async () => (await readMembers())?.unknown.length === 1);
+  coordinator.intercept = () => false;
+  for (const release of held) release();
+  await eventually('the known members', async () => (await readMembers())?.unknown.length === 0);
+});
+
 it('requests no proofs if every router is included', async () => {
   await start(2);
   const inclusion = jest.spyOn(coordinator, 'inclusion');
