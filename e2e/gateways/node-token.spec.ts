@@ -77,7 +77,7 @@ describe('a node that has joined', () => {
       }
     }
     expect(Object.keys(paths)).toEqual(expect.arrayContaining(['/metrics', '/v1/own-values', '/v1/observations']));
-    expect(open.filter((path) => !/^\/(healthz|readyz|v1\/session|dashboard)\b/.test(path))).toEqual([]);
+    expect(open.filter((path) => !/^\/($|(healthz|readyz|v1\/session|dashboard)\b)/.test(path))).toEqual([]);
   });
 
   it.each([

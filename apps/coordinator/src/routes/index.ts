@@ -1,7 +1,6 @@
 /** Assembles all HTTP operations. The first match wins, so literal path segments must come before parameters. */
 import { getInstalledCommand } from '@secagg/host';
 import {
-  defineOperation,
   getHealth,
   getMetrics,
   getOpenApi,
@@ -35,17 +34,6 @@ function describeLogin({ config, commands }: RouteParts): string {
   return `To log in, run \`${command}\` on the machine that has the operator's key, and open the link that it prints.`;
 }
 
-/** The location is relative, because a proxy may serve the coordinator under a path. */
-const redirectRoot = defineOperation({
-  id: 'get-root',
-  path: '/',
-  summary: 'Redirect to the dashboard',
-  withoutLogin: true,
-  mayBeStale: true,
-  replies: { 302: 'A redirect to the dashboard' },
-  handle: async () => ({ status: 302, headers: { location: 'dashboard/' } }),
-});
-
 export function createOperations(runtime: RuntimeState, parts: RouteParts): Operation[] {
   const { metrics, readiness, logins } = parts;
   const operations: Operation[] = [
@@ -60,7 +48,6 @@ export function createOperations(runtime: RuntimeState, parts: RouteParts): Oper
       logins,
       advice: parts.config.loginsFile === undefined ? describeLogin(parts) : undefined,
     }),
-    redirectRoot,
     ...pageOperations('/dashboard', parts.page),
     getHealth('ok'),
     getStoreReadiness(
