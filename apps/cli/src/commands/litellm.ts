@@ -1,15 +1,14 @@
 /** `secagg litellm init` installs the hook that connects a LiteLLM proxy to its node. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { ConfigError } from '@secagg/host';
+import { ConfigError, formatHookVariables, getGatewayUrl } from '@secagg/host';
 import { command, group } from './command';
 import { replaceFile } from '../base/files';
 import { HOOK_PATH } from '../base/deploy-files';
 import { CommandResult, CommandError } from '../base/output';
-import { getGatewayUrl } from '../joining/gateway-lines';
 import { findTokenFile, locateToken, type SetUp } from '../node/local-set-up';
 import { NEW_NODE_SETTINGS, STANDALONE_DIRECTORY } from '../node/node-directory';
-import { formatHookVariables, TOKEN_FILE } from '../node/node-token';
+import { TOKEN_FILE } from '../node/node-token';
 import { getExecutable } from '../base/own-command';
 import { NODE_FORMS } from '../terminal/forms/node';
 import { withRole } from '../base/parameter-roles';
@@ -22,7 +21,7 @@ const ROUTING_CONFIG = `${REPORTING_CONFIG}
 router_settings:
   model_group_alias: { best: gpt-4o-mini } # your default model`;
 
-type Access = Parameters<typeof getGatewayUrl>[0];
+type Access = Pick<SetUp, 'host' | 'port' | 'allowedHosts' | 'token' | 'tokenFile'>;
 
 /** Describes the node that `secagg start` would create in the working directory. */
 const predictNode = (): Access => ({

@@ -1,6 +1,7 @@
 /** The units, users and paths of an installation. They must agree with the files in deploy/systemd. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { INSTALLED_NODE_DIRECTORY } from '@secagg/host';
 import { DEPLOY_URL } from '../base/deploy-files';
 
 export { BACKUP_DIRECTORY } from '@secagg/host';
@@ -43,7 +44,7 @@ export const ROLES: Readonly<Record<RoleName, Role>> = {
   node: {
     name: 'node',
     user: 'secagg',
-    directory: '/var/lib/secagg-join',
+    directory: INSTALLED_NODE_DIRECTORY,
     service: 'secagg-join.service',
     otherUnits: [ROUTER_NODE_UNIT],
   },

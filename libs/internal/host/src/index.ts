@@ -134,6 +134,16 @@ export {
 } from './settings/text-value';
 export { readCoordinatorTrust } from './installed-ca';
 export { encodeFleetCommands, type FleetCommands, readFleetCommands } from './fleet-commands';
+export {
+  buildGatewayLines,
+  formatHookVariables,
+  type GatewayAccess,
+  type GatewayLines,
+  getGatewayUrl,
+  INSTALLED_NODE_DIRECTORY,
+  listGatewaySteps,
+  usesGatewayLines,
+} from './gateway-lines';
 export { getInstalledCommand } from './installed-command';
 export {
   detectShell,

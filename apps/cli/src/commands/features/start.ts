@@ -1,6 +1,7 @@
 /** The `start` command, which sets up and runs a single node that needs no fleet. */
 import { DEFAULT_LIMITS, GOALS, MAX_TOLERANCE } from '@secagg/comparison';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
+import { formatHookVariables, getGatewayUrl } from '@secagg/host';
 import { command } from '../command';
 import { describeComparisons, parseTraffic } from '../../features/compare/node-set-up';
 import { dollars, parseGatewayUrl, shareUpTo } from '../../features/compare/options';
@@ -15,9 +16,7 @@ import {
 import { makeDirectory, withFileLock } from '../../base/files';
 import { nameList, listenPort, oneOf } from '../../base/parse';
 import { runNode } from '../../base/executables';
-import { getGatewayUrl } from '../../joining/gateway-lines';
 import { findTokenFile } from '../../node/local-set-up';
-import { formatHookVariables } from '../../node/node-token';
 import { canShowSecrets, describePage } from '../../node/page-link';
 import { setUpStandalone } from '../../features/standalone';
 import { FEATURE_FORMS } from './forms';
