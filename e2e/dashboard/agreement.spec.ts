@@ -365,8 +365,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     const result = (await (await get(`${urls.node}/v1/signal?rounds=100`)).json()) as PublishedSignal;
     delete result.without_latency;
     Object.assign(result.pooled!, { models: result.pooled?.models?.filter(({ model }) => model !== MODELS[1]) });
-    const due = [{ reason: 'requests_encrypted', severity: 'note', detail: 'a model stayed encrypted', action: '' }];
-    const json = { ...status, due, below_fleet: [{ model: MODELS[0], measures: ['success_rate'] }] };
+    const json = { ...status, below_fleet: [{ model: MODELS[0], measures: ['success_rate'] }] };
     const page = await logIn(urls.node, async (opened) => {
       await opened.route(/\/v1\/status/, (route) => route.fulfill({ json }));
       await opened.route(/\/v1\/signal(\?|$)/, (route) => route.fulfill({ json: result }));

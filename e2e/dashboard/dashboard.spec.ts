@@ -123,7 +123,7 @@ withBrowser('the dashboard', () => {
       router.page,
       'This node has not participated in a round yet.',
       'No charges yet',
-      'Your gateway has not reported any requests yet',
+      'Connect your gateway',
     );
     expect(await findPageProblems(router.page, 'router-empty')).toEqual([]);
   });
@@ -433,7 +433,7 @@ withBrowser('the dashboard', () => {
     // The node treats each jump of the clock as a system sleep, and reconnects.
     await expectText(page, 'This node is participating in rounds');
     expect(await findPageProblems(page, 'router-savings')).toEqual([]);
-    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(2300);
+    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(2700);
   });
 
   it('shows no estimate for a task without requests', async () => {

@@ -2,7 +2,9 @@
 import { type BudgetHistoryPage, type RouterNodeStatus } from '@secagg/client';
 import { usePolled } from '@secagg/dashboard/api/request';
 import { formatCount, formatDate, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
+import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { Empty, Fact, Panel, Status, type Tone } from '@secagg/dashboard/parts/panel';
+import { type ContributionRow, listContributionRows } from './contribution-rows';
 import { LedgerPanel } from './ledger-panel';
 
 export const SLOW_POLL_MS = 60_000;
@@ -39,29 +41,39 @@ const states: Record<Participation['state'], { readonly tone: Tone; readonly wor
   undecided: { tone: 'due', word: 'Round undecided' },
 };
 
+const NOT_JOINED = { tone: 'quiet', word: 'Not joined' } as const;
+
+function Contribution({ round, state, period }: ContributionRow) {
+  const { tone, word } = state ? states[state] : NOT_JOINED;
+  return (
+    <li>
+      <span>{round === null ? `Without a round, until ${formatDate(period?.until ?? '')}` : `Round ${round}`}</span>
+      {round === null ? null : <Status tone={tone}>{word}</Status>}
+      {period ? <small class="outcomes">{period.summary}</small> : null}
+    </li>
+  );
+}
+
+const Contributions = ({ rows }: { rows: readonly ContributionRow[] }) =>
+  rows.length === 0 ? (
+    <Empty title="No rounds yet">The node will join the next round that its limits and the fleet policy allow.</Empty>
+  ) : (
+    <ul class="rows">
+      {rows.map((row) => (
+        <Contribution key={`${row.round} ${row.period?.until}`} {...row} />
+      ))}
+    </ul>
+  );
+
 const ContributionsPanel = ({
-  status: { observations, participations, privacy, shared_comparisons },
+  status: { account, participations, privacy, shared_comparisons },
 }: {
   status: RouterNodeStatus;
 }) => (
   <Panel id="given" title="Contributions">
-    <p class="fact">
-      <strong>{formatCount(observations.waiting)}</strong> requests are waiting for a round
-      {observations.taken > 0 ? `; ${formatCount(observations.taken)} are in rounds with no outcome yet` : ''}.
-    </p>
+    {account ? <p class="fact">This period: {renderInlineCode(account.current.summary)}</p> : null}
     {shared_comparisons ? <p class="fact">{shared_comparisons.summary}</p> : null}
-    {participations.length === 0 ? (
-      <Empty title="No rounds yet">The node will join the next round that its limits and the fleet policy allow.</Empty>
-    ) : (
-      <ul class="rows">
-        {participations.map(({ round, state }) => (
-          <li key={round}>
-            <span>Round {round}</span>
-            <Status tone={states[state].tone}>{states[state].word}</Status>
-          </li>
-        ))}
-      </ul>
-    )}
+    <Contributions rows={listContributionRows({ participations, account })} />
     <p class="note">
       Each round receives an encrypted sum
       {typeof privacy?.without_noise === 'number' ? ', which in at least one round had no noise' : ' with noise'}. The
@@ -70,6 +82,24 @@ const ContributionsPanel = ({
   </Panel>
 );
 
+/** The reasons in the status for which a certificate on the roster is not valid. */
+const CERTIFICATE_FAULTS: Readonly<Partial<Record<string, string>>> = {
+  certificate_revoked: 'Revoked',
+  certificate_expired: 'Expired, or not valid yet',
+  key_mismatch: 'Issued for another key',
+};
+
+function Validity({ status, ends, isDue }: { status: RouterNodeStatus; ends: string; isDue: boolean }) {
+  const fault = status.not_ready.map(({ reason }) => CERTIFICATE_FAULTS[reason]).find(Boolean);
+  if (fault)
+    return (
+      <Fact name="State">
+        <Status tone="bad">{fault}</Status>
+      </Fact>
+    );
+  return <Fact name="Valid until">{isDue ? <Status tone="due">{formatDate(ends)}</Status> : formatDate(ends)}</Fact>;
+}
+
 /** Shows the node's identity in the fleet, as certified by the authority. */
 const CertificatePanel = ({ status, now }: { status: RouterNodeStatus; now: number }) => {
   const { certificate, fleet, cluster, cluster_name: name, committee, totals } = status;
@@ -77,13 +107,7 @@ const CertificatePanel = ({ status, now }: { status: RouterNodeStatus; now: numb
     <Panel id="standing" title="Certificate">
       {certificate ? (
         <dl class="facts">
-          <Fact name="Valid until">
-            {certificate.is_due ? (
-              <Status tone="due">{formatDate(certificate.ends)}</Status>
-            ) : (
-              formatDate(certificate.ends)
-            )}
-          </Fact>
+          <Validity status={status} ends={certificate.ends} isDue={certificate.is_due} />
           <Fact name="Issued to">
             {status.id} of {certificate.organisation}
           </Fact>

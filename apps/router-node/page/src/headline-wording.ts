@@ -46,10 +46,18 @@ export function describeInclusion(participations: Participations, latestResult: 
   return included.round === latestResult ? '' : `This node was last included in round ${included.round}.`;
 }
 
-/** Returns an empty string if the table already dates the last result, and the account names the next round. */
-export function describeSchedule({ results, account }: RouterNodeStatus): string {
+/** Returns an empty string if the node works, the table dates the last result, and the account names the next round. */
+export function describeSchedule({
+  results,
+  account,
+  coordinator,
+  not_ready: notReady,
+  now,
+}: RouterNodeStatus): string {
   if (!results) return '';
-  return results.last && !results.is_overdue && account?.current.outcomes.waiting ? '' : results.summary;
+  const isWorking = coordinator.reachable && notReady.length === 0 && !results.is_overdue;
+  const isRoundAhead = Date.parse(results.next_at ?? '') > Date.parse(now ?? '');
+  return isWorking && isRoundAhead && results.last && account?.current.outcomes.waiting ? '' : results.summary;
 }
 
 export function describeMembership(status: RouterNodeStatus, now: number): string {

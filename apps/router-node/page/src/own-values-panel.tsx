@@ -1,6 +1,6 @@
-/** Shows the gateway's own values for the models that the fleet has not published. */
+/** Shows the gateway's own values for the model–task pairs that the fleet's table does not fully cover. */
 import { usePolled } from '@secagg/dashboard/api/request';
-import { listColumns, toOwnRow } from '@secagg/dashboard/models/rows';
+import { type ColumnName, getTitle, listColumns } from '@secagg/dashboard/models/rows';
 import {
   BUSIEST_FIRST,
   getGroupTitle,
@@ -11,65 +11,83 @@ import {
 } from '@secagg/dashboard/models/task-groups';
 import { buildValueColumns } from '@secagg/dashboard/models/value-column';
 import { formatCount } from '@secagg/dashboard/parts/format';
-import { Empty, Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
+import { Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
+import { Select } from '@secagg/dashboard/parts/select';
 import { Table } from '@secagg/dashboard/parts/table';
+import { useView } from '@secagg/dashboard/view/current-view';
+import { createNameFilter } from '@secagg/dashboard/view/name-filter';
 import { formatDuration, HOUR_MS, type OwnValues, QUANTITY_BY_NAME } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { listUnpublishedRows } from './unpublished-rows';
 
 const POLL_MS = 5000;
+/** A phone has space for one more column, and the fleet most often lacks these measures. */
+const PREFERRED_COLUMNS: readonly ColumnName[] = ['quality_score', 'cost_efficiency'];
 
 interface Props {
-  /** The models that have values in the fleet's table. The panel shows only the others. */
-  readonly fleetModels: ReadonlySet<string> | undefined;
-  /** Precomputed signals yield no own values, so an empty table would not mean that the gateway is silent. */
-  readonly sendsSignals?: boolean;
+  /** The rows of the fleet's table, or undefined if the fleet has published no values yet. */
+  readonly fleetRows?: readonly TaskRow[];
 }
 
-export function OwnValuesPanel({ fleetModels, sendsSignals }: Props): JSX.Element | null {
+export function OwnValuesPanel({ fleetRows }: Props): JSX.Element | null {
   const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
+  const { models: filter } = useView();
+  const hasResult = fleetRows !== undefined;
+  const rows = useMemo(() => {
+    // Only the fleet's table has a field for the filter.
+    const isSelected = hasResult ? createNameFilter(filter) : () => true;
+    return listUnpublishedRows(values.data?.pairs ?? [], fleetRows ?? []).filter(({ name }) => isSelected(name));
+  }, [values.data, fleetRows, hasResult, filter]);
+  const hasFailed = values.problem !== undefined && values.problem.code !== 'not_found' && !values.data;
+  if (rows.length === 0 && !hasFailed) return null;
   const period = values.data && `last ${formatDuration(values.data.hours * HOUR_MS)}`;
-  const hasResult = Boolean(fleetModels?.size);
-  const pairs = values.data?.pairs.filter(({ model }) => !fleetModels?.has(model)) ?? [];
-  if ((hasResult || sendsSignals) && pairs.length === 0) return null;
   return (
     <div class="models">
       <Panel id="own-values" title="Your own values" aside={period}>
-        <Loaded from={values}>{(known) => <Values {...known} pairs={pairs} hasResult={hasResult} />}</Loaded>
+        <Loaded from={values}>
+          {({ omitted_pairs: omitted }) => <Values rows={rows} omitted={omitted} hasResult={hasResult} />}
+        </Loaded>
       </Panel>
     </div>
   );
 }
 
-function Values({
-  pairs,
-  omitted_pairs: omitted,
-  hasResult,
-}: OwnValues & { readonly hasResult: boolean }): JSX.Element {
-  if (pairs.length === 0)
-    return (
-      <Empty title="Your gateway has not reported any requests yet">
-        This table shows your own values until the fleet's first result arrives.
-      </Empty>
-    );
-  const rows = pairs.map((pair) => ({ ...toOwnRow(pair), task: pair.task }));
+interface ValuesProps {
+  readonly rows: readonly TaskRow[];
+  /** The number of pairs that exceed the response's limit. */
+  readonly omitted: number;
+  readonly hasResult: boolean;
+}
+
+function Values({ rows, omitted, hasResult }: ValuesProps): JSX.Element {
+  const [chosen, setChosen] = useState<ColumnName>();
   const columns = listColumns(rows);
+  const primary = [chosen, ...PREFERRED_COLUMNS].find((column) => column && columns.includes(column)) ?? columns[0];
+  const titles = Object.fromEntries(columns.map((column) => [column, getTitle(column, columns)]));
   return (
     <>
+      <label class="sort">
+        Measure{' '}
+        <Select
+          name="Your measure"
+          value={primary}
+          options={titles as Record<ColumnName, string>}
+          onChange={setChosen}
+        />
+      </label>
       <Table<TaskRow>
         panel="own-values"
         rows={groupByTask(rows, BUSIEST_FIRST).flat()}
         keyOf={getRowKey}
         groupOf={needsGroups(rows) ? getGroupTitle : undefined}
-        columns={[
-          { title: 'Model', kind: 'head', cell: ({ name }) => name },
-          ...buildValueColumns(columns, 'total_samples'),
-        ]}
+        columns={[{ title: 'Model', kind: 'head', cell: ({ name }) => name }, ...buildValueColumns(columns, primary)]}
       />
       <p class="note">
-        These values come only from your gateway
+        These values come only from your gateway.{' '}
         {hasResult
-          ? ", because the fleet's table has none under these names."
-          : ", and the fleet's first result will replace them."}
+          ? "A row appears here if the fleet's table lacks it, one of its measures, or your part of its requests."
+          : 'The fleet has no values to compare them with yet.'}
         {omitted > 0 ? ` Further model–task pairs that are not listed: ${formatCount(omitted)}.` : ''}
       </p>
       <Footnotes>

@@ -7,8 +7,9 @@ import {
   type UsageReport,
 } from '@secagg/client';
 import { type Recommendations } from '@secagg/comparison';
-import { arrangeProblems, listAccountLines } from '@secagg/conditions';
-import { useNow, usePolled } from '@secagg/dashboard/api/request';
+import { arrangeProblems, isRouting, listAccountLines } from '@secagg/conditions';
+import { type Problem, useNow, usePolled } from '@secagg/dashboard/api/request';
+import { type FleetRow } from '@secagg/dashboard/models/fleet-rows';
 import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
 import { OtherNotes, PrivacyNotes } from '@secagg/dashboard/parts/notes';
 import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header';
@@ -17,6 +18,7 @@ import { renderInlineCode } from '@secagg/dashboard/parts/inline-code';
 import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
 import { listPublishedKeys, type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
+import { ConnectionPanel } from './connection-panel';
 import { AdvicePanel } from './features/advice-panel';
 import { EstimatesPanel } from './features/estimates-panel';
 import { RecommendationPanel } from './features/recommendation-panel';
@@ -28,6 +30,7 @@ import { chooseSummaries, describeMembership, describeSchedule } from './headlin
 import { OwnComparisonTable } from './own-comparison';
 import { OwnValuesPanel } from './own-values-panel';
 import './features/features.css';
+import './router-page.css';
 
 const STATUS_POLL_MS = 3000;
 
@@ -41,7 +44,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const latest = status?.signal_round ?? undefined;
   const signal = usePolled<PublishedSignal>(latest === undefined ? undefined : '/v1/signal', SLOW_POLL_MS, latest);
   const [period, setPeriod] = useState<UsagePeriod>('month');
-  const [fleetModels, setFleetModels] = useState<ReadonlySet<string>>();
+  const [fleetRows, setFleetRows] = useState<readonly FleetRow[]>();
   const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
   const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
   const comparisons = status?.comparisons as Recommendations | undefined;
@@ -52,9 +55,9 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   // A fleet's first round often precedes its traffic, or leaves every pair closed.
   const isEmpty = signal.data && !signal.data.vector && listPublishedKeys(signal.data).length === 0;
   const awaitsValues = isMember && !hasReport && (latest === undefined || isEmpty);
-  const hasEncrypted = status?.due?.some(({ reason }) => reason === 'requests_encrypted');
   // A node that only compares models or contributes to a fleet has nothing to report about routing.
   const showsRouting = !(comparisons || isMember) || period !== 'month' || Boolean(usage.data?.requests);
+  const showsDecisions = showsRouting || Boolean(decisions.data?.decisions.length);
   const { leading, notes } = arrangeProblems(status ? listDueItems(status, !session.needs_login) : [], status);
   const leadsWithStatus = leading.length > 0 || problem !== undefined;
   const headline = status && (
@@ -80,9 +83,8 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             {comparisons ? <RecommendationPanel report={comparisons} /> : null}
             {showsRouting ? <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} /> : null}
             {leadsWithStatus ? null : headline}
-            {awaitsValues ? (
-              <OwnValuesPanel fleetModels={fleetModels} sendsSignals={status.signals !== undefined} />
-            ) : null}
+            {status.connection ? <ConnectionPanel guide={status.connection} /> : null}
+            {awaitsValues ? <OwnValuesPanel /> : null}
             {isMember && (latest !== undefined || hasReport) ? (
               <ModelsPanel
                 report={report}
@@ -90,12 +92,12 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
                 round={latest}
                 isOutdated={status.results?.is_overdue === true}
                 ownValues={{ Comparison: OwnComparisonTable }}
-                onModels={setFleetModels}
+                onRows={setFleetRows}
                 lowerModels={status.below_fleet}
                 slowerPairs={status.slower_than_fleet}
               />
             ) : null}
-            {!awaitsValues && hasEncrypted && fleetModels ? <OwnValuesPanel fleetModels={fleetModels} /> : null}
+            {!awaitsValues && fleetRows ? <OwnValuesPanel fleetRows={fleetRows} /> : null}
             <OtherNotes notes={notes} />
             {/* For a member that does not route, the priors would only repeat the table of models. */}
             {showsRouting || !isMember ? (
@@ -104,10 +106,10 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
                 <EstimatesPanel latest={signal.data} isStandalone={status.standalone === true} />
               </div>
             ) : null}
-            {showsRouting || status.routing?.models.length || decisions.data?.decisions.length ? (
-              <Details title="Model health and latest decisions">
-                <HealthPanel models={status.routing?.models ?? []} now={now} />
-                <DecisionsPanel decisions={decisions} />
+            {showsDecisions || status.routing?.models.length ? (
+              <Details title={showsDecisions ? 'Model health and latest decisions' : 'Model health'}>
+                <HealthPanel models={status.routing?.models ?? []} isRouting={isRouting(status)} now={now} />
+                {showsDecisions ? <DecisionsPanel decisions={decisions} /> : null}
               </Details>
             ) : null}
             {status.standalone ? null : (
@@ -118,12 +120,17 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             )}
           </>
         ) : (
-          <p class="loading">{problem ? 'The node is not responding. Retrying …' : 'Loading …'}</p>
+          <p class="loading">{problem ? describeFailure(problem) : 'Loading …'}</p>
         )}
       </main>
     </>
   );
 }
+
+const describeFailure = ({ code, detail }: Problem): string =>
+  code === 'unreachable'
+    ? 'The node is not responding. Retrying …'
+    : `Could not load the node's status: ${detail} (${code}). Retrying …`;
 
 /** @param isOpen Whether this page is shown without a login. */
 const listDueItems = ({ due = [] }: RouterNodeStatus, isOpen: boolean): DueItem[] =>

@@ -130,21 +130,31 @@ export const gatewaySilent = defineCondition<{ since: string }>({
   ],
 });
 
+const GIVE_TOKEN = `give the gateway the current token, which is in ${named('tokenFile')} or SECAGG_TOKEN`;
+
+/** This is only a note, because a client without the token must not be able to change the verdict. */
+export const tokenRejected = defineCondition<{ at: string }>({
+  reason: 'token_rejected',
+  summary: 'The latest report of requests had [a wrong token or none](#symptoms). Any client can cause this.',
+  severity: 'note',
+  supersedes: ['reports_unauthorized'],
+  detail: ({ at }) =>
+    `the node rejected the latest report of requests, at ${at}, because its token was wrong or missing`,
+  remedies: () => [{ actor: 'gateway_owner', text: GIVE_TOKEN }],
+});
+
 export const batchesRejected = defineCondition<{ since: string; code: string }>({
   reason: 'batches_rejected',
   summary: "The node has [rejected the gateway's batches](#symptoms), and has accepted no request for a whole period.",
   severity: 'due',
-  supersedes: ['gateway_silent', 'reports_unauthorized'],
+  supersedes: ['gateway_silent', 'reports_unauthorized', 'token_rejected'],
   detail: ({ since, code }) =>
     `this node has accepted no request since ${since}, and rejects the gateway's batches ` +
     (code === 'bad_token' ? 'because their token is no longer valid' : `with the error code ${code}`),
   remedies: ({ code }) => [
     {
       actor: 'gateway_owner',
-      text:
-        code === 'bad_token'
-          ? `give the gateway the current token, which is in ${named('tokenFile')} or SECAGG_TOKEN`
-          : "fix the error that the node's responses to the gateway explain",
+      text: code === 'bad_token' ? GIVE_TOKEN : "fix the error that the node's responses to the gateway explain",
     },
   ],
 });

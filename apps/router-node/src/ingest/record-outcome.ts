@@ -35,6 +35,7 @@ export function recordOutcome(
   { source, state, notes, answer, isReplay }: Outcome,
 ): string[] {
   onIngested(state);
+  if (source !== 'scores') rejectedBatches.recordToken(true);
   let latestWarnings: string[] = [];
   for (const commitNotes of notes) {
     const warnings = values.add(commitNotes);

@@ -15,16 +15,23 @@ export interface Outlook {
   readonly obstacle: string | undefined;
 }
 
-/** @param isRejecting whether the node has rejected a batch, and has accepted no request since */
+/** The reports that did not become requests. */
+interface OtherReports {
+  /** Whether the node has rejected a batch, and has accepted no request since. */
+  readonly isRejecting?: boolean;
+  /** Whether the node has skipped a report since it started. */
+  readonly hasSkipped?: boolean;
+}
+
 export function renderAccount(
   { current, finished }: AccountReport,
   { nextRoundMs, obstacle }: Outlook,
-  isRejecting = false,
+  { isRejecting, hasSkipped }: OtherReports = {},
 ): Account {
   const round = nextRoundMs === undefined ? undefined : `the round at ${formatMinute(nextRoundMs)}`;
   const warning = obstacle && current.outcomes.waiting ? ` However, ${obstacle}.` : '';
   const rejection = isRejecting ? " The node rejected the gateway's latest batch." : '';
-  const empty = isRejecting ? 'No accepted requests.' : 'No requests.';
+  const empty = isRejecting || hasSkipped ? 'No accepted requests.' : 'No requests.';
   return {
     current: {
       ...renderPeriod(current, empty),

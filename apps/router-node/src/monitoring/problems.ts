@@ -106,6 +106,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     ...(state ? checkForgottenRounds(state, config.cluster, router.now()) : []),
     ...listSymptoms(findings.account, status, readScheduleFacts(router), held.mixedNames, {
       batch: router.rejectedBatches.findSince(findings.account?.lastArrivalMs ?? null),
+      badTokenAtMs: router.rejectedBatches.badTokenAtMs,
       findDeliveryError: (round) => router.network.findFailedAttempt(round),
     }),
     ...checkPeriods(status),

@@ -16,6 +16,7 @@ import {
   requestsLost,
   roundsFailing,
   storeLost,
+  tokenRejected,
 } from '../conditions/symptom-conditions';
 import { type AccountReport } from '../worker/account/account';
 
@@ -33,6 +34,7 @@ type Schedule = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound' | 'nowMs'>;
 interface Failures {
   /** The latest rejected batch, if no request has been accepted since. */
   readonly batch?: RejectedBatch | undefined;
+  readonly badTokenAtMs?: number | undefined;
   readonly findDeliveryError?: (round: number) => MissedRound['deliveryError'];
 }
 
@@ -45,6 +47,7 @@ export function listSymptoms(
 ): Condition[] {
   const { periodMs = DAY_MS, verifiedRound = 0, nowMs } = schedule;
   const symptoms = checkRounds(rounds, verifiedRound);
+  if (failures.badTokenAtMs !== undefined) symptoms.push(tokenRejected({ at: formatMinute(failures.badTokenAtMs) }));
   if (!account) return symptoms;
   const { recent, renamed, lastArrivalMs } = account;
   if (account.wasStoreLost) symptoms.push(storeLost({ file: OBSERVATIONS_FILE }));

@@ -38,8 +38,9 @@ export function createServers(router: RouterParts, monitoring: Monitoring, { lis
     onRejected: (cause, operation, headers) => {
       recordRejection(router.warnings, router.reports, cause, operation);
       const code = cause instanceof SecaggError ? cause.code : 'internal';
-      if (REQUEST_OPERATIONS.has(operation) && isKnownSender(tokens, code, headers))
-        router.rejectedBatches.record(code);
+      if (!REQUEST_OPERATIONS.has(operation)) return;
+      if (code === 'bad_token') router.rejectedBatches.recordToken(false);
+      if (isKnownSender(tokens, code, headers)) router.rejectedBatches.record(code);
     },
   });
 }

@@ -71,3 +71,18 @@ describe('after a period without an accepted request', () => {
     expect((await readStatus()).account?.current.summary).not.toContain('rejected');
   });
 });
+
+describe('after a report with a wrong token', () => {
+  const listTokenProblems = async () => (await readStatus()).due.filter(({ detail }) => detail.includes('token'));
+  beforeEach(() => report(STRANGER));
+
+  it('retains a note that does not change the verdict', async () => {
+    clock.advance(0.5 * DAY_MS);
+    expect(await listTokenProblems()).toMatchObject([{ reason: 'token_rejected', severity: 'note' }]);
+  });
+
+  it('clears that note with the next accepted report', async () => {
+    await report(OLD);
+    expect(await listTokenProblems()).toMatchObject([{ reason: 'reports_unauthorized' }]);
+  });
+});

@@ -20,7 +20,7 @@ export const belowFleet = defineCondition<readonly LowerModel[]>({
     const named = models.map(
       ({ model, measures }) => `${model} (${measures.map((measure) => LABELS[measure]).join(' and ')})`,
     );
-    return `in recent rounds, this gateway's results were clearly lower than the other members' for ${formatShortList(named, MAX_MODELS)}`;
+    return `in the last four rounds, this gateway's results were clearly lower than the other members' for ${formatShortList(named, MAX_MODELS)}`;
   },
   remedies: () => [
     { actor: 'node_owner', text: "select the model in the dashboard's table for details" },

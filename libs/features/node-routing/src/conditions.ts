@@ -21,6 +21,14 @@ export const modelAvoided = defineCondition<{ model: string; cause: Cause }>({
   remedies: ({ cause }) => [{ actor: 'gateway_owner', text: CAUSES[cause].remedy }],
 });
 
+export const modelFailing = defineCondition<{ model: string; cause: Cause }>({
+  reason: 'model_failing',
+  summary: "A model's calls fail, at a node that routes no requests.",
+  severity: 'note',
+  detail: ({ model, cause }) => `the gateway's calls to ${model} are failing because of ${CAUSES[cause].label}`,
+  remedies: ({ cause }) => [{ actor: 'gateway_owner', text: CAUSES[cause].remedy }],
+});
+
 export const noScores = defineCondition<{ advice: string; isExpected: boolean }>({
   reason: 'no_scores',
   summary:

@@ -15,6 +15,21 @@ it('leads with problems and below_fleet', () => {
   expect(arrangeProblems([problem, expired, below])).toEqual({ leading: [problem, below], notes: [expired] });
 });
 
+it('leads with a rejected token', () => {
+  const rejected = { reason: 'token_rejected', severity: 'note' } as const;
+  expect(arrangeProblems([expired, rejected]).leading).toEqual([rejected]);
+});
+
+it.each([[{ account }], [{ requests }], [{}]])(
+  'explains skipped reports, with the most frequent first: %#',
+  (status) => {
+    const reports = { rejected: {}, skipped: { cache_hit: 1, never_sent: 1250, constructor: 2 } };
+    expect(listAccountLines({ ...status, reports }).at(-1)).toBe(
+      'Skipped reports since the node started: 1,250 (failed before reaching a model), 2 (constructor), 1 (answered from a cache).',
+    );
+  },
+);
+
 it('shows the forecast of a node without an account', () => {
   expect(listAccountLines({ requests })).toEqual(['2 will count.', '1 will not count.']);
 });

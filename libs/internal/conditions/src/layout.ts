@@ -3,8 +3,11 @@
  * pages and `secagg status` share these rules. The JSON retains every note, because scripts may depend on them.
  */
 import { type Problem } from './render';
+import { describeSkipReason } from './skip-reasons';
 
 type Entry = Pick<Problem, 'reason' | 'severity'>;
+
+type Counts = Readonly<Record<string, number>>;
 
 /** The fields of a node's status that describe its requests. */
 interface RequestStatus {
@@ -13,10 +16,13 @@ interface RequestStatus {
     readonly periods: readonly { readonly summary: string }[];
   } | null;
   readonly requests?: { readonly summary: string; readonly not_counted: readonly { readonly detail: string }[] } | null;
-  readonly reports?: { readonly rejected: Readonly<Record<string, number>> };
+  readonly reports?: { readonly rejected: Counts; readonly skipped?: Counts };
 }
 
-const isLeading = ({ reason, severity }: Entry): boolean => severity !== 'note' || reason === 'below_fleet';
+/** These conditions need the reader's attention, and are notes only because another party can cause them. */
+const LEADING_NOTES = ['below_fleet', 'token_rejected'];
+
+const isLeading = ({ reason, severity }: Entry): boolean => severity !== 'note' || LEADING_NOTES.includes(reason);
 
 /** Separates what the reader must see first from the other notes, and omits the note that a node's account replaces. */
 export function arrangeProblems<Item extends Entry>(
@@ -29,15 +35,31 @@ export function arrangeProblems<Item extends Entry>(
 
 /** Describes what happened to a node's requests. A node without an account has only a forecast. */
 export function listAccountLines({ account, requests, reports }: RequestStatus): string[] {
-  if (!account) return requests ? [requests.summary, ...requests.not_counted.map(({ detail }) => detail)] : [];
-  const last = account.periods.at(0);
-  // A rejected report never becomes a request, so the account does not cover it.
-  const rejected = Object.entries(reports?.rejected ?? {}).map(
-    ([code, count]) => `${count.toLocaleString('en-US')} (${code})`,
-  );
+  // Skipped and rejected reports never become requests, so the account does not cover them.
+  const skipped = listCounts('Skipped reports', reports?.skipped, describeSkipReason);
+  if (!account && requests) return [requests.summary, ...requests.not_counted.map(({ detail }) => detail), ...skipped];
+  const last = account?.periods.at(0);
   return [
     ...(last ? [`Last period: ${last.summary}`] : []),
-    `This period: ${account.current.summary}`,
-    ...(rejected.length > 0 ? [`Invalid reports since the node started: ${rejected.join(', ')}.`] : []),
+    ...(account ? [`This period: ${account.current.summary}`] : []),
+    ...skipped,
+    ...listCounts('Invalid reports', reports?.rejected, (code) => code),
   ];
 }
+
+/** Returns one line with the largest count first, or no line if there are no counts. */
+function listCounts(subject: string, counts: Counts | undefined, describe: (reason: string) => string): string[] {
+  const parts = Object.entries(counts ?? {})
+    .sort(([, a], [, b]) => b - a)
+    .map(([reason, count]) => `${count.toLocaleString('en-US')} (${describe(reason)})`);
+  return parts.length > 0 ? [`${subject} since the node started: ${parts.join(', ')}.`] : [];
+}
+
+interface RoutingStatus {
+  readonly routing?: { readonly decisions: Counts } | undefined;
+  readonly scores?: { readonly routed_requests: number } | undefined;
+}
+
+/** Returns true if the node has chosen a request's model since it started, or in the last day. */
+export const isRouting = ({ routing, scores }: RoutingStatus): boolean =>
+  Object.values(routing?.decisions ?? {}).some((count) => count > 0) || Boolean(scores?.routed_requests);

@@ -1,4 +1,4 @@
-/** Shows which models the node is avoiding, and why the latest requests got their models. */
+/** Shows which models are failing, and why the latest requests got their models. */
 import { type RouterNodeStatus, type RoutingDecisions } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCount, formatUsd } from '@secagg/dashboard/parts/format';
@@ -10,14 +10,34 @@ import { explainDecision } from './explain-decision';
 type ModelHealth = NonNullable<RouterNodeStatus['routing']>['models'][number];
 type Decision = RoutingDecisions['decisions'][number];
 
-/** The status lists unhealthy models first, so the limit hides healthy ones. */
+/** The table lists failing models first, so the limit hides healthy ones. */
 const MAX_MODELS = 12;
 
-const STATES: Record<ModelHealth['health'], { readonly tone: Tone; readonly label: string }> = {
+interface State {
+  readonly tone: Tone;
+  readonly label: string;
+}
+
+const STATES: Record<ModelHealth['health'], State> = {
   healthy: { tone: 'good', label: 'Healthy' },
   probing: { tone: 'due', label: 'Probing' },
   unhealthy: { tone: 'bad', label: 'Unhealthy' },
 };
+
+const MIN_FAILURES = 2;
+const MIN_FAILED_SHARE = 0.2;
+
+/** A breaker detects only a rise in failures, so it stays closed for a model that has always failed this often. */
+const failsOften = ({ recent_failures: failures, recent_calls: calls }: ModelHealth): boolean =>
+  failures >= MIN_FAILURES && failures >= MIN_FAILED_SHARE * calls;
+
+/** @param isRouting false if the node chooses no models, and therefore sends no probes */
+function getState(model: ModelHealth, isRouting: boolean): State {
+  if (model.health === 'healthy') return failsOften(model) ? { tone: 'due', label: 'Often fails' } : STATES.healthy;
+  return isRouting ? STATES[model.health] : STATES.unhealthy;
+}
+
+const needsAttention = (model: ModelHealth): boolean => model.health !== 'healthy' || failsOften(model);
 
 const CAUSES: Record<NonNullable<ModelHealth['cause']>, string> = {
   error: 'errors or timeouts',
@@ -27,18 +47,28 @@ const CAUSES: Record<NonNullable<ModelHealth['cause']>, string> = {
   request: 'rejected requests',
 };
 
-export const HealthPanel = ({ models, now }: { models: readonly ModelHealth[]; now: number }) => (
+interface HealthProps {
+  readonly models: readonly ModelHealth[];
+  readonly isRouting: boolean;
+  readonly now: number;
+}
+
+export const HealthPanel = ({ models, isRouting, now }: HealthProps) => (
   <Panel id="health" title="Model health">
     {models.length === 0 ? (
       <Empty title="No calls reported since the node started">Each model appears here after its first call.</Empty>
     ) : (
       <Table
         panel="health"
-        rows={models.slice(0, MAX_MODELS)}
+        rows={[...models].sort((a, b) => Number(needsAttention(b)) - Number(needsAttention(a))).slice(0, MAX_MODELS)}
         keyOf={({ model }) => model}
         columns={[
           { title: 'Model', kind: 'head', cell: ({ model }) => model },
-          { title: 'State', kind: 'lead', cell: (model) => <HealthState model={model} now={now} /> },
+          {
+            title: 'State',
+            kind: 'lead',
+            cell: (model) => <HealthState model={model} state={getState(model, isRouting)} now={now} />,
+          },
           {
             title: 'Recent failures',
             kind: 'number',
@@ -55,11 +85,11 @@ export const HealthPanel = ({ models, now }: { models: readonly ModelHealth[]; n
   </Panel>
 );
 
-function HealthState({ model, now }: { model: ModelHealth; now: number }) {
-  const { health, cause, since, affected_callers: callers } = model;
+function HealthState({ model, state, now }: { model: ModelHealth; state: State; now: number }) {
+  const { cause, since, affected_callers: callers } = model;
   return (
     <>
-      <Status tone={STATES[health].tone}>{STATES[health].label}</Status>
+      <Status tone={state.tone}>{state.label}</Status>
       {cause !== null && since !== null ? (
         <small>
           {CAUSES[cause]} for {formatDuration(now - Date.parse(since), 'elapsed')}

@@ -35,13 +35,13 @@ interface Encrypted {
   readonly lost: number;
   readonly total: number;
   readonly minimum: PairMinimum | undefined;
-  /** Whether the page lists own values, which it does for the observations of a model without any open pair. */
+  /** Whether the page lists own values, which it does unless the gateway sends precomputed signals. */
   readonly hasOwnTable: boolean;
 }
 
 const FIND_OWN_VALUES: Remedy = {
   actor: 'node_owner',
-  text: `find the unpublished models in the dashboard's table "Your own values"`,
+  text: `find your values for these requests in the dashboard's table "Your own values"`,
 };
 
 export const requestsEncrypted = defineCondition<Encrypted>({

@@ -119,9 +119,14 @@ describe('when some pairs remain closed', () => {
     ]);
   });
 
+  it('names only the task if other routers have opened the model', () => {
+    const { rounds, contributed } = close(['b:x']);
+    expect(checkClosedPairs(rounds, contributed, noSignals, minimum)[0].detail).toContain('decrypt b:x, so');
+  });
+
   it.each([
     ['a closed model', ['b:x', 'b:y'], noSignals, true],
-    ['a closed task', ['b:x'], noSignals, false],
+    ['a closed task', ['b:x'], noSignals, true],
     ['signals', ['b:x', 'b:y'], { getRound: () => ({}) as SignalReport }, false],
   ])('points only to a table that exists: %s', (_, keys, signals, hasTable) => {
     const { rounds, contributed } = close(keys);

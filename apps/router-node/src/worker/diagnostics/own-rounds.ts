@@ -68,10 +68,8 @@ export function checkClosedPairs(
   const pairs = listOwnPairs(latest, contributed);
   const lost = countRequests(pairs.filter(({ isOpen }) => !isOpen));
   if (lost === 0) return [];
-  const names = listClosedNames(pairs);
-  const usedSignals = signals.getRound(roundKey(latest.cluster, latest.round)) !== undefined;
-  const openModels = listOpenModels(latest);
-  const hasOwnTable = !usedSignals && pairs.some(({ model }) => !openModels.has(model));
+  const names = listClosedNames(pairs, listOpenModels(latest));
+  const hasOwnTable = signals.getRound(roundKey(latest.cluster, latest.round)) === undefined;
   return [requestsEncrypted({ round: latest.round, names, lost, total: countRequests(pairs), minimum, hasOwnTable })];
 }
 
@@ -105,8 +103,7 @@ function listOwnPairs(
 }
 
 /** Names the closed pairs, with the most requests first. If none of a model's pairs is open, it names the model. */
-function listClosedNames(pairs: readonly OwnPair[]): string[] {
-  const openModels = new Set(pairs.filter(({ isOpen }) => isOpen).map(({ model }) => model));
+function listClosedNames(pairs: readonly OwnPair[], openModels: ReadonlySet<string>): string[] {
   const requestsByName = new Map<string, number>();
   for (const { key, model, requests, isOpen } of pairs) {
     if (isOpen) continue;

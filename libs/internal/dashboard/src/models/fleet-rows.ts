@@ -51,8 +51,7 @@ interface Sources {
 /** A stored result can contain the keys of comparisons. Importing `isWatchKey` would add zod to the pages. */
 const WATCH_KEY = /:secagg\.(watch|judge)$/;
 
-export const hasValues = ({ cells }: Row): boolean =>
-  Object.values(cells).some((cell) => cell?.sortValue !== undefined);
+const hasValues = ({ cells }: Row): boolean => Object.values(cells).some((cell) => cell?.sortValue !== undefined);
 
 export function listFleetRows(loaded: Omit<Sources, 'report'> & { report: Findings | undefined }): FleetRow[] {
   const sources: Sources = { ...loaded, report: loaded.report ?? NO_FINDINGS };

@@ -9,7 +9,7 @@ import { Footnotes, Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
 import { changeView, useView } from '../view/current-view';
-import { type FleetRow, hasValues, listFleetRows } from './fleet-rows';
+import { type FleetRow, listFleetRows } from './fleet-rows';
 import { LinkedModel } from './linked-model';
 import { ModelDetails } from './model-details';
 import { type LowerModel, OWN_POLL_MS, type OwnValuesView, type SlowerPair } from './own-values';
@@ -26,7 +26,7 @@ import {
   type Row,
 } from './rows';
 import { TableControls } from './table-controls';
-import { describeGaps, explainComparison, explainValues, SLOWER_NOTE } from './table-notes';
+import { describeGaps, explainComparison, explainValues, LOWER_NOTE, SLOWER_NOTE } from './table-notes';
 import { BUSIEST_FIRST, getGroupTitle, getRowKey, groupByTask, needsGroups } from './task-groups';
 import { TaskPlots } from './task-plot';
 import { buildValueColumns } from './value-column';
@@ -49,11 +49,11 @@ export interface ModelsProps {
   readonly ownValues?: OwnValuesView;
   readonly lowerModels?: readonly LowerModel[] | undefined;
   readonly slowerPairs?: readonly SlowerPair[] | undefined;
-  /** Receives the names of the models that have values in the selected period, whenever they are known. */
-  readonly onModels?: (models: ReadonlySet<string>) => void;
+  /** Receives the rows of the selected period, once their requests have succeeded or failed. */
+  readonly onRows?: (rows: readonly FleetRow[]) => void;
 }
 
-export function ModelsTable({ report, signalPath, round, onModels, ...findings }: ModelsProps): JSX.Element {
+export function ModelsTable({ report, signalPath, round, onRows, ...findings }: ModelsProps): JSX.Element {
   const { period, models, task, open } = useView();
   // The first report usually names the same round, so its arrival does not repeat the expensive requests.
   const version = `${round} ${report?.latest?.round ?? round}`;
@@ -64,16 +64,17 @@ export function ModelsTable({ report, signalPath, round, onModels, ...findings }
   const part = usePolled<PublishedSignal>(isPart ? `${signalPath}?rounds=${count}` : undefined, UNTIL_CHANGED, version);
   const shown = isPart ? part : all;
   const ownPath = findings.ownValues && available?.models ? `/v1/own-values/success?rounds=${count}` : undefined;
-  const { data: own } = usePolled<OwnSuccess>(ownPath, OWN_POLL_MS, version);
+  const { data: own, problem: ownProblem } = usePolled<OwnSuccess>(ownPath, OWN_POLL_MS, version);
   const result = shown.data;
   const isLoaded = result !== undefined || signalPath === undefined;
   // The page renders every second, to update its clocks.
   const rows = useMemo(() => (isLoaded ? listFleetRows({ report, result, own }) : []), [isLoaded, report, result, own]);
   const { matching, summary } = useMemo(() => filterRows(rows, { models, task }), [rows, models, task]);
   useScrollToLinkedRow(rows.length > 0);
+  const isSettled = isLoaded ? ownPath === undefined || Boolean(own ?? ownProblem) : shown.problem !== undefined;
   useEffect(() => {
-    if (isLoaded) onModels?.(new Set(rows.filter(hasValues).map(({ name }) => name)));
-  }, [isLoaded, rows, onModels]);
+    if (isSettled) onRows?.(rows);
+  }, [isSettled, rows, onRows]);
   const lacksOpenRow = open !== undefined && result !== undefined && !rows.some((row) => getRowKey(row) === open);
   const table = <Rows {...{ report, signalPath, version, result, rows, matching }} {...findings} />;
   return (
@@ -106,7 +107,7 @@ const orderBestFirst = (by: Order['by']): Order => ({
   isAscending: by === 'name' || COLUMNS[by].isLowerBetter === true,
 });
 
-interface RowsProps extends Omit<ModelsProps, 'round' | 'onModels'> {
+interface RowsProps extends Omit<ModelsProps, 'round' | 'onRows'> {
   /** Changes with each new round. */
   readonly version: string;
   readonly result: PublishedSignal | undefined;
@@ -161,7 +162,7 @@ function Rows({
       </button>
       <Labels
         row={row}
-        lower={lowerModels?.find(({ model }) => model === row.name)}
+        lower={isUsedByGateway(row) ? lowerModels?.find(({ model }) => model === row.name) : undefined}
         isSlower={isSlower(row)}
         isGrouped={isGrouped}
       />
@@ -220,6 +221,7 @@ function Rows({
       ) : null}
       {ownValues && result?.pooled?.models ? (
         <p class="note">
+          {lowerModels?.length ? `${LOWER_NOTE} ` : ''}
           {shown.some(isSlower) ? `${SLOWER_NOTE} ` : ''}Select a model to compare all of your values with the other
           members'.
         </p>
@@ -230,6 +232,9 @@ function Rows({
     </>
   );
 }
+
+/** A row for all tasks has no own success, but includes every task that the gateway used. */
+const isUsedByGateway = ({ task, cells }: FleetRow): boolean => task === undefined || cells.own_success !== undefined;
 
 interface LabelsProps {
   readonly row: FleetRow;
@@ -249,6 +254,7 @@ function Labels({ row: { regressions, coverage }, lower, isSlower, isGrouped }: 
       ) : null}
       {lower ? <small class="worse">{describeClearDifference(lower.measures, 'lower') + scope}</small> : null}
       {isSlower ? <small class="worse">{describeClearDifference(['latency_p50'], 'higher')}</small> : null}
+      {lower || isSlower ? <small>in the last four rounds</small> : null}
     </>
   );
 }

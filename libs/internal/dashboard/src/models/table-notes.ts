@@ -16,6 +16,9 @@ import { COLUMNS, explainLimits, hasMark, listColumns } from './rows';
 import { getRowKey } from './task-groups';
 import { describeSparseModels } from './wording';
 
+export const LOWER_NOTE =
+  '"Clearly lower" compares you with the other members in the last four rounds, over all of your tasks for that model, so it can differ from a row in the selected period.';
+
 export const SLOWER_NOTE =
   'Your higher latency refers to the last four rounds. Its cause can be a slower host, or longer answers.';
 
