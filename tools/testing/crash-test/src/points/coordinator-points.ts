@@ -92,6 +92,7 @@ const operations: Readonly<Record<string, Need>> = {
   'get-overview': 'probe',
   'list-rounds': 'probe',
   'get-round-progress': 'probe',
+  'get-round-details': 'probe',
   'get-routers': 'probe',
   'get-trends': 'probe',
   'get-signal-history': 'probe',
