@@ -12,7 +12,7 @@ const MINUTE_MS = 60_000;
 const times = { finishedRoundRetentionMs: 0, transcriptRetentionMs: 0, recordRetentionMs: 0 };
 
 // These rounds have only the fields that retention reads. test/suites/round-details.ts stores real ones.
-jest.mock('../rounds/round-participation', () => ({
+jest.mock('./round-participation', () => ({
   describeParticipation: (_: unknown, { outcomes }: { outcomes: { size: number } }) => ({
     attested: { count: outcomes.size },
   }),

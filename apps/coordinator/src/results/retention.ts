@@ -15,8 +15,8 @@ import { clamp, isFinalPhase, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type RuntimeState } from '../state/runtime-state';
 import { TRUST_MS } from '../retention-limits';
-import { describeParticipation } from '../rounds/round-participation';
 import { TASKS } from '../tasks';
+import { describeParticipation } from './round-participation';
 
 /** Pruning resumes in the next run after this long, so that a backlog does not delay the removal of rounds. */
 const MAX_PRUNE_MS = 30_000;

@@ -2,14 +2,13 @@
 import { type ListedRound, type RoundDetails } from '@secagg/coordinator-api';
 import { roundKey, type RoundState } from '@secagg/protocol/internal';
 import { type ClusterHash, type RoundNumber, SecaggError } from '@secagg/schema';
-import { type RoundFinisher } from '../rounds/round-finisher';
-import { describeParticipation, hideNames } from '../rounds/round-participation';
 import { type RuntimeState } from '../state/runtime-state';
 import { type RoundLister } from './results';
 import { roundAdvice } from './round-advice';
+import { describeParticipation, hideNames } from './round-participation';
 
 interface Sources {
-  readonly finisher: Pick<RoundFinisher, 'waitUntilWritten'>;
+  readonly finisher: { waitUntilWritten(key: string): Promise<void> };
   readonly rounds: Pick<RoundLister, 'list' | 'describeLive'>;
 }
 

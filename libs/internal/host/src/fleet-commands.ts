@@ -1,5 +1,5 @@
 /**
- * Tells a coordinator that `secagg fleet up` has started how its operator runs commands, so that its dashboard shows
+ * Passes the operator's form of commands from `secagg fleet up` to its coordinator, so that the dashboard shows
  * commands that work as they are copied. These variables are internal, and are not settings.
  */
 import { getInstalledCommand } from './installed-command';
