@@ -53,7 +53,7 @@ const createDay = (getChange = (_hour: number): object => ({})) =>
 
 /** Uses six-hour rounds unless the options differ, so that a sample of one day has several rounds. */
 const runCheck = (signals: readonly object[], ...options: string[]) =>
-  runDefaultCheck(signals, '--every-s', '21600', ...options);
+  runDefaultCheck(signals, ...options, ...(options.includes('--every-s') ? [] : ['--every-s', '21600']));
 
 function runDefaultCheck(signals: readonly object[], ...options: string[]): Promise<{ status: unknown; out: string }> {
   const commands = readGuideCommands('reward-signals', 'Connect your own router');
@@ -179,7 +179,7 @@ it('accepts the rounded rates of several workers with weaker declarations', asyn
   });
   const { agrees, commands, counting } = await readCheck(day);
   expect([agrees, counting.requests]).toEqual([true, 48 * 757]);
-  expect(commands.init).toMatch(/--measures success$/);
+  expect(commands.init).toMatch(/--measures success --every-s 21600$/);
   expect(commands.join).toMatch(/--signal-rate-decimals 3 --several-senders$/);
 });
 
