@@ -129,7 +129,7 @@ export class TermsConsent {
 
   /**
    * Durably accepts a declined policy.
-   * @returns the clauses that state what has become weaker, which are empty if no policy needed consent
+   * @returns a clause for each weaker term, or none if no policy needed consent
    * @throws SecaggError `policy` if the node has not seen that version, or if a later policy is weaker still
    */
   accept(version: number, latestVersion: number | undefined): string[] {

@@ -1,4 +1,4 @@
-/** Tells the operator which changes of the policy the members must consent to. */
+/** Warns the operator about the changes of a policy that the members must consent to. */
 import { getReliedTerms, listTermsNeedingConsent, type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
