@@ -2,6 +2,7 @@ import { listRanges } from '@secagg/crypto/internal';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type RoundConfig, type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, findPresence, type SignedPairs } from '@secagg/schema/internal';
+import { applyMinimums, getOpening } from './openings';
 import { listOpenPairs, planPairMinimum } from './pair-minimum';
 
 const SCALE = 12_800;
@@ -58,6 +59,36 @@ describe('the rule', () => {
       const claimed = low + lowerDigits + 15 * Math.ceil((high - low - lowerDigits) / 15);
       expect(isOpen(round, 16, CAP * SCALE + (k - 2) * claimed + 4 * deviation * 4)).toBe(false);
     }
+  });
+});
+
+describe('the rule for a measure', () => {
+  const minimum = { routers: 3, requests: CAP, measures: { quality: 250 } };
+  const pairs = { models: ['m'], maxRequests: 2500, minimum, quotas: true, maxScores: 250 };
+  const fields = buildSignedFields(createSignedLayout({ measures: ['success', 'quality'], pairs }));
+  const base = buildRound(3, 30_000_000_001);
+  const round = { ...base, layout: { ...base.layout, fields, pair_minimum: minimum } };
+  // The fields are samples, successes, quality, quality_samples and presence. The second key is watched.
+  const createSums = (scores: number) => Float64Array.of(1, 2, 3, scores, 1e9, 0, 0, 4, 5, 0);
+
+  // The threshold was computed with Python's math.isqrt, from the formula in the specification.
+  it.each([
+    [7_239_807, [1, 2, 0, 0, 1e9]],
+    [7_239_808, [1, 2, 3, 7_239_808, 1e9]],
+  ])('publishes the watched pair and the open words for a count of %i', (scores, published) => {
+    const sums = createSums(scores);
+    applyMinimums(round, 6, sums);
+    expect([...sums]).toEqual([...published, 0, 0, 4, 5, 0]);
+  });
+
+  it.each([
+    [0, '0000100001'],
+    [1, '0001100001'],
+    [2, '1111111111'],
+  ])('reveals only the words that are due after %i openings', (completed, words) => {
+    const sum = { size: 6, values: createSums(1e9) };
+    const { revealed } = getOpening({ config: round as RoundConfig }, { hash: new Uint8Array(32) }, completed, sum);
+    expect(revealed?.join('')).toBe(words);
   });
 });
 
