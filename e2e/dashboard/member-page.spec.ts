@@ -319,6 +319,7 @@ const TRAFFIC = {
       await fleet.operate(`routers revoke ${NEWCOMER}`);
       await getRegion('Certificate').getByText('Revoked').waitFor();
       expect(await getRegion('Certificate').textContent()).not.toMatch(/valid/i);
+      expect(await getRegion('Contributions').textContent()).not.toContain('will join');
       expect(await findPageProblems(page, 'member-revoked')).toEqual([]);
     });
   });

@@ -54,9 +54,11 @@ function Contribution({ round, state, period }: ContributionRow) {
   );
 }
 
-const Contributions = ({ rows }: { rows: readonly ContributionRow[] }) =>
+const Contributions = ({ rows, isReady }: { rows: readonly ContributionRow[]; isReady: boolean }) =>
   rows.length === 0 ? (
-    <Empty title="No rounds yet">The node will join the next round that its limits and the fleet policy allow.</Empty>
+    <Empty title="No rounds yet">
+      {isReady ? 'The node will join the next round that its limits and the fleet policy allow.' : undefined}
+    </Empty>
   ) : (
     <ul class="rows">
       {rows.map((row) => (
@@ -66,14 +68,14 @@ const Contributions = ({ rows }: { rows: readonly ContributionRow[] }) =>
   );
 
 const ContributionsPanel = ({
-  status: { account, participations, privacy, shared_comparisons },
+  status: { account, not_ready: notReady, participations, privacy, shared_comparisons },
 }: {
   status: RouterNodeStatus;
 }) => (
   <Panel id="given" title="Contributions">
     {account ? <p class="fact">This period: {renderInlineCode(account.current.summary)}</p> : null}
     {shared_comparisons ? <p class="fact">{shared_comparisons.summary}</p> : null}
-    <Contributions rows={listContributionRows({ participations, account })} />
+    <Contributions rows={listContributionRows({ participations, account })} isReady={notReady.length === 0} />
     <p class="note">
       Each round receives an encrypted sum
       {typeof privacy?.without_noise === 'number' ? ', which in at least one round had no noise' : ' with noise'}. The
