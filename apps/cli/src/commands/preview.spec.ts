@@ -257,7 +257,7 @@ describe('times', () => {
   it('states that a coordinator would lengthen the period of a quiet fleet', async () => {
     const { notices, changes } = await preview(save(generate({ calls: 800, days: 8 })));
     const number = changes.findIndex(({ kind }) => kind === 'longer_period') + 1;
-    expect(notices).toContainEqual(expect.stringContaining(`lengthen it by itself. Change ${number} `));
+    expect(notices).toContainEqual(expect.stringContaining(`lengthen it automatically. Change ${number} `));
   });
 });
 

@@ -2,7 +2,7 @@
 import { findEntry, MEASURES, readDisplayedValue } from '@secagg/schema/internal';
 import { type PairTraffic, type SimulatedWeek } from './simulate-week';
 
-/** What becomes of the whole fleet's requests. `reached`, `encrypted`, `withheld` and `unlisted` add up to `total`. */
+/** The whole fleet's requests, by their outcome. `reached`, `encrypted`, `withheld` and `unlisted` add up to `total`. */
 export interface RequestAccount {
   readonly total: number;
   /** The requests of published pairs, in the rounds that decrypt them. */

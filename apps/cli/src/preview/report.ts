@@ -71,7 +71,7 @@ export interface PreviewedChange extends FleetDescription, Outcome {
 }
 
 export interface Preview extends FleetDescription, Outcome {
-  /** What the simulation assumes, and what the reader must know before sharing the report or using a command. */
+  /** The assumptions of the simulation, and the warnings about sharing the report and using its commands. */
   readonly notices: readonly string[];
   readonly files: readonly (LogAccount & {
     readonly path: string;
@@ -133,7 +133,7 @@ function warnAboutQuietFleet({ reached_share: share }: Outcome, changes: readonl
   const index = changes.findIndex(({ kind, outcome }) => kind === 'longer_period' && outcome.reached_share > 2 * share);
   if (index < 0) return [];
   return [
-    'This period decrypts so little that a coordinator would lengthen it by itself. ' +
+    'This period decrypts so little that a coordinator would lengthen it automatically. ' +
       `Change ${index + 1} shows the result with a period of ${formatDuration(changes[index].week.periodMs)}.`,
   ];
 }

@@ -38,7 +38,7 @@ export interface SimulatedWeek {
 interface SimulationOptions {
   /**
    * The most samples to draw from one log. Routers beyond this number repeat a sample, which saves time and does not
-   * change what is published, but makes the values less accurate than their intervals state.
+   * change the published pairs, but makes the values less accurate than their intervals state.
    */
   readonly maxSamples: number;
   readonly onRound: (done: number, rounds: number) => void;
