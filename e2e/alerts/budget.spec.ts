@@ -41,9 +41,9 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
     fleet = new MonitoredFleet();
     await fleet.create();
     const { charge_rho: rho } = await readForecast();
-    // With daily rounds, these budgets last for one round and for eighty days.
+    // With daily rounds, these budgets last for one round and for twenty days.
     setBudget('router-0', 1.1 * rho);
-    setBudget('router-1', 80 * rho);
+    setBudget('router-1', 20 * rho);
     await fleet.addNodes();
     await fleet.waitForCommittee();
     for (const id of ['router-0', 'router-1']) await waitForGauge(id);
@@ -70,7 +70,7 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
 
   it("counts the remaining rounds in each node's own ledger", async () => {
     expect((await fleet.status('router-0')).privacy?.remaining_rounds).toBe(0);
-    expect((await fleet.status('router-1')).privacy?.remaining_rounds).toBe(79);
+    expect((await fleet.status('router-1')).privacy?.remaining_rounds).toBe(19);
   });
 
   it('is well, and joins the next round, after following the advice', async () => {
