@@ -112,7 +112,7 @@ export function* auditPresence(
     presence: earlier,
   });
   ensure('presence.audited', presence !== undefined, 'no_decision', 'the round has no first opening', audited.round.at);
-  return presence as VerifiedPresence;
+  return presence;
 }
 
 /** Like {@link auditInSteps}, but does not verify the proofs again that {@link auditPresence} has verified. */
