@@ -93,7 +93,7 @@ it('quotes the fleet directory in the next step', async () => {
 });
 
 it('retains the advice that a new fleet is too small', async () => {
-  const init = 'fleet init acme --owners several --models m,n --nodes a,b,c,d,e,f --dir'.split(' ');
+  const init = 'fleet init acme --owners several --models m,n,o,p,q,r,s,t --nodes a,b,c,d,e,f --dir'.split(' ');
   expect((await onTerminal(...init, join(directory, 'small'))).out).toContain('This fleet is too small');
 });
 

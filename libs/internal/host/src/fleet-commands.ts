@@ -5,7 +5,7 @@
 import { getInstalledCommand } from './installed-command';
 
 export interface FleetCommands {
-  /** Replaces `secagg` at the start of a command, as in `SECAGG_FLEET_DIR=trial npx secagg`. */
+  /** Replaces `secagg` at the start of a command, as in `SECAGG_FLEET_DIR=trial secagg`. */
   readonly executable: string;
   /** The commands that report example traffic to a local fleet's nodes. */
   readonly traffic: readonly string[];
