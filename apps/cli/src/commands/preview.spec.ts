@@ -62,6 +62,11 @@ describe('with the shipped sample', () => {
       period_s: DEFAULT_ROUND_PLAN.intervalMs / 1000,
     }));
 
+  it('states the default period in its help', async () =>
+    expect((await secagg('preview', '--help')).out).toMatch(
+      /--every-s <n> +seconds between rounds \(default: a day\)/,
+    ));
+
   it('publishes only the busy pairs', () =>
     expect(report.pairs.filter((pair) => pair.is_published).map(({ key }) => key)).toEqual([
       'large:chat',
@@ -340,6 +345,33 @@ describe('when a measure is missing', () => {
       { measure: 'quality', reason: 'few_suppliers', detail: 'scores: 18 from 6 routers in 1 round' },
     ]);
     expect(values.quality_score).toEqual({ true: 1 });
+  });
+});
+
+it('states the epsilon of one round if --rounds divides the budget', async () => {
+  const path = save(generate({ days: 2 }));
+  const divided = await preview(path, '--rounds', '40');
+  const stated = await preview(path, '--epsilon', String(divided.epsilon));
+  expect([stated.period_s, stated.minimums]).toEqual([divided.period_s, divided.minimums]);
+});
+
+describe("without SQLite's binary", () => {
+  beforeAll(() =>
+    jest.doMock('libsql', () => {
+      throw new Error('no binary');
+    }),
+  );
+  afterAll(() => jest.dontMock('libsql'));
+
+  it('reads a table of observations', async () => expect((await preview(save(generate()))).published_pairs).toBe(1));
+
+  it("names the remedy for a gateway's log", async () => {
+    const path = join(directory, 'spans.json');
+    writeFileSync(path, '{"resourceSpans":[]}');
+    expect(await secagg('preview', path)).toMatchObject({
+      status: 78,
+      err: expect.stringContaining('npm install --include=optional') as string,
+    });
   });
 });
 

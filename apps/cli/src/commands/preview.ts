@@ -7,7 +7,7 @@ import { parseNodeNames, parseRouters } from '../authority/init/node-defaults';
 import { addTermOptions, deltaOption, ownersOption } from '../authority/policy/policy-options';
 import { CommandResult, type Output, UsageError } from '../base/output';
 import { several, withRole } from '../base/parameter-roles';
-import { asArgument, collect, nameList, parseText, rejectValue } from '../base/parse';
+import { asArgument, collect, nameList, parseText, positiveCount, rejectValue } from '../base/parse';
 import { runPreview } from '../preview/preview';
 import { type ShowProgress } from '../preview/read-logs';
 import { formatPreviewCsv } from '../preview/report-csv';
@@ -72,6 +72,7 @@ export function previewCommand(): Commander {
       'tasks to aggregate for each model, in addition to general (default: those in the logs)',
       collect(nameList),
     )
+    .option('--every-s <n>', 'seconds between rounds (default: a day)', positiveCount)
     .option(...ownersOption)
     .option(...deltaOption);
   return addTermOptions(preview, () => ({ label: 'default:', heading: 'The policy, as in fleet init:' }))

@@ -1,5 +1,7 @@
 /** Derives the terms that `fleet init` would sign, and proposes the models and tasks that the user has not listed. */
 import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { foldName, parseModelId } from '@secagg/gateway-formats/normalise-name';
 import { MAX_PERIOD_MS, type PolicyChoices } from '@secagg/protocol/internal';
 import { type PartyId, SecaggError } from '@secagg/schema';
@@ -12,7 +14,7 @@ import {
   type SignedPairs,
 } from '@secagg/schema/internal';
 import { draftFleet } from '../authority/init/fleet-draft';
-import { warnAboutEpsilon } from '../authority/policy/first-plan';
+import { planCost, warnAboutEpsilon } from '../authority/policy/first-plan';
 import { type PlannedRounds, planRounds } from '../authority/init/plan-rounds';
 import { FLEET_NAME } from '../authority/init/fleet-definition';
 import { CommandError, UsageError } from '../base/output';
@@ -60,7 +62,12 @@ export function planFleet(options: FleetOptions): FleetPlan {
         'of calls; lower --epsilon or raise --budget-epsilon',
     );
   const { measures, pairs } = cluster.layout as SignedLayout & { pairs: SignedPairs };
-  const epsilon = cluster.unsafe_no_noise ? undefined : draft.cost.epsilon;
+  // With --rounds, the draft requests the whole budget, which the policy's limit per round then reduces.
+  const roundEpsilon =
+    options.rounds === undefined
+      ? draft.cost.epsilon
+      : rhoToEpsilon(planCost(cluster, draft.cost).rho, options.delta ?? DEFAULT_DELTA);
+  const epsilon = cluster.unsafe_no_noise ? undefined : roundEpsilon;
   return { options, measures, pairs, rounds, epsilon, warnings: warnAboutEpsilon(cluster, draft.cost.epsilon) };
 }
 
