@@ -44,6 +44,12 @@ it('marks a lower success rate as worse, and a lower latency as better', () =>
     { others: { text: '5.0 ± 0.2' }, difference: { text: '−3.0 (−3.3 to −2.7)' }, badge: { isWorse: false } },
   ]));
 
+it("shows the gateway's clipped latency as a lower bound", () => {
+  const mix = createMix(createProfile(1, 35), createProfile(1, 2));
+  const own = { value: 35.6, is_lower_bound: true };
+  expect(listRows({}, { ...mix, avg_latency: { ...mix.avg_latency, own } })[1].own?.text).toBe('at least 35');
+});
+
 it("shows the gateway's perfect success rate as measured", () => {
   const mix = createMix(createProfile(1, 2), createProfile(1, 2));
   expect(listRows({}, mix)[0]).toMatchObject({ own: { text: '100' }, others: { text: '100 (98–100)' } });

@@ -359,3 +359,34 @@ describe('when a third of the calls is cached and one other member reports cents
     expect(listClear(createRound(drawMix(2400, 2e-6), others))).toEqual([]);
   });
 });
+
+describe('when signals have clipped values', () => {
+  const measures = ['success', 'latency', 'cost'];
+  const signed = createSignedLayout({ input: 'signals', measures, pairs: { ...pairs, countsClipping: true } });
+  const fields = buildSignedFields(signed);
+
+  /** The gateway is faster and cheaper. One side declares 1,000 clipped values of each measure. */
+  function compareClipped(side: 'own' | 'others') {
+    const others = drawRequests(10_000, { latency: 2.5, cost: 8e-6 });
+    const round = createRound(drawRequests(5000, { latency: 0.5, cost: 1e-6 }), others, { fields, noise: 5 });
+    for (const [offset, { name, scale }] of fields.entries()) {
+      if (!name.endsWith('_clipped')) continue;
+      const position = KEYS.indexOf('m:general') * fields.length + offset;
+      (round.source.sums as Float64Array)[position] += 1000 * scale;
+      if (side === 'own') round.part![position] += 1000 * scale;
+    }
+    return compare(round);
+  }
+
+  it.each(['avg_latency', 'cost_efficiency'])("does not call the gateway's clipped %s lower", (quantity) => {
+    const { differences, common_mix: values } = compareClipped('own');
+    expect(differences[quantity]).toMatchObject({ low: expect.any(Number), high: null, is_clear: false });
+    expect(values[quantity].own.is_lower_bound).toBe(true);
+  });
+
+  it.each(['avg_latency', 'cost_efficiency'])("finds the gateway below the others' clipped %s", (quantity) => {
+    const { differences, common_mix: values } = compareClipped('others');
+    expect(differences[quantity]).toMatchObject({ low: null, high: expect.any(Number), is_clear: true });
+    expect(values[quantity].own.is_lower_bound).toBeUndefined();
+  });
+});

@@ -21,6 +21,7 @@ import {
   type ComparedQuantity,
   type Difference,
   getMeasure,
+  isClipped,
   listComparedQuantities,
   measureDifference,
   type Side,
@@ -180,7 +181,11 @@ function readCommonValues(ownSide: Side, otherSide: Side, quantity: DisplayedQua
   const own = readProfileValue(ownSide.profile, quantity);
   const others = readProfileValue(otherSide.profile, quantity);
   if (!own || !others) return undefined;
-  return { own: { value: own.value, unlimited: own.unlimited }, others: { ...others, high: toBound(others.high) } };
+  const bound = isClipped(ownSide, quantity) && { is_lower_bound: true };
+  return {
+    own: { value: own.value, unlimited: own.unlimited, ...bound },
+    others: { ...others, high: toBound(others.high) },
+  };
 }
 
 /** @param tests the number of tasks in which each quantity is tested. The default is one test. */

@@ -10,6 +10,7 @@ import {
   computeQuantileError,
   decodeHistogram,
   DISPLAYED_MEASURES,
+  type DisplayedQuantity,
   estimateQuantile,
   findHistogram,
   findMeasureBound,
@@ -135,6 +136,10 @@ function estimateHiddenShift(side: Side, other: Side, quantity: Mean): number {
   );
 }
 
+/** Returns whether the routers clipped some values of a linear mean, which is its only reason to lack an upper end. */
+export const isClipped = ({ profile, fields }: Side, quantity: DisplayedQuantity): boolean =>
+  profile.estimates?.[quantity]?.high === null && !findHistogram(fields, QUANTITY_BY_NAME[quantity].measure ?? '');
+
 /** @param other A small sample often lacks the rare large values, so the other side's spread is a lower limit. */
 function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined {
   const estimate = side.profile.estimates?.[quantity];
@@ -143,7 +148,7 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
   const { count, deviation } = readSpread(side, quantity);
   const withError = (error: number): Reading => {
     const margin = 2 * Math.hypot(error, side.weightError ?? 0);
-    return { value, below: margin, above: margin, randomError: margin / 2 };
+    return { value, below: margin, above: isClipped(side, quantity) ? Infinity : margin, randomError: margin / 2 };
   };
   const otherSpread = readSpread(other, quantity);
   if (QUANTITY_BY_NAME[quantity].isRate) {

@@ -150,10 +150,11 @@ export const toProfileRow = (profile: ModelProfile): Row =>
 /** A gateway's own values contain no noise, so they are shown as measured, without an interval. */
 export function toOwnCell(
   column: ColumnName,
-  shown: Pick<DisplayedValue, 'value' | 'unlimited'> | undefined,
+  shown: (Pick<DisplayedValue, 'value' | 'unlimited'> & { readonly is_lower_bound?: boolean }) | undefined,
 ): Cell | undefined {
   if (!shown) return undefined;
   const value = (COLUMNS[column].factor ?? 1) * shown.value;
+  if (shown.is_lower_bound) return { text: formatRange({ value, low: value, high: Infinity }), sortValue: shown.value };
   const text = column === 'total_samples' ? formatCount(value) : formatOwnValue(column, value);
   return markLimit(column, { text, sortValue: shown.value }, shown.unlimited);
 }
