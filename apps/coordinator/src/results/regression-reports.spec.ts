@@ -99,4 +99,16 @@ describe("if a round's summary lacks its sums", () => {
       expect(signal.reward_signals['m:t'].avg_latency).toBeCloseTo(2, 1);
     expect(read).toHaveBeenCalledTimes(2);
   });
+
+  it.each([true, undefined])('needs them without histograms only if counts_clipping is set (%s)', async (isSet) => {
+    const { view } = fleet.coordinator.state;
+    const clusters = [{ cluster: config.cluster, layout: { pairs: { counts_clipping: isSet } } }];
+    const journal = { state: { view: { ...view, policy: { ...view.policy, clusters } } } };
+    const transcripts = { read: async () => transcriptMessage.encode(transcript) };
+    const store = { summaries: { read: async () => '{}' }, transcripts };
+    const reports = new RegressionReports({ store, journal } as never, { warn: jest.fn() });
+    const details = { 'm:t': { ...stored.details['m:t'], highest_knots: undefined } };
+    const round = await reports.findServedRound(config.cluster, { ...stored, details });
+    expect(round?.source?.kind).toBe(isSet && 'sums');
+  });
 });

@@ -79,7 +79,7 @@ export class RegressionReports implements Part {
   }
 
   /**
-   * Returns the round of a cluster's latest result. A mean from a histogram cannot be served without the round's sums,
+   * Returns the round of a cluster's latest result. Only its sums have the histograms and the counts of clipped values,
    * so they are recomputed from the transcript if the catalogue was too large to store them.
    */
   async findServedRound(
@@ -88,7 +88,9 @@ export class RegressionReports implements Part {
   ): Promise<StoredRound | undefined> {
     const round = signal.aggregation_round;
     const stored = await this.findRound(cluster, round);
-    if (stored || robust || !Object.values(details).some((pair) => pair.highest_knots)) return stored;
+    if (stored || robust) return stored;
+    const countsClipping = this.countsClipping(cluster);
+    if (!Object.values(details).some((pair) => countsClipping || pair.highest_knots)) return undefined;
     const known = this.recovered.get(cluster);
     if (known?.round === round) return known.sums;
     const sums = recoverSums(this.runtime, roundKey(cluster, round), this.stopping.signal);
@@ -110,6 +112,11 @@ export class RegressionReports implements Part {
   /** Returns the usual time between the cached rounds, or 0 if there are too few. */
   getIntervalMs(cluster: string): number {
     return findUsualInterval(listUsable(this.cached.get(cluster)?.summaries ?? new Map()).map(({ timeMs }) => timeMs));
+  }
+
+  private countsClipping(cluster: string): boolean {
+    const { clusters } = this.runtime.journal.state.view.policy;
+    return clusters.some((entry) => entry.cluster === cluster && entry.layout?.pairs?.counts_clipping);
   }
 
   private listClusters(): string[] {

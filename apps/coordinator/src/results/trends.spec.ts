@@ -84,3 +84,24 @@ it('states the number of scores behind each value of quality', async () => {
   const trends = await buildTrends(store, 'c', 'quality_score', 1, async (round) => ({ round, layout, source }));
   expect(trends).toMatchObject({ keys: { 'm:t': [[1, 0]] }, requests: { 'm:t': [100] } });
 });
+
+it.each([
+  ['avg_latency', 'latency_clipped'],
+  ['cost_efficiency', 'cost_clipped'],
+] as const)('has no point for a clipped %s', async (measure, count) => {
+  const pairs = { models: ['m'], maxRequests: 1000, countsClipping: true };
+  const signed = createSignedLayout({ input: 'signals', measures: ['success', 'latency', 'cost'], pairs });
+  const layout = createSignedRoundLayout(['m:t'], signed);
+  const request = { model: 'm', task: 't', success: true, latency_s: 20, tokens: 1e6, cost_usd: 20 };
+  const source = sumRows(layout, [[request, 1000]], 0, unsafeSeededRandom('none'));
+  const offset = layout.fields.findIndex(({ name }) => name === count);
+  const clipped = { ...source, sums: source.sums.with(offset, 300 * layout.fields[offset].scale) };
+  const header = { aggregation_round: 1, cluster_hash: '', timestamp: '', participant_count: 6 };
+  const store = {
+    finishedRounds: async () => [2, 1].map((round) => ({ key: String(round), round, finishedAtMs: round })),
+    signal: async () =>
+      JSON.stringify({ ...decodeSums(layout, source.sums, { noiseVariance: 0, header }), privacy: {} }),
+  } as unknown as Parameters<typeof buildTrends>[0];
+  const findRound = async (round: number) => ({ round, layout, source: round === 1 ? clipped : source });
+  expect((await buildTrends(store, 'c', measure, 2, findRound)).keys).toEqual({ 'm:t': [null, expect.any(Array)] });
+});

@@ -79,7 +79,7 @@ export async function buildTrends(
 }
 
 /**
- * Returns undefined if the round did not measure the pair.
+ * Returns undefined if the round did not measure the pair, or clipped its values.
  * @param served The signal as clients receive it. Absent if the measure is served as it is stored.
  */
 function readPoint(
@@ -98,6 +98,8 @@ function readPoint(
     ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
     : entry.total_samples;
   const details = served?.details[key] ?? stored.details[key];
+  // A point has two sides, but a clipped mean can be too low by any amount.
+  if (details?.clipped?.[measure]) return undefined;
   const scores = measure === 'quality_score' ? details?.quality_samples : undefined;
   const shown = served && readDisplayedValue(served, key, measure);
   const point = { requests: stored.robust ? null : (scores ?? requests), isLimited: shown?.unlimited !== undefined };
