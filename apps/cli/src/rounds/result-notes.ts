@@ -34,7 +34,6 @@ const MAX_MODELS_SHOWN = 20;
 
 const isGeneral = (key: string): boolean => splitKey(key).task === GENERAL_TASK;
 const lacksRequests = ({ reason }: Withheld): boolean => reason === 'noise' || reason === 'no_samples';
-const improvesWithRounds = (entry: Withheld): boolean => lacksRequests(entry) || entry.reason === 'lower_bound';
 const listKeys = (served: DecodedSums): string[] => [
   ...new Set([...listPublishedKeys(served), ...served.withheld.map(({ key }) => key)]),
 ];
@@ -77,7 +76,11 @@ function describeCatalogue(served: PublishedSignal): string[] {
   ];
 }
 
-function suggestPooling({ pooled, signal }: PublishedSignal, withheld: readonly Withheld[]): string[] {
+function suggestPooling({ pooled, signal, details }: PublishedSignal, withheld: readonly Withheld[]): string[] {
+  // Pooling reduces the noise, but cannot restore the values that the routers clipped.
+  const improvesWithRounds = (entry: Withheld): boolean =>
+    lacksRequests(entry) ||
+    (entry.reason === 'lower_bound' && !Object.hasOwn(details[entry.key]?.clipped ?? {}, entry.measure ?? ''));
   if (pooled || signal.aggregation_round === 1 || !withheld.some(improvesWithRounds)) return [];
   return [
     `Add --rounds ${SUGGESTED_ROUNDS} to \`round result\` to pool recent rounds, which withholds fewer values and costs no budget.`,

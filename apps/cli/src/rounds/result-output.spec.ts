@@ -83,6 +83,14 @@ it('suggests pooling only if a value is withheld', () => {
   expect(formatTable({ ...createResult({ quality_score: 3 }), withheld: [] })).toContain('--rounds 7');
 });
 
+it('does not suggest pooling for a clipped mean', () => {
+  const { details, ...result } = createResult();
+  const clipped = { avg_latency: { share: 0.5, raise: '--max-latency-s' } };
+  const table = formatTable({ ...result, details: { 'm:chat': { ...details['m:chat'], clipped } }, withheld: [] });
+  expect(table).toContain('is only a lower bound');
+  expect(table).not.toContain('--rounds');
+});
+
 describe.each([
   ['avg_latency', /±0.04 +- +12.0/],
   ['quality_score', /±1.2 +- +4.5/],

@@ -1,13 +1,13 @@
 /** Explains an empty signal in words. The values come from withheld-diagnosis.ts. */
 import { type RoundConfig, type ScreenedResult } from '@secagg/schema';
+import { listMeasureNotes } from '@secagg/schema/internal';
 import { type PublishedResult } from '../core/result/published-result';
 import { diagnoseEmptySignal, type Diagnosis, type Remedy } from './withheld-diagnosis';
 
 /** The coordinator cannot distinguish misspelt pairs from low traffic, because nodes never send unlisted names. */
 const CHECK_NAMES = "Also check each node's signalReport for pairs that the catalogue lacks";
 
-const NO_LATENCY =
-  'no model-task pair has enough requests with a latency, which a signal requires; `without_latency` has their other values';
+const NEEDS_LATENCY = 'which a signal requires; `without_latency` has their other values';
 
 const format = (value: number): string => Math.ceil(value).toLocaleString('en-US');
 
@@ -17,11 +17,20 @@ export function explainEmptySignal(
   config: RoundConfig,
 ): { reason?: 'all_withheld'; message?: string } {
   if (Object.keys(result.signal.reward_signals).length > 0) return {};
-  if (result.without_latency) return { reason: 'all_withheld', message: NO_LATENCY };
+  if (result.without_latency) return { reason: 'all_withheld', message: describeMissingLatency(result) };
   return {
     reason: 'all_withheld',
     message: `${describeDiagnosis(diagnoseEmptySignal(result, config))}. ${CHECK_NAMES}`,
   };
+}
+
+/** More requests would not help a latency that the routers clipped, or that only one router supplied. */
+function describeMissingLatency({ withheld, details }: ScreenedResult<PublishedResult>): string {
+  const encrypted = withheld.filter(({ measure, reason }) => measure === 'avg_latency' && reason === 'few_suppliers');
+  if (encrypted.length === 0 && !Object.values(details).some(({ clipped }) => clipped?.avg_latency))
+    return `no model-task pair has enough requests with a latency, ${NEEDS_LATENCY}`;
+  const notes = listMeasureNotes({ withheld: encrypted, details });
+  return `no model-task pair has a measured latency, ${NEEDS_LATENCY}. ${notes.join(' ')}`;
 }
 
 function describeDiagnosis(diagnosis: Diagnosis): string {

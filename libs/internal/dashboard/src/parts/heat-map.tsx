@@ -9,7 +9,7 @@ import {
   RANGE_NOTE,
 } from '@secagg/schema/internal';
 import { type Estimate, formatCount, formatEstimate, isKnown } from './format';
-import { getBounds, isRate, MEASURE_LABELS } from './measures';
+import { getBounds, isRate, listEncryptedPairs, MEASURE_LABELS } from './measures';
 import { Empty } from './panel';
 
 export interface HeatCell {
@@ -45,7 +45,7 @@ export function HeatMap({ measure, cells, result }: Props) {
   const [models, tasks] = [listNames(cells.map(({ model }) => model)), listNames(cells.map(({ task }) => task))];
   const byPair = new Map(cells.map(({ model, task, estimate }) => [`${model}:${task}`, estimate]));
   const ownPairs = new Set(cells.filter(({ isOwn }) => isOwn).map(({ model, task }) => `${model}:${task}`));
-  const closedPairs = new Set(result?.withheld.filter(({ reason }) => reason === 'few_routers').map(({ key }) => key));
+  const closedPairs = new Set(result && listEncryptedPairs(result, measure));
   const describeGap = (key: string): string => (closedPairs.has(key) ? 'not decrypted' : 'no data');
   const { limit, max } = getBounds(measure, [...byPair.values()]);
   // A shade must also hold for the plain mean, and for the whole of a range.

@@ -1,7 +1,7 @@
 import { type PublishedSignal, type Trends } from '@secagg/coordinator-api';
 import { rateError } from '@secagg/schema/internal';
 import { formatEstimate } from './format';
-import { listSeries, qualifyMean, readEstimate } from './measures';
+import { listEncryptedPairs, listSeries, qualifyMean, readEstimate } from './measures';
 
 describe('rateError', () => {
   /** Returns the probability of each number of successes, starting at 0. */
@@ -121,4 +121,14 @@ it('reduces the prior of a quiet pair to a lower bound of its cost', () => {
   expect(formatEstimate(qualifyMean({ value: 3, error: 0.25 }, published, 'm:t', 'cost_efficiency'), 1)).toBe(
     'at least 2.5',
   );
+});
+
+it('lists a pair as encrypted only in its closed measures', () => {
+  const withheld: PublishedSignal['withheld'] = [
+    { key: 'a:t', reason: 'few_routers' },
+    { key: 'b:t', measure: 'quality_score', reason: 'few_suppliers' },
+    { key: 'b:t', measure: 'cost_efficiency', reason: 'noise' },
+  ];
+  expect(listEncryptedPairs({ withheld }, 'quality_score')).toEqual(['a:t', 'b:t']);
+  expect(listEncryptedPairs({ withheld }, 'cost_efficiency')).toEqual(['a:t']);
 });

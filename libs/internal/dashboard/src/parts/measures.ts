@@ -98,3 +98,11 @@ export function qualifyMean(
   if (shown ? shown.high < Infinity : measure !== 'avg_latency') return flagged;
   return { ...flagged, atLeast: Math.max(0, mean.value - 2 * mean.error) };
 }
+
+/** Lists the pairs that remained encrypted, either as a whole or in this measure. */
+export const listEncryptedPairs = ({ withheld }: Pick<PublishedSignal, 'withheld'>, measure: TrendMeasure): string[] =>
+  withheld
+    .filter(
+      (entry) => entry.reason === 'few_routers' || (entry.reason === 'few_suppliers' && entry.measure === measure),
+    )
+    .map(({ key }) => key);
