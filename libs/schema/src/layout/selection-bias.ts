@@ -9,7 +9,7 @@ import { type KeyedLayout, THRESHOLD_DEVIATIONS } from './presence';
 /**
  * By Stein's identity ("Estimation of the Mean of a Multivariate Normal Distribution", 1981, lemma 1), the bias of a
  * truncated normal variable, in deviations, equals its density at the threshold. This kernel estimates that density. Its
- * mean is within 0.2 of the bias unless the true count is over one deviation below the threshold, where few rounds open.
+ * mean is within 0.2 of the bias unless the true count is more than one deviation below the threshold, where few rounds open.
  */
 const estimateDensity = (deviations: number): number => 4 * Math.exp(-3 * Math.max(0, deviations));
 

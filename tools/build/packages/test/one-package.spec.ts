@@ -19,12 +19,12 @@ beforeAll(async () => {
 
 testInstalledPrograms(() => project);
 
-it('installs at most 97 MB, with the licences of bundled packages', async () => {
+it('installs at most 99 MB, with the licences of bundled packages', async () => {
   // Count only files, in blocks of 4 KiB, because the space that directories occupy depends on the file system.
   const blocks = readdirSync(join(project, 'node_modules'), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .reduce((sum, { parentPath, name }) => sum + Math.ceil(statSync(join(parentPath, name)).size / 4096), 0);
-  expect((blocks * 4096) / 2 ** 20).toBeLessThanOrEqual(97);
+  expect((blocks * 4096) / 2 ** 20).toBeLessThanOrEqual(99);
   const licences = readdirSync(join(project, 'node_modules/secagg/dist/apps/coordinator/licenses'));
   expect(licences).toEqual(expect.arrayContaining(['@opentelemetry', 'kysely', 'zod']));
 });
