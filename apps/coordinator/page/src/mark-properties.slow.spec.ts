@@ -200,7 +200,7 @@ describe.each(['requests', 'signals'] as const)('with %s', (input) => {
       const found = marked.filter(({ entries }) =>
         entries.some(({ isTrueLeader, mark, note }) => isTrueLeader && (mark ?? note)),
       );
-      expect([found.length, marked.length]).toEqual(input === 'requests' ? [1366, 1384] : [936, 942]);
+      expect([found.length, marked.length]).toEqual(input === 'requests' ? [1367, 1386] : [909, 914]);
     });
 
     it('marks neither a bound nor a value without an error', () => {

@@ -150,6 +150,8 @@ describe.each([
       const simulate = createRoundSimulator('loss', { input });
       const workload = vary((situation) => ({
         ...oppositeMix(situation),
+        // Each task needs this many scores to pass the minimum of signals.
+        ...(input === 'signals' && { scored: 0.2 }),
         ...(situation.isOwn && worsen(TASKS[situation.task])),
       }));
       return repeat(length, () => simulate(4, workload));
@@ -186,13 +188,14 @@ describe.each([
     }
   });
 
-  it('compares a week with 40 scores per pair and round', () => {
-    const simulate = createRoundSimulator('scores', { input });
+  it('compares a week with 50 scores per pair and round', () => {
+    // A minimum per measure would leave so few scores encrypted.
+    const simulate = createRoundSimulator('scores', { input, owners: 'one' });
     const results = repeat(20, () =>
       compare(
         simulate(
           28,
-          vary(() => ({ scored: 40 / 6000 })),
+          vary(() => ({ scored: 50 / 6000 })),
         ),
       ),
     );

@@ -99,6 +99,16 @@ describe.each<[string, PolicyChoices]>([
 ])('a fleet of 0.18.0 without the term %s', (term, options) => {
   const policy = create(options);
 
+  it('gains it only once every router can read it', () => {
+    const upgrade = (release: string) => select(change(policy, {}, { added: [term], release }));
+    expect(['0.18.0', '0.19.0'].map((release) => listMissing(upgrade(release), 'several').length)).toEqual([1, 0]);
+  });
+
+  it('never loses a signed term to an old router', () => {
+    const upgraded = change(policy, {}, { added: [term] });
+    expect(change(upgraded, {}, { release: '0.18.0' })).toEqual({ ...upgraded, version: 3 });
+  });
+
   it('lacks a protection that no option declines', () =>
     expect(listMissing(select(policy), 'several')).toMatchObject([{ term, declinedBy: null }]));
 

@@ -3,7 +3,7 @@ import { type PolicyTerms } from '../core/fleet/authority';
 import { TERM_LIST } from './all-terms';
 
 /** Parties of earlier releases are not supported, even if they can read the policy. */
-const OLDEST_SUPPORTED_RELEASE = '0.18.0';
+export const OLDEST_SUPPORTED_RELEASE = '0.18.0';
 
 export const compareReleases = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
 

@@ -7,7 +7,7 @@
  */
 import { existsSync } from 'node:fs';
 import { hadSampledRounds, shellQuote } from '@secagg/host';
-import { DEFAULT_OWNERS, formatRoundEpsilon } from '@secagg/protocol/internal';
+import { DEFAULT_OWNERS, formatRoundEpsilon, POLICY_RELEASE } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
 import { CHOICES_FILE } from '../../fleet-directory/cluster-choices';
@@ -20,7 +20,7 @@ import { signAndPublish } from '../publishing/publish';
 import { adoptPlan, fetchRunningPlan, type RunningPlan } from './adopted-plan';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
 import { checkNodesAwaitConsent } from './consenting-nodes';
-import { describeOldNodes } from './old-nodes';
+import { chooseRelease, describeOldNodes } from './old-nodes';
 import { describeFurtherSharing, listRemovedModes } from './removed-modes';
 import { warnAboutSharedInvitations } from './shared-invitations';
 import { listUpgradeEffects } from './upgrade-effects';
@@ -37,6 +37,8 @@ interface Upgrade {
   readonly clusterId: string;
   /** Undefined if the coordinator is unreachable. */
   readonly plan: RunningPlan | undefined;
+  /** The release that must be able to read the policy. Undefined if the coordinator is unreachable. */
+  readonly release?: string;
   readonly warnings: readonly string[];
 }
 
@@ -89,10 +91,13 @@ async function consultCoordinator(
       const cluster = requireCluster(directory, clusterId);
       if (hadSampledRounds(directory.policy(), cluster)) checkNodesAwaitConsent(overview, cluster);
       const plan = await fetchRunningPlan(client, record.clusters[clusterId].hash);
-      const oldNodes = await describeOldNodes(client);
+      const latest = await client.overview();
+      const release = chooseRelease(latest);
+      const oldNodes = describeOldNodes(latest, release);
       if (oldNodes && !force && !dryRun)
         throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
-      return { clusterId, plan, warnings: oldNodes ? [oldNodes] : [] };
+      const warnings = [oldNodes, release !== POLICY_RELEASE && describeOmittedTerms(release)];
+      return { clusterId, plan, release, warnings: warnings.filter((warning) => typeof warning === 'string') };
     });
   } catch (error) {
     // An operator who passes a URL expects to reach it.
@@ -101,9 +106,14 @@ async function consultCoordinator(
   }
 }
 
+const describeOmittedTerms = (release: string): string =>
+  `some nodes run ${release}, so the policy omits the protections that need ${POLICY_RELEASE}; repeat this command ` +
+  'after you have upgraded every party';
+
 const describeOffline = (cause: string): string =>
   `the command cannot reach the coordinator (${cause}), so it neither checks the parties' releases nor publishes the ` +
-  'policy; run secagg fleet publish afterwards. If the authority is offline, first copy policy.cbor, freshness.cbor ' +
+  `policy, which can need ${POLICY_RELEASE}; run secagg fleet publish afterwards. ` +
+  'If the authority is offline, first copy policy.cbor, freshness.cbor ' +
   `and ${CHOICES_FILE} to the online copy of this directory, as far as they exist`;
 
 /** Returns an error that states the command for the authority's machine, with the values of the coordinator's plan. */
@@ -134,7 +144,7 @@ function explainOnlineCopy(
 function signUpgrade(
   directory: FleetDirectory,
   options: PolicyChangeOptions,
-  { clusterId, plan, warnings }: Upgrade,
+  { clusterId, plan, release, warnings }: Upgrade,
 ): PolicyChange {
   const policy = directory.policy();
   const cluster = requireCluster(directory, clusterId);
@@ -167,7 +177,7 @@ function signUpgrade(
     plannedKeys: plan?.plannedKeys,
   };
   const sharedInvitations = terms.owners ? warnAboutSharedInvitations(directory, terms.owners) : [];
-  const result = applyPolicyOptions(directory, terms, { owners: ownersBefore, added });
+  const result = applyPolicyOptions(directory, terms, { owners: ownersBefore, added, release });
   const changes = [...listRemovedModes(policy, cluster), ...(result.changes ?? [])];
   return addWarnings({ ...result, changes }, [
     ...listUpgradeEffects(policy, cluster, terms),

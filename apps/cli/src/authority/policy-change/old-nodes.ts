@@ -1,6 +1,6 @@
 /** Finds the nodes whose release may be too old for a policy, from the versions that the coordinator has recorded. */
-import { type CoordinatorClient, type Overview } from '@secagg/client';
-import { compareReleases, POLICY_RELEASE } from '@secagg/protocol/internal';
+import { type Overview } from '@secagg/client';
+import { compareReleases, OLDEST_SUPPORTED_RELEASE, POLICY_RELEASE } from '@secagg/protocol/internal';
 
 export interface OldNodes {
   /** The routers whose last poll stated an earlier release. */
@@ -20,11 +20,15 @@ export function findOldNodes({ contacts = [], routers }: Overview, release: stri
   };
 }
 
+/** Returns the latest release whose terms the routers read. A router of an unknown release does not lower it. */
+export const chooseRelease = (overview: Overview): string =>
+  findOldNodes(overview, POLICY_RELEASE)?.old.length ? OLDEST_SUPPORTED_RELEASE : POLICY_RELEASE;
+
 /** Returns a message that names the nodes that may be too old, or undefined if there are none. */
-export async function describeOldNodes(client: CoordinatorClient): Promise<string | undefined> {
-  const nodes = findOldNodes(await client.overview(), POLICY_RELEASE);
-  if (!nodes) return `the coordinator does not report whether its nodes run ${POLICY_RELEASE} or later`;
+export function describeOldNodes(overview: Overview, release: string): string | undefined {
+  const nodes = findOldNodes(overview, release);
+  if (!nodes) return `the coordinator does not report whether its nodes run ${release} or later`;
   const names = [...nodes.old, ...nodes.unknown].sort();
   if (names.length === 0) return undefined;
-  return `these nodes are older than ${POLICY_RELEASE}, or have not connected since the coordinator started: ${names.join(', ')}`;
+  return `these nodes are older than ${release}, or have not connected since the coordinator started: ${names.join(', ')}`;
 }
