@@ -95,7 +95,7 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
     const full = await client.presence(fleet.cluster, 1);
     expect(full.contributions.map(({ ciphertext }) => ciphertext !== undefined)).toEqual([true, true, true]);
     const contributions = full.contributions.map(({ header }) => ({ header }));
-    expect(await client.presence(fleet.cluster, 1, {}, { omitCiphertexts: true })).toEqual({ ...full, contributions });
+    expect(await client.presence(fleet.cluster, 1, {}, true)).toEqual({ ...full, contributions });
   });
 
   it('publishes the shared pair although one member gives no third answer', async () => {

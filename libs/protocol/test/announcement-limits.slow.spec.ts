@@ -22,7 +22,7 @@ type Bound = [problem: string | RegExp, change: (excess: number) => Changes];
 
 const PERIOD_MS = 60_000;
 const pairs = { models: ['a'], maxRequests: 100 };
-const minimum = { routers: 3, requests: 40, measures: {} };
+const minimum = { routers: 3, requests: 40, measures: { cost: 50 } };
 const vectors = { keys: [], fields: [], vector: { length: 4, l2Bound: 1 } };
 /** This much noise widens the words beyond the minimum of the layout's schema. */
 const privacy = { rho: 1e-5 };
@@ -164,13 +164,13 @@ function listExactValues({ config: { layout, verified_inputs: proofs }, policy }
   );
   if (proofs)
     values.push(['limit on scores', (by) => ({ round: { verified_inputs: { max_scored_per_router: total + by } } })]);
-  if (layout.pair_minimum)
+  const { pair_minimum: signed } = layout;
+  const withMinimum = (change: object): Changes => ({ layout: { pair_minimum: { ...minimum, ...signed, ...change } } });
+  if (signed)
     values.push(
-      ['its minimum per pair', (by) => ({ layout: { pair_minimum: { ...minimum, routers: minimum.routers + by } } })],
-      [
-        'minimum per pair is 3',
-        (by) => ({ layout: { pair_minimum: { ...minimum, requests: minimum.requests + by } } }),
-      ],
+      ['its minimum per pair', (by) => withMinimum({ routers: signed.routers + by })],
+      ['minimum per pair is 3', (by) => withMinimum({ requests: signed.requests + by })],
+      ['for cost', (by) => withMinimum({ measures: { ...signed.measures, cost: 50 + by } })],
     );
   return values;
 }

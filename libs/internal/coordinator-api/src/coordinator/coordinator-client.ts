@@ -292,13 +292,11 @@ export class CoordinatorClient extends PartyClient {
     return viewTranscript(await this.download(path, transcriptMessage.maxBytes, call));
   }
 
-  /** Fetches the transcript of a round's latest opening before the last, without verifying it. */
-  async presence(
-    cluster: string,
-    round: number,
-    call?: CallOptions,
-    { omitCiphertexts = false } = {},
-  ): Promise<Transcript> {
+  /**
+   * Fetches the transcript of a round's latest opening before the last, without verifying it.
+   * @param omitCiphertexts for a member that already has their sum
+   */
+  async presence(cluster: string, round: number, call?: CallOptions, omitCiphertexts = false): Promise<Transcript> {
     const path = `${roundPath(cluster, round)}/presence${omitCiphertexts ? '?omit_ciphertexts=true' : ''}`;
     return viewTranscript(await this.download(path, transcriptMessage.maxBytes, call));
   }
