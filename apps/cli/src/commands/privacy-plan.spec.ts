@@ -69,7 +69,7 @@ describe('the documented bounds for a changed request', () => {
 describe('privacy plan', () => {
   /** The input `signals` has one field for each sum, so the tests can build a round's sums by hand. */
   const SIGNALS = '--owners one --quotas off --input signals'.split(' ');
-  const pairs = { models: ['m'], maxRequests: 1000 };
+  const pairs = { models: ['m'], maxRequests: 1000, countsClipping: true };
   const fields = buildSignedFields(createSignedLayout({ input: 'signals', pairs }));
 
   describe('when a request changes', () => {
