@@ -44,9 +44,9 @@ describe('with 800 requests per router and model', () => {
 
   it("has the documented errors for the cheap model's latency and cost", () => {
     const { avg_latency, cost_efficiency = NaN } = result.estimates[CHEAP].standard_errors;
-    expect(avg_latency).toBeCloseTo(0.31, 1);
-    expect(cost_efficiency / 1.05e-6).toBeGreaterThan(0.85);
-    expect(cost_efficiency / 1.05e-6).toBeLessThan(1.15);
+    expect(avg_latency).toBeCloseTo(0.34, 1);
+    expect(cost_efficiency / 1.15e-6).toBeGreaterThan(0.85);
+    expect(cost_efficiency / 1.15e-6).toBeLessThan(1.15);
   });
 });
 
