@@ -14,6 +14,7 @@ import { Enrolment } from '../../src/fleet/enrolment';
 import { RoundFeed } from '../../src/rounds/round-feed';
 import { AcceptedTokenTable } from '../../src/store/router/accepted-tokens';
 import { RoundHistory } from '../../src/store/router/round-history';
+import { TermsRecordTable } from '../../src/store/router/terms-record';
 import { TASKS } from '../../src/tasks';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
@@ -120,6 +121,10 @@ const withRoute = (pattern: RegExp) => () => (breakRoute(pattern), startNode());
 
 /** Each case causes its fault, and returns the affected node. */
 const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> = {
+  accepted_terms: () => {
+    breakMethod(TermsRecordTable.prototype, 'write');
+    return startNode();
+  },
   retention: withJob('deleteExpired'),
   period_terms: withJob('setSignedPairs'),
   trial_priors: withJob('publishedPriors'),
