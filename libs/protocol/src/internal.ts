@@ -1,4 +1,7 @@
-/** Exports for Secagg's own projects. They are not public, and may change in any release. */
+/**
+ * Exports for Secagg's own projects. They are not public, and may change in any release. They stay in one file because
+ * they form one entry point, without logic.
+ */
 export { isHonoured, receiptEvidence, verifyReceiptEvidence } from './accountability/evidence/receipt-not-honoured';
 export {
   canBeAccidental,

@@ -98,7 +98,7 @@ function formatTable({ pairs, rounds }: Preview, { result, plan }: SimulatedWeek
 
 function explainReason({ measure, reason }: Missing, { minimums }: Preview): string {
   const subject = measure === undefined ? 'The pair' : `The measure ${measure}`;
-  // A pair whose calls all failed has latencies in the logs, but none of them counts.
+  // Every logged call has a latency, but the layout counts it only if the call succeeded.
   if (reason === 'not_logged' && measure === 'latency') return `${subject} has no successful call to describe`;
   if (reason === 'not_logged') return `${subject} is not in the logs`;
   if (reason === 'no_requests') return `${subject} has no requests`;

@@ -35,8 +35,8 @@ const StartRound = ({ cluster }: Pick<Props, 'cluster'>) =>
   ) : null;
 
 export function RoundPanel({ rounds, progress, cluster, now }: Props) {
-  const newest = rounds.data?.rounds[0];
-  if (!newest)
+  const latest = rounds.data?.rounds[0];
+  if (!latest)
     return (
       <Panel id="round" title="Round">
         <Loaded from={rounds}>
@@ -52,16 +52,16 @@ export function RoundPanel({ rounds, progress, cluster, now }: Props) {
       </Panel>
     );
   return (
-    <Panel id="round" title={`Round ${newest.round}`} aside={renderOutcome(newest)}>
-      {newest.has_progress ? (
+    <Panel id="round" title={`Round ${latest.round}`} aside={renderOutcome(latest)}>
+      {latest.has_progress ? (
         <Loaded from={progress}>{(round) => <Timeline round={round} now={now} />}</Loaded>
       ) : (
-        <Empty title={`Round ${newest.round} has finished`} />
+        <Empty title={`Round ${latest.round} has finished`} />
       )}
       <p class="note">
-        <RoundLink round={newest.round}>Open round {newest.round}</RoundLink> to see its routers, and who verified it.
+        <RoundLink round={latest.round}>Open round {latest.round}</RoundLink> to see its routers, and who verified it.
       </p>
-      {isRunning(newest.phase) ? null : <StartRound cluster={cluster} />}
+      {isRunning(latest.phase) ? null : <StartRound cluster={cluster} />}
     </Panel>
   );
 }
