@@ -364,15 +364,6 @@ describe("without SQLite's binary", () => {
   afterAll(() => jest.dontMock('libsql'));
 
   it('reads a table of observations', async () => expect((await preview(save(generate()))).published_pairs).toBe(1));
-
-  it("names the remedy for a gateway's log", async () => {
-    const path = join(directory, 'spans.json');
-    writeFileSync(path, '{"resourceSpans":[]}');
-    expect(await secagg('preview', path)).toMatchObject({
-      status: 78,
-      err: expect.stringContaining('npm install --include=optional') as string,
-    });
-  });
 });
 
 it('writes no file, and repeats its report', async () => {

@@ -1,6 +1,5 @@
 /** Reads each router's log once, and divides the fleet's routers among the logs. */
 import { CallLog, type ColumnMap, type LogAccount, LogError } from '@secagg/call-logs';
-import { loadSqlite } from '@secagg/journal/sqlite';
 import { requireProgram } from '../base/executables';
 import { CommandError } from '../base/output';
 import { CallTable } from './call-table';
@@ -19,12 +18,7 @@ interface ReadOptions {
   readonly tasks?: readonly string[] | undefined;
 }
 
-/** @throws HostFault if SQLite is missing, which only a gateway's log needs */
-function findNodeProgram(): string {
-  // The node's thread opens a database, and its error would arrive here without its class and be reported as a bug.
-  loadSqlite();
-  return requireProgram('router-node');
-}
+const findNodeProgram = (): string => requireProgram('router-node');
 
 /** @throws CommandError if a file is unreadable or ambiguous, or has no call that a node would count */
 export async function readLog(

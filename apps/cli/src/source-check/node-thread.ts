@@ -1,10 +1,8 @@
 /** Runs the node's own code on a store in memory. */
 import { once } from 'node:events';
-import { dirname, join } from 'node:path';
-import { Worker } from 'node:worker_threads';
+import { startNodeThread } from '@secagg/call-logs';
 import { type SignalReplay, type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
 import { type SpanCount, type SpanCountRequest } from '@secagg/gateway-formats/span-count';
-import { loadSqlite } from '@secagg/journal/sqlite';
 import { requireProgram } from '../base/executables';
 import { deferStopSignals } from '../base/stop-signals';
 
@@ -17,10 +15,7 @@ export const replaySignals = (request: SignalReplayRequest, onProgress: Progress
   runThread(request, onProgress);
 
 async function runThread<Result extends object>(request: object, onProgress?: ProgressListener): Promise<Result> {
-  // The thread opens a database, and its error would arrive here without its class and be reported as a bug.
-  loadSqlite();
-  const script = join(dirname(requireProgram('router-node')), 'source-check-worker.js');
-  const worker = new Worker(script, { workerData: request });
+  const worker = startNodeThread(requireProgram('router-node'), request);
   let result: Result | undefined;
   worker.on('message', (message: Result | number) => {
     if (typeof message === 'number') onProgress?.(message);

@@ -1,7 +1,5 @@
 /** Reads LiteLLM's rows and OTLP with the node's own code, whose store decides which reports describe the same call. */
 import { on } from 'node:events';
-import { dirname, join } from 'node:path';
-import { Worker } from 'node:worker_threads';
 import {
   type BodyPart,
   type LogReplayRequest,
@@ -11,6 +9,7 @@ import {
 } from '@secagg/gateway-formats/log-replay';
 import { InvalidValueError } from '@secagg/host';
 import { type AccountBuilder } from './account';
+import { startNodeThread } from './node-thread';
 import { BodySplitter, PART_BYTES } from './request-bodies';
 
 export interface GatewayLog {
@@ -24,7 +23,7 @@ export interface GatewayLog {
 export async function readGatewayLog(log: GatewayLog, account: AccountBuilder): Promise<void> {
   const { format, text, listedTasks, nodeProgram } = log;
   const workerData: LogReplayRequest = { log: { listedTasks } };
-  const worker = new Worker(join(dirname(nodeProgram), 'source-check-worker.js'), { workerData });
+  const worker = startNodeThread(nodeProgram, workerData);
   // The iterator also retains an error that the thread throws while no step is waiting.
   const messages = on(worker, 'message', { close: ['exit'] });
   const send = async (step: ReplayStep): Promise<ReplayOutcome> => {

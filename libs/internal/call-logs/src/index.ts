@@ -3,3 +3,4 @@ export { describeAccount, type LogAccount, type LoggedCall } from './account';
 export { CallLog, LogError, type LogOptions } from './call-log';
 export { type ColumnMap, COLUMNS_OPTION, parseColumnMap } from './columns';
 export { NumberReader } from './numbers';
+export { startNodeThread } from './node-thread';

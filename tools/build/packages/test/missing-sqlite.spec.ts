@@ -34,6 +34,7 @@ beforeAll(async () => {
   const authorityKey = readFileSync(at(fleet.authorityKeyFile), 'utf8').trim();
   const cohort = { coordinatorUrl, authorityKey, fleet: 'acme', cluster: fleet.cluster };
   writeFileSync(at('parent.json'), JSON.stringify({ ...service, cohorts: [cohort] }));
+  writeFileSync(at('spans.json'), '{"resourceSpans":[]}');
 
   // The linked package finds the workspace's binary, whereas a copy does not.
   unlinkSync(at('node_modules/libsql'));
@@ -56,6 +57,7 @@ describe("without SQLite's binary", () => {
 
   it.each([
     { line: 'fleet init other --models m --dir other' },
+    { line: 'preview spans.json' },
     { line: 'doctor', configFile: 'node.json' },
     { line: 'coordinator', configFile: COORDINATOR },
     { line: 'router-node', configFile: 'node.json' },
@@ -75,6 +77,13 @@ describe("without SQLite's binary", () => {
     }));
     writeFileSync(at('signals.jsonl'), signals.map((signal) => JSON.stringify(signal)).join('\n'));
     expectAdvice(runCommand('check-source --signals signals.jsonl'));
+  });
+
+  it("names the remedy in secagg demo with a gateway's log", () => {
+    const { status, stderr } = runCommand('demo --input spans.json');
+    expect(stderr).toMatch(ADVICE);
+    expect(stderr).not.toContain('internal');
+    expect(status).toBe(1);
   });
 
   it('names the remedy in secagg start', async () => {
