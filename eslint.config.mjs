@@ -55,7 +55,7 @@ const boundaries = [
   },
   {
     sourceTag: 'lib:call-logs',
-    onlyDependOnLibsWithTags: ['lib:schema', 'lib:host', 'lib:row-files', 'lib:gateway-formats'],
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:host', 'lib:journal', 'lib:row-files', 'lib:gateway-formats'],
   },
   { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:host', 'lib:comparison'] },
   {
@@ -390,6 +390,26 @@ export default tseslint.config(
           'MemberExpression[object.name="process"][property.name="cwd"]',
           'MemberExpression[object.property.name="env"][property.name=/^SECAGG_(FLEET_DIR|CONFIG|ID)$/]',
         ].map((selector) => ({ selector, message: "use the command's target instead (apps/cli/README.md)" })),
+      ],
+    },
+  },
+  {
+    // These functions read a file or a stream of any size. Only the demo and the tests may trust their files.
+    files: [
+      'apps/*/src/**/*.ts',
+      'libs/internal/{host,call-logs,row-files}/src/**/*.ts',
+      'libs/features/{gateway-client,node-*}/src/**/*.ts',
+    ],
+    ignores: ['**/*.spec.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          patterns: [
+            { regex: '^(node:)?fs(/promises)?$', importNames: ['default', 'promises', 'readFile', 'readFileSync'] },
+            { regex: '^(node:)?stream/consumers$' },
+          ].map((pattern) => ({ ...pattern, message: 'Use readLimitedFile or readLimitedInput from @secagg/host.' })),
+        },
       ],
     },
   },

@@ -1,7 +1,8 @@
 /** Gives PostgreSQL's client tools the TLS settings of the coordinator's driver, whose defaults differ from libpq's. */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import tls from 'node:tls';
+import { readLimitedFile } from '@secagg/host';
 import { type DatabaseUrl, disablesTls, PostgresClient } from '@secagg/postgres';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -22,7 +23,7 @@ export function translateTls(url: DatabaseUrl, environment: Environment): ToolTl
   const key = url.parameters.get('sslkey');
   const files: Record<string, string> = {};
   if (isVerified && !authority && !environment.PGSSLROOTCERT) files.PGSSLROOTCERT = listAuthorities(environment);
-  if (key && isTooOpenForLibpq(key)) files.PGSSLKEY = readFileSync(key, 'utf8');
+  if (key && isTooOpenForLibpq(key)) files.PGSSLKEY = readLimitedFile(key).toString();
   const variables = {
     PGSSLMODE: mode,
     PGSSLROOTCERT: authority || environment.PGSSLROOTCERT,
@@ -56,7 +57,7 @@ function listAuthorities({ HOME }: Environment): string {
 /** Node.js also continues without a file of authorities that it cannot read, and prints its own warning. */
 function readIfPresent(path: string | undefined): string {
   try {
-    return path ? readFileSync(path, 'utf8') : '';
+    return path ? readLimitedFile(path).toString() : '';
   } catch {
     return '';
   }

@@ -1,6 +1,13 @@
 /** Maps a command's error to a stable code, a message and an exit status. */
 import { DpNoiseError } from '@secagg/dp-noise';
-import { describeDeniedAccess, exitCodes, toHostFault, HostFault, InvalidValueError } from '@secagg/host';
+import {
+  describeDeniedAccess,
+  exitCodes,
+  FileTooLargeError,
+  toHostFault,
+  HostFault,
+  InvalidValueError,
+} from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { CommandError, UsageError } from './output';
 
@@ -22,7 +29,8 @@ export function describeFailure(error: unknown): {
 } {
   if (error instanceof UsageError || error instanceof InvalidValueError)
     return { code: 'usage', message: error.message, status: USAGE };
-  if (error instanceof CommandError) return { code: 'refused', message: error.message, status: REJECTED };
+  if (error instanceof CommandError || error instanceof FileTooLargeError)
+    return { code: 'refused', message: error.message, status: REJECTED };
   if (error instanceof DpNoiseError) return { code: error.code, message: error.message, status: REJECTED };
   if (error instanceof SecaggError) {
     const { code, message } = error;

@@ -1,10 +1,11 @@
-import { chmodSync, chownSync, closeSync, existsSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { chmodSync, chownSync, closeSync, existsSync, openSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { pause } from '@secagg/coordinator-api';
 import {
   createDirectories,
   exitCodes,
   findOwnerToCopy,
+  readLimitedFile,
   toHostFault,
   HostFault,
   parseJsonFile,
@@ -43,7 +44,9 @@ export function checkOutputFile(path: string): string {
   throw new UsageError(`cannot write to ${path}, which is a stream or a device; pass the path of a regular file`);
 }
 
-export const readBytes = (path: string): Uint8Array => new Uint8Array(readFileSync(checkFilePath(path)));
+/** @throws FileTooLargeError if the content exceeds `maxBytes`, or else the default limit */
+export const readBytes = (path: string, maxBytes?: number): Uint8Array =>
+  new Uint8Array(readLimitedFile(checkFilePath(path), maxBytes));
 
 /** Writes a file that only its owner can read. Never overwrites a non-empty file. */
 export function writeSecret(path: string, bytes: Uint8Array): void {
@@ -87,7 +90,7 @@ const UNTRACKED = ['# Private keys and service data', '*.key', '*.key.*', '*.new
 /** Adds .gitignore entries so that `git add .` skips the secrets in a directory. */
 export function ignoreSecretsInGit(directory: string, otherSecrets: readonly string[] = []): void {
   const path = join(directory, '.gitignore');
-  const before = existsSync(path) ? readFileSync(path, 'utf8') : '';
+  const before = existsSync(path) ? readLimitedFile(path).toString() : '';
   const lines = before.split(/\r?\n/);
   const added = [
     ...(lines.includes('*.key') ? [] : UNTRACKED),
@@ -188,15 +191,4 @@ function parseContent<T>(parse: (bytes: Uint8Array) => T, bytes: Uint8Array, nam
   } catch (error) {
     throw error instanceof InvalidValueError ? new CommandError(`${name} ${error.message}`) : error;
   }
-}
-
-/** Reads all files under a directory, keyed by relative path with `/` as the separator. */
-export function readTree(directory: string): Map<string, Uint8Array> {
-  const files = new Map<string, Uint8Array>();
-  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
-    const path = join(entry.parentPath, entry.name);
-    if (entry.isFile()) files.set(relative(directory, path).split(sep).join('/'), new Uint8Array(readFileSync(path)));
-    else if (!entry.isDirectory()) throw new CommandError(`${path} is neither a file nor a directory`);
-  }
-  return files;
 }

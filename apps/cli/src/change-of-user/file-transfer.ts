@@ -18,7 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isSystemdCredential, writeAtomically } from '@secagg/host';
+import { isSystemdCredential, readOpenFile, writeAtomically } from '@secagg/host';
 import { checkOutputFile, isStreamPath } from '../base/files';
 import { type Account } from '../system/machine';
 import { CommandError } from '../base/output';
@@ -67,7 +67,7 @@ export class FileTransfer {
     else
       withDescriptor(
         this.asController(path, (found) => openSync(found, flags)),
-        (source) => this.createCopy(source, copy, mode),
+        (source) => this.createCopy(path, source, copy, mode),
       );
     return copy;
   }
@@ -116,10 +116,12 @@ export class FileTransfer {
     if (scratch !== undefined) this.asUser(() => rmSync(scratch, { recursive: true, force: true }));
   }
 
-  private createCopy(source: number, copy: string, mode: number): void {
+  private createCopy(path: string, source: number, copy: string, mode: number): void {
     const opened = this.asUser(() => openSync(copy, 'w', 0o600));
     withDescriptor(opened, (target) => {
-      copyContent(source, target);
+      // A device such as /dev/zero would fill the disk. A file or a pipe can be a backup of any size.
+      if (fstatSync(source).isCharacterDevice()) writeFileSync(target, readOpenFile(source, path));
+      else copyContent(source, target);
       // The command rejects a secret that other users can read.
       fchmodSync(target, mode);
     });

@@ -1,7 +1,7 @@
 /** `secagg litellm init` installs the hook that connects a LiteLLM proxy to its node. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { ConfigError, formatHookVariables, getGatewayUrl } from '@secagg/host';
+import { ConfigError, formatHookVariables, getGatewayUrl, readLimitedFile } from '@secagg/host';
 import { command, group } from './command';
 import { replaceFile } from '../base/files';
 import { HOOK_PATH } from '../base/deploy-files';
@@ -104,10 +104,10 @@ function installHook(directory: string, force: boolean): { path: string; written
     throw new CommandError(
       `${directory} is not a directory; specify the directory that contains the proxy's config.yaml`,
     );
-  const hook = readFileSync(HOOK_PATH);
+  const hook = readLimitedFile(HOOK_PATH);
   const path = join(directory, basename(HOOK_PATH));
   if (existsSync(path)) {
-    if (hook.equals(readFileSync(path))) return { path, written: false };
+    if (hook.equals(readLimitedFile(path))) return { path, written: false };
     if (!force)
       throw new CommandError(`${path} differs from the hook in this version of Secagg; use --force to replace it`);
   }

@@ -1,5 +1,5 @@
 /** Creates and seals a party's signing keys, and rotates the store key that seals them. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { type AtRest, generateIdentityKey, wipe } from '@secagg/crypto';
 import { identityPublicKey, openIdentityKey, sealIdentityKey } from '@secagg/crypto/internal';
 import {
@@ -8,6 +8,7 @@ import {
   previousStoreKeyFile,
   promoteNextIdentity,
   readKeyFile,
+  readLimitedFile,
   readStoreKey,
   replaceKeyFile,
   systemRandom,
@@ -95,12 +96,12 @@ function readKey(file: string, sealing: Sealing | undefined): Uint8Array {
 async function finishRotation(file: string, options: RotationOptions): Promise<void> {
   const next = nextIdentityFile(file);
   const sealing = parseSealingOptions(options);
-  const checked = readFileSync(next);
+  const checked = readLimitedFile(next);
   const keys = { secretKey: readKey(file, sealing), nextKey: readKey(next, sealing) };
   try {
     await checkOldKeyUnused(file, keys, options);
     // A running node rotates its own key, and does not acquire the lock.
-    if (!existsSync(next) || !checked.equals(readFileSync(next)))
+    if (!existsSync(next) || !checked.equals(readLimitedFile(next)))
       throw new CommandError(`${next} changed while this command was running; repeat the command`);
     promoteNextIdentity(file);
   } finally {

@@ -1,5 +1,5 @@
 /** Checks that the commands draw their secrets from the platform's generator, and wipe the keys that they load. */
-import fs, { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
@@ -172,7 +172,7 @@ it('wipes a new online key after it has written the file', () => {
 
 it("wipes the copy of the next key's file that a rotation compares", async () => {
   await createNextIdentity(file, { target: findTarget() });
-  const read = jest.spyOn(fs, 'readFileSync');
+  const read = jest.spyOn(jest.requireMock('@secagg/host'), 'readLimitedFile');
   await expect(createNextIdentity(file, { target: findTarget(), coordinator })).rejects.toThrow('offline');
   const { calls, results } = read.mock;
   read.mockRestore();

@@ -1,6 +1,5 @@
 /** Reads the certificates and keys that the operator passes. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { INSTALLED_CA, listDefaultAuthorities, parseCertificates, readAuthorities } from '@secagg/host';
 import { decodeAsciiBlocks, readBytes } from '../base/files';
@@ -11,18 +10,12 @@ import { type Machine } from '../system/machine';
 const MAX_BYTES = 2 ** 22;
 const CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]*(?:-----END \1-----)?/g;
 
-function readLimited(file: string): Uint8Array {
-  const { size } = statSync(file);
-  if (size > MAX_BYTES) throw new CommandError(`${file} is too large: ${size} bytes (limit: ${MAX_BYTES})`);
-  return readBytes(file);
-}
-
 /** A certificate in DER is a sequence with a length of one or two bytes. No text in UTF-8 starts that way. */
 const isDer = ([tag, length]: Uint8Array): boolean => tag === 0x30 && (length === 0x81 || length === 0x82);
 
 /** Reads PEM or DER, and ignores anything else in a PEM file, such as a private key. */
 export function readCertificateChain(file: string): X509Certificate[] {
-  const bytes = readLimited(file);
+  const bytes = readBytes(file, MAX_BYTES);
   const blocks = isDer(bytes) ? null : decodeAsciiBlocks(bytes, file).match(CERTIFICATE);
   try {
     return (blocks ?? [bytes]).map((block) => new X509Certificate(block));
@@ -70,7 +63,7 @@ export function readServerIdentity(host: string, certificateFile: string, keyFil
 }
 
 function readPrivateKey(file: string): KeyObject {
-  const bytes = readLimited(file);
+  const bytes = readBytes(file, MAX_BYTES);
   if (isDer(bytes)) throw new CommandError(`${file} is not a private key in the PEM format; convert it from DER`);
   const text = decodeAsciiBlocks(bytes, file).trim();
   try {

@@ -2,7 +2,8 @@
  * The changes of one command. Building a plan only reads, so every check precedes the first change, and `--dry-run`
  * lists exactly the steps that would run. A plan follows from the machine's state, so a repetition completes it.
  */
-import { existsSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { readLimitedFile } from '@secagg/host';
 import { readText } from '../base/files';
 import { type Joined } from '../joining/join';
 import { CommandError } from '../base/output';
@@ -56,7 +57,7 @@ export class Plan {
   }
 
   hasContent(path: string, content: string | Uint8Array): boolean {
-    return this.exists(path) && readFileSync(this.machine.at(path)).equals(Buffer.from(content));
+    return this.exists(path) && readLimitedFile(this.machine.at(path)).equals(Buffer.from(content));
   }
 
   add(steps: readonly string[], apply: () => unknown): void {

@@ -10,8 +10,6 @@ import { parseAnyInvitation } from './short-invitation';
 export const INVITATION_FILE = 'invitations.txt';
 /** With several owners, this directory has one file for each node instead. */
 export const INVITATION_DIRECTORY = 'invitations';
-/** Enough for more than 20,000 invitations. */
-const MAX_BYTES = 16 * 2 ** 20;
 /** These two limits bound the search for the end of a corrupted invitation. A real one has about 600 characters. */
 const MAX_INVITATION_LENGTH = 4096;
 const MAX_WRAPPED_LINES = 200;
@@ -30,11 +28,8 @@ export const getInvitedId = ({ invitation }: InvitationToken): string => invitat
  * @throws CommandError with the number of an invalid line, but never its text
  */
 export function readInvitationFile(path: string): Map<string, InvitationToken> {
-  const stats = statSync(path);
-  if (stats.isDirectory()) throw new CommandError(`${path} is a directory; pass the node's own file in it, NAME.txt`);
-  const { size } = stats;
-  if (size > MAX_BYTES)
-    throw new CommandError(`${path} is too large for an invitation file: ${size} bytes (limit: ${MAX_BYTES})`);
+  if (statSync(path).isDirectory())
+    throw new CommandError(`${path} is a directory; pass the node's own file in it, NAME.txt`);
   return parseInvitations(readBytes(path), path);
 }
 

@@ -1,5 +1,4 @@
 /** Prints and saves the lines that connect a gateway that only contributes. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   buildGatewayLines,
@@ -7,6 +6,7 @@ import {
   type GatewayAccess,
   type GatewayLines,
   listGatewaySteps,
+  readLimitedFile,
   usesGatewayLines,
 } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
@@ -54,7 +54,7 @@ export function updateGatewayLines(directory: string, settings: NodeSettings): v
   const file = locateGatewayLines(directory);
   const content = formatGatewayFile(directory, settings);
   try {
-    if (!content.equals(readFileSync(file))) replaceFile(file, content);
+    if (!content.equals(readLimitedFile(file))) replaceFile(file, content);
   } catch (error) {
     // The file is only documentation, so a member must also start if the file is missing or the disk is full.
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;

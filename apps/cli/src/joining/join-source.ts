@@ -1,9 +1,8 @@
 /** Determines which node `secagg join` is for, and finds its invitation and its directory. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { buffer as readAll } from 'node:stream/consumers';
-import { expandHome } from '@secagg/host';
+import { expandHome, readLimitedFile, readLimitedInput } from '@secagg/host';
 import { sameDocument } from '@secagg/protocol/internal';
 import { enrolmentRequestMessage, formatShortList, type InvitationToken, unlessRefused } from '@secagg/schema/internal';
 import { INVITATION_FROM_NODE } from '../base/executables';
@@ -50,7 +49,7 @@ export async function findJoinSource(
 }
 
 async function readStandardInput(): Promise<InvitationToken> {
-  const tokens = [...parseInvitations(await readAll(process.stdin), 'standard input').values()];
+  const tokens = [...parseInvitations(await readLimitedInput(), 'standard input').values()];
   if (tokens.length === 1) return tokens[0];
   throw new CommandError(
     `expected one invitation on standard input, got ${tokens.length}; pass a shared file as @FILE`,
@@ -143,7 +142,7 @@ export function readMemberId(directory: string): string | undefined {
 export function readUsedInvitation(directory: string): InvitationToken['invitation'] | undefined {
   const path = join(directory, 'enrolment.cbor');
   if (!existsSync(path)) return undefined;
-  return unlessRefused(() => enrolmentRequestMessage.decode(new Uint8Array(readFileSync(path))))?.invitation;
+  return unlessRefused(() => enrolmentRequestMessage.decode(new Uint8Array(readLimitedFile(path))))?.invitation;
 }
 
 /** Returns true if the node's stored certificate request was made with this invitation. */

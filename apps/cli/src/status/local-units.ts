@@ -1,9 +1,9 @@
 /** Detects the problems of this machine's units and maintainer, which the coordinator would notice only hours or days later. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Overview } from '@secagg/client';
 import { type Condition, renderCondition } from '@secagg/conditions';
-import { backupFailed, isBackupTimerEnabled, shellQuote } from '@secagg/host';
+import { backupFailed, isBackupTimerEnabled, readLimitedFile, shellQuote } from '@secagg/host';
 import { readPassRecord, RUNTIME_DIRECTORY } from '../authority/maintainer/pass-record';
 import { hasMaintainerStopped, PRESENCE_FILE } from '../authority/maintainer/presence';
 import { BACKUP_SERVICE, BACKUP_TIMER, ROLES, UNIT_DIRECTORY } from '../system/layout';
@@ -44,7 +44,7 @@ export function checkMaintainer(root: string, fleetDirectory: string, states: Un
     return hasStopped ? [maintainerAbsent({ file: join(fleetDirectory, PRESENCE_FILE) })] : [];
   const runtime = join(root, RUNTIME_DIRECTORY);
   // The state is unknown if the user has selected the directory. The units of earlier releases leave no other sign.
-  const hasRuntime = /^RuntimeDirectory=/m.test(readFileSync(unit, 'utf8'));
+  const hasRuntime = /^RuntimeDirectory=/m.test(readLimitedFile(unit).toString());
   const hasLeft = hasRuntime && !existsSync(runtime);
   const state = states[MAINTAINER] ?? (hasLeft ? 'inactive' : 'active');
   if (state === 'activating') return [maintainerFailing({ cause: 'it has exited, and systemd is restarting it' })];

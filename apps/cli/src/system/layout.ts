@@ -1,7 +1,6 @@
 /** The units, users and paths of an installation. They must agree with the files in deploy/systemd. */
-import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { INSTALLED_NODE_DIRECTORY } from '@secagg/host';
+import { INSTALLED_NODE_DIRECTORY, readLimitedFile } from '@secagg/host';
 import { DEPLOY_URL } from '../base/deploy-files';
 
 export { BACKUP_DIRECTORY } from '@secagg/host';
@@ -63,4 +62,5 @@ export const listUnits = ({ service, otherUnits }: Role): string[] => [service, 
 export const isHiddenFromServices = (path: string): boolean => /^\/(home|root|run\/user|tmp|var\/tmp)\//.test(path);
 
 /** Reads a file in the package's directory `deploy`. */
-export const readShipped = (name: string): string => readFileSync(fileURLToPath(new URL(name, DEPLOY_URL)), 'utf8');
+export const readShipped = (name: string): string =>
+  readLimitedFile(fileURLToPath(new URL(name, DEPLOY_URL))).toString();

@@ -1,8 +1,8 @@
 /** The machine on which this process runs. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readlinkSync } from 'node:fs';
 import { pause } from '@secagg/coordinator-api';
-import { fetchServedChain } from '@secagg/host';
+import { fetchServedChain, readLimitedFile } from '@secagg/host';
 import { type Account, type Machine, NOT_FOUND, type Outcome, type RunOptions, SYSTEM_PATH } from './machine';
 
 const COMMAND_TIMEOUT_MS = 300_000;
@@ -57,7 +57,7 @@ function isListening(pid: number): boolean {
     const descriptors = readdirSync(`/proc/${pid}/fd`).map((name) => `/proc/${pid}/fd/${name}`);
     const open = new Set(descriptors.filter((path) => existsSync(path)).map((path) => readlinkSync(path)));
     return [`/proc/${pid}/net/tcp`, `/proc/${pid}/net/tcp6`]
-      .flatMap((table) => (existsSync(table) ? readFileSync(table, 'utf8').split('\n') : []))
+      .flatMap((table) => (existsSync(table) ? readLimitedFile(table).toString().split('\n') : []))
       .map((line) => line.trim().split(/\s+/))
       .some(({ 3: state, 9: inode }) => state === LISTEN && open.has(`socket:[${inode}]`));
   } catch {

@@ -1,6 +1,7 @@
 /** Computes the variables that systemd gives a unit's process, as systemd.exec(5) defines them. */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { readLimitedFile } from '@secagg/host';
 import { parseVariableList, parseVariables, splitWords } from './environment-file';
 import { type Machine } from './machine';
 
@@ -58,7 +59,7 @@ function expand(pattern: string, open: Open): string[] {
 
 /** Returns the path and the variables of each `EnvironmentFile`, in the order in which they apply. */
 export function readVariableFiles(properties: Properties, open: Open): [string, Record<string, string>][] {
-  const read = (path: string): string => (statSync(path).isFile() ? readFileSync(path, 'utf8') : '');
+  const read = (path: string): string => (statSync(path).isFile() ? readLimitedFile(path).toString() : '');
   return (properties.EnvironmentFiles ?? [])
     .flatMap((line) => /^(.+) \(ignore_errors=/.exec(line)?.[1] ?? [])
     .flatMap((pattern) => expand(pattern, open))

@@ -4,7 +4,6 @@ import { exitCodes, HostFault } from '@secagg/host';
 import { type AuditedRound, auditTranscript, type PublishedResult } from '@secagg/protocol';
 import { auditFiles, falselyAttested, hex, type OpenedRound, publishedResult } from '@secagg/protocol/internal';
 import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } from '@secagg/schema';
-import { readTree } from '../base/files';
 import { readAuthorityKey } from '../fleet-directory/fleet-directory';
 import { clusterName, type KeyFinder } from '../fleet-directory/fleet-lookup';
 import { isUrl } from '../base/parameter-roles';
@@ -15,6 +14,7 @@ import { type Target } from '../target/target';
 import { describeImplausible } from '../rounds/implausible';
 import { resolveRound } from '../rounds/waiting';
 import { auditRegressions } from './audit-regressions';
+import { readTranscriptFiles } from './transcript-files';
 import { type Verdict } from './verdict';
 
 interface AuditOptions extends Credentials {
@@ -119,7 +119,7 @@ export async function audit(
   if (where !== undefined && !isUrl(where)) {
     if (regressions) throw new UsageError('--regressions needs a coordinator URL, but got a directory');
     const key = authority === undefined ? undefined : readAuthorityKey(authority);
-    return buildVerdict(target, auditFiles(readTree(where), key), key === undefined);
+    return buildVerdict(target, auditFiles(readTranscriptFiles(where), key), key === undefined);
   }
   const { url, cluster = target.onlyCluster(), round } = parseRoundUrl(target.coordinatorUrl(where), options);
   if (regressions && round !== undefined)

@@ -95,7 +95,9 @@ export async function verifyDecision(
   const findKey = target.createKeyFinder(authority, warn);
   const served = where !== undefined && isUrl(where) ? locateProof(target, where, options) : undefined;
   const wanted = served ?? options;
-  const bytes = served ? await fetchProof(served, target.getProofCredentials(token)) : await readProof(where);
+  const bytes = served
+    ? await fetchProof(served, target.getProofCredentials(token))
+    : await readProof(decisionProofMessage.maxBytes, where);
   const decided = verifyDecisionProof(findKey(decisionProofMessage.decode(bytes)), bytes);
   const { cluster, round } = decided;
   if ((wanted.cluster ?? cluster) !== cluster || (wanted.round ?? round) !== round)

@@ -8,7 +8,7 @@ import {
   verifyReceiptEvidence,
 } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
-import { decodeCanonical } from '@secagg/schema/internal';
+import { decodeCanonical, evidenceMessage } from '@secagg/schema/internal';
 import { clusterName } from '../fleet-directory/fleet-lookup';
 import { CommandResult, UsageError } from '../base/output';
 import { serviceUrl } from '../base/parse';
@@ -158,6 +158,6 @@ export async function checkEvidence(
   const isServed = where !== undefined && isUrl(where);
   const bytes = isServed
     ? await fetchEvidence(serviceUrl(where), target.getProofCredentials(token))
-    : await readProof(where);
+    : await readProof(evidenceMessage.maxBytes, where);
   return selectVerifier(bytes)(target, key, bytes);
 }

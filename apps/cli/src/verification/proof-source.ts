@@ -1,7 +1,7 @@
 /** Loads proofs from a file, standard input or a service. */
-import { buffer } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { parseServiceUrl } from '@secagg/coordinator-api';
+import { readLimitedInput } from '@secagg/host';
 import { type ClusterHash } from '@secagg/schema';
 import { isUrl, withRole } from '../base/parameter-roles';
 import { readBytes } from '../base/files';
@@ -46,9 +46,8 @@ export const proofSource = withRole(
 );
 
 /** Reads a file, or standard input if the path is `-` or absent. */
-export async function readProof(where = '-'): Promise<Uint8Array> {
-  if (where !== '-') return readBytes(where);
+export async function readProof(maxBytes: number, where = '-'): Promise<Uint8Array> {
+  if (where !== '-') return readBytes(where, maxBytes);
   if (isatty(0)) throw new UsageError('no proof was given; pass its file or URL, or pipe it to standard input');
-  // A synchronous read would fail with EAGAIN if the sender is slow, because Node.js makes the pipe non-blocking.
-  return new Uint8Array(await buffer(process.stdin));
+  return new Uint8Array(await readLimitedInput(maxBytes));
 }

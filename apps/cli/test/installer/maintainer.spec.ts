@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { needsLinux } from '@secagg/test-support/platform';
-import { readTree } from '../../src/base/files';
+import { readTranscriptFiles as readTree } from '../../src/verification/transcript-files';
 import { createDirectory, createFleet, TestMachine } from './test-machine';
 
 const FLEET = '/var/lib/secagg-maintainer/fleet';

@@ -242,12 +242,6 @@ export class TracedMachine {
       if (isStopped || ms > 60_000) void abandon('waits', '');
       return { unref: () => undefined };
     });
-    this.replace(fs, 'readFileSync', (real: typeof fs.readFileSync) => (path: string, options?: undefined) => {
-      if (String(path) === '0') return Buffer.alloc(0);
-      if (/(authority\.pub|freshness\.cbor)$/.test(path)) note('reads', parentOf(path));
-      if (String(path).endsWith('fleet.json') && !isStopped) trace.records.add(this.describe(parentOf(path)));
-      return real(path, options);
-    });
     for (const name of ['writeFileSync', 'rmSync', 'renameSync', 'chmodSync', 'chownSync'] as const)
       this.replace(fs, name, () => (path: string) => isLock(path) || stop('writes', parentOf(path)));
     for (const name of ['mkdirSync', 'mkdtempSync'] as const)
@@ -256,6 +250,8 @@ export class TracedMachine {
       if (isLock(path)) return real('/dev/null', 'r');
       if (typeof flags === 'string' && flags !== 'r') stop('writes', parentOf(path));
       if (String(path).endsWith('.key') && !fs.existsSync(path)) note('misses a key in', parentOf(path));
+      if (flags === 'r' && /(authority\.pub|freshness\.cbor)$/.test(path)) note('reads', parentOf(path));
+      if (String(path).endsWith('fleet.json') && !isStopped) trace.records.add(this.describe(parentOf(path)));
       return real(path, flags);
     });
     jest.mocked(sqlite.openSqlite).mockImplementation((path) => {

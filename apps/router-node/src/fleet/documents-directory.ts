@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type FreshnessProof, SecaggError, type Signed } from '@secagg/schema';
 import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
-import { fileVersion } from '@secagg/host';
+import { fileVersion, readLimitedFile } from '@secagg/host';
 
 /** Verifies the documents, and throws a `SecaggError` to reject them. */
 interface Recipient {
@@ -56,7 +55,7 @@ export class DocumentsDirectory {
 
   private read(file: string): Uint8Array | undefined {
     try {
-      return new Uint8Array(readFileSync(join(this.path, file)));
+      return new Uint8Array(readLimitedFile(join(this.path, file)));
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       // The directory may be temporarily missing or inaccessible.

@@ -1,8 +1,7 @@
 /** Requests this node's certificate, and renews it well before it expires (docs/design/protocol.md, "Enrolment"). */
-import { readFileSync } from 'node:fs';
 import { pause } from '@secagg/coordinator-api';
 import { identityPublicKey } from '@secagg/crypto/internal';
-import { JOINING_MS } from '@secagg/host';
+import { JOINING_MS, readLimitedFile } from '@secagg/host';
 import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol/internal';
 import { type EnrolmentRequest, SecaggError } from '@secagg/schema';
 import {
@@ -56,7 +55,7 @@ export class Enrolment {
     const { config } = this.node;
     if (config.enrolmentFile === undefined) return undefined;
     try {
-      return enrolmentRequestMessage.decode(new Uint8Array(readFileSync(config.enrolmentFile)));
+      return enrolmentRequestMessage.decode(new Uint8Array(readLimitedFile(config.enrolmentFile)));
     } catch (error) {
       this.logOnce('warn', `${config.enrolmentFile} cannot be read: ${error instanceof Error ? error.message : ''}`);
       return undefined;

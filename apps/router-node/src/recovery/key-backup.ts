@@ -6,11 +6,11 @@
  * than the backup, so it is never overwritten.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AtRest } from '@secagg/crypto';
 import { identityPublicKey, openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal';
-import { getErrorMessage, nextIdentityFile, replaceKeyFile, writeNextIdentity } from '@secagg/host';
+import { getErrorMessage, nextIdentityFile, readLimitedFile, replaceKeyFile, writeNextIdentity } from '@secagg/host';
 import { Database } from '@secagg/journal/sqlite';
 import { sameBytes } from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema/internal';
@@ -121,7 +121,7 @@ const listKeyPaths = ({ identityKeyFile: path }: KeySettings): string[] => [path
 const readKeyFiles = (config: KeySettings): Uint8Array[] =>
   listKeyPaths(config)
     .filter((path) => existsSync(path))
-    .map((path) => readFileSync(path));
+    .map((path) => readLimitedFile(path));
 
 const digest = (content: Uint8Array): Uint8Array => createHash('sha256').update(content).digest();
 

@@ -1,12 +1,13 @@
 /** Reads the keys and other files that the node needs at start-up. Every error names the setting and the file. */
 import { randomFillSync } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { type AtRest, generateIdentityKey } from '@secagg/crypto';
 import { sealIdentityKey, secretBytes } from '@secagg/crypto/internal';
 import { type AliasRules, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import {
   ConfigError,
   Faults,
+  FileTooLargeError,
   HostFault,
   type IdentityFile,
   InvalidValueError,
@@ -14,6 +15,7 @@ import {
   parseJsonFile,
   promoteNextIdentity,
   readIdentityFile,
+  readLimitedFile,
   readPublicKey,
   readTokenFile,
   type StoreKey,
@@ -108,9 +110,10 @@ export function readAliases(path: string | undefined): AliasRules {
   if (path === undefined) return NO_ALIASES;
   const where = `aliasesFile (${toVariableName('aliasesFile')})`;
   try {
-    return parseAliases(withoutNulls(parseJsonFile(readFileSync(path)), 2));
+    return parseAliases(withoutNulls(parseJsonFile(readLimitedFile(path)), 2));
   } catch (error) {
     if (error instanceof InvalidValueError) throw new ConfigError(`${where}: ${path} ${error.message}`);
+    if (error instanceof FileTooLargeError) throw new ConfigError(`${where}: ${error.message}`);
     if (error instanceof SecaggError) {
       const field = String(error.details.path);
       throw new ConfigError(`${where}: ${error.message}${field === '' ? '' : ` (${field})`}`);

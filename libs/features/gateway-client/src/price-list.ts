@@ -1,7 +1,6 @@
 /** Reads list prices from LiteLLM or from a file. */
-import { readFileSync } from 'node:fs';
 import { type Price, toFields } from '@secagg/comparison';
-import { exitCodes, getErrorMessage, HostFault, parseJsonFile } from '@secagg/host';
+import { exitCodes, getErrorMessage, HostFault, parseJsonFile, readLimitedFile } from '@secagg/host';
 
 /** The accepted names of the input and output prices, and the number of tokens to which they apply. */
 const PRICE_FIELDS = [
@@ -77,7 +76,7 @@ export function readPriceFile(path: string, models: readonly string[]): Map<stri
     'usd_per_million_out';
   let content: unknown;
   try {
-    content = parseJsonFile(readFileSync(path));
+    content = parseJsonFile(readLimitedFile(path));
   } catch (error) {
     throw reject(`is unusable: ${getErrorMessage(error)}`);
   }

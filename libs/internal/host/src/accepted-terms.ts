@@ -3,10 +3,11 @@
  * records them in the node's directory, next to the guarantee that it writes for people. A node starts its own record from
  * these terms (docs/design/adr/0231-the-record-of-accepted-terms.md).
  */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { getErrorMessage } from './faults';
+import { FileTooLargeError, getErrorMessage } from './faults';
+import { readLimitedFile } from './limited-read';
 import { parseJsonFile } from './settings/text-file';
 import { InvalidValueError } from './settings/text-value';
 
@@ -72,6 +73,7 @@ function readIfPresent(file: string, read: (file: string) => AcceptedTerms): Sto
     return { terms: read(file) };
   } catch (error) {
     if (error instanceof InvalidValueError) return { problem: `${file} ${error.message}` };
+    if (error instanceof FileTooLargeError) return { problem: error.message };
     const { code = getErrorMessage(error) } = error as NodeJS.ErrnoException;
     return code === 'ENOENT' ? {} : { problem: `${file} cannot be read (${code})` };
   }
@@ -80,14 +82,14 @@ function readIfPresent(file: string, read: (file: string) => AcceptedTerms): Sto
 function readRecord(file: string, schema: z.ZodType<Values>): AcceptedTerms {
   const { data: record, error } = recordSchema
     .extend({ relied_terms: schema.optional() })
-    .safeParse(parseJsonFile(readFileSync(file)));
+    .safeParse(parseJsonFile(readLimitedFile(file)));
   if (error) throw new InvalidValueError(`has no valid ${error.issues[0].path.join('.') || 'JSON object'}`);
   const { policy_version: policyVersion, accepted_at: acceptedAt, relied_terms: others, ...values } = record;
   return { values: { ...others, ...values }, policyVersion, acceptedAtMs: Date.parse(acceptedAt) };
 }
 
 function readGuarantee(file: string): AcceptedTerms {
-  const text = readFileSync(file, 'utf8');
+  const text = readLimitedFile(file).toString();
   const title = RELEASED_WORDING.title.exec(text);
   return {
     values: {

@@ -2,9 +2,10 @@
  * Lets the daily backup find the database that the running coordinator has opened. The configuration file cannot
  * answer that: a drop-in or a wrapper script can override it, and the operator may have edited it since the start.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { writeAtomically } from './disk';
+import { readLimitedFile } from './limited-read';
 import { type Environment } from './settings/read-settings';
 
 /** The `RuntimeDirectory` of secagg-coordinator.service. It is in memory, and systemd deletes it when the service stops. */
@@ -48,5 +49,5 @@ export function recordDatabase(
 /** Returns undefined unless the coordinator has finished starting. */
 export function readDatabaseRecord(directory: string): DatabaseRecord | undefined {
   const file = join(directory, FILE);
-  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as DatabaseRecord) : undefined;
+  return existsSync(file) ? (JSON.parse(readLimitedFile(file).toString()) as DatabaseRecord) : undefined;
 }

@@ -84,6 +84,21 @@ export class HostFault extends Error {
   }
 }
 
+/** Reports a file, a directory or a stream that has more content than its reader accepts. */
+export class FileTooLargeError extends HostFault {
+  /** The code with which Node.js reports its own limit. */
+  override readonly code = 'ERR_FS_FILE_TOO_LARGE';
+  /** The size and the limit, for a message that already names the file. */
+  readonly sizes: string;
+
+  /** @param size is unknown for a pipe or a device */
+  constructor(name: string, maxBytes: number, size?: number) {
+    const sizes = `${size ?? `more than ${maxBytes}`} bytes (limit: ${maxBytes})`;
+    super(exitCodes.config, `${name} is too large: ${sizes}; check that it is the right input`);
+    this.sizes = sizes;
+  }
+}
+
 /** Maps prefixes of operating system and SQLite error codes to an exit code and a message. */
 const SYSTEM_ERRORS: readonly (readonly [prefix: string, exitCode: ExitCode, text: string])[] = [
   ['SQLITE_FULL', exitCodes.ioError, 'the disk is full'],
@@ -211,8 +226,9 @@ const FILE_ERROR_HINTS: Readonly<Record<string, string | undefined>> = {
   EEXIST: 'a file has this name',
 };
 
-/** Returns the code of a file system error, and explains denied access or a mix-up of a file and a directory. */
+/** Returns the code of a file system error, and explains denied access, a size or a directory in place of a file. */
 export function describeFileError(error: unknown): string {
+  if (error instanceof FileTooLargeError) return `it is too large: ${error.sizes}`;
   const { code = 'unknown error' } = error as NodeJS.ErrnoException;
   const hint = FILE_ERROR_HINTS[code] ?? describeDeniedAccess(error);
   return hint ? `${code} (${hint})` : code;

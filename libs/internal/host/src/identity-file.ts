@@ -1,5 +1,5 @@
 /** A party's signing key, as loaded from its identity file. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { randomFillSync } from 'node:crypto';
 import { type AtRest, atRest, wipe } from '@secagg/crypto';
 import { openIdentityKey, sealedIdentityLength, sealIdentityKey } from '@secagg/crypto/internal';
@@ -8,6 +8,7 @@ import { decodeHexKey, unlessRefused } from '@secagg/schema/internal';
 import { findOwnerToCopy, renameDurably, writeAtomically } from './disk';
 import { exitCodes, HostFault } from './faults';
 import { fileFault, parseKey, readKeyFile } from './key-file';
+import { readLimitedFile } from './limited-read';
 import { settingName } from './settings/setting';
 
 export interface IdentityFile {
@@ -110,7 +111,7 @@ export function endStoreKeyChange(
   const previous = previousStoreKeyFile(storeKeyFile);
   try {
     for (const file of [identityKeyFile, nextIdentityFile(identityKeyFile)].filter((each) => existsSync(each))) {
-      const seed = tryOpenIdentity(storeKey.previous.sealing, new Uint8Array(readFileSync(file)), id);
+      const seed = tryOpenIdentity(storeKey.previous.sealing, new Uint8Array(readLimitedFile(file)), id);
       if (seed) replaceKeyFile(file, sealIdentityKey(storeKey.sealing, seed, id));
       wipe(seed);
     }

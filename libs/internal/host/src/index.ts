@@ -19,6 +19,7 @@ export {
   describeSystemError,
   exitCodes,
   Faults,
+  FileTooLargeError,
   getErrorMessage,
   HostFault,
   isDiskFault,
@@ -91,6 +92,7 @@ export {
 export { createTermsRecord, locateGuarantee, locateTermsRecord, readAcceptedTerms } from './accepted-terms';
 export { hadSampledRounds } from './sampled-clusters';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
+export { MAX_FILE_BYTES, readLimitedFile, readLimitedInput, readOpenFile } from './limited-read';
 export { createLoginCode, LOGIN_CODE_BYTES, verifyLoginCode } from './login-code';
 export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';
 export { escapeControls } from './terminal-log';

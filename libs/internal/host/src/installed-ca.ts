@@ -1,6 +1,6 @@
 /** The private certificate authority (CA) that `secagg service install --ca` has installed for the fleet's coordinator. */
-import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
+import { readLimitedFile } from './limited-read';
 import { INSTALLED_CA } from './tls/served-chain';
 
 /** The locations of OpenSSL's store on Debian, Red Hat, SUSE and Alpine. */
@@ -35,7 +35,7 @@ function usesOpensslStore({ NODE_OPTIONS = '' }: NodeJS.ProcessEnv): boolean {
 
 function readIfPossible(path: string | undefined): string {
   try {
-    return path ? readFileSync(path, 'utf8') : '';
+    return path ? readLimitedFile(path).toString() : '';
   } catch {
     return '';
   }

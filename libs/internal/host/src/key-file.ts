@@ -1,12 +1,13 @@
 /** Helpers for files and directories that only their owner may access: keys, tokens and databases. */
-import { chmodSync, closeSync, fstatSync, openSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { chmodSync, closeSync, fstatSync, openSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SecaggError } from '@secagg/schema';
 import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal';
 import * as z from 'zod';
 import { createDirectories, isWindows, syncPath } from './disk';
-import { exitCodes, toHostFault, HostFault, describeFileError } from './faults';
+import { exitCodes, FileTooLargeError, toHostFault, HostFault, describeFileError } from './faults';
 import { describeForeignOwner, formatMode } from './file-owner';
+import { readOpenFile } from './limited-read';
 import { shellQuote } from './shell-quote';
 
 /** Mode bits that a key file must not have: owner execute, and any access by the group or others. */
@@ -28,9 +29,9 @@ export function readKeyFile(setting: string, path: string, groupAccess = false):
     const found = fstatSync(file);
     // Skip the mode check for a directory, so that the more useful EISDIR error is reported.
     if (!found.isDirectory()) checkMode(setting, path, found, groupAccess);
-    return new Uint8Array(readFileSync(file));
+    return new Uint8Array(readOpenFile(file, path));
   } catch (error) {
-    if (error instanceof HostFault) throw error;
+    if (error instanceof HostFault && !(error instanceof FileTooLargeError)) throw error;
     throw fileFault(setting, path, `cannot be read: ${describeFileError(error)}`);
   } finally {
     if (file !== undefined) closeSync(file);

@@ -1,9 +1,10 @@
 /** Readers for files without secrets: the authority's public key, TLS certificate authorities and logins. */
 import { createHash, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { SecaggError } from '@secagg/schema';
 import { exitCodes, HostFault, describeFileError } from './faults';
 import { fileFault, parseKey } from './key-file';
+import { readLimitedFile } from './limited-read';
 import { decodeTextFile } from './settings/text-file';
 import { InvalidValueError } from './settings/text-value';
 
@@ -98,7 +99,7 @@ export async function checkStoredAuthority<T>(setting: string, stored: string, r
  */
 export function readPublicFile(setting: string, path: string): Uint8Array {
   try {
-    return new Uint8Array(readFileSync(path));
+    return new Uint8Array(readLimitedFile(path));
   } catch (error) {
     throw fileFault(setting, path, `cannot be read: ${describeFileError(error)}`);
   }

@@ -2,9 +2,9 @@
  * Converts standard `OTEL_*` variables into options for OpenTelemetry's SDK. Its exporters and resource detectors read
  * the other variables themselves. They can read only `process.env`, so this module does the same.
  */
-import { readFileSync } from 'node:fs';
 import { type AgentOptions } from 'node:https';
 import { type Logger } from 'pino';
+import { readLimitedFile } from './limited-read';
 
 /** Returns undefined, which selects the SDK's default, if the variable is empty, invalid or below the minimum. */
 function readNumber(name: string, minimum = 0): number | undefined {
@@ -32,7 +32,7 @@ function readTlsFile(suffix: string, log: Pick<Logger, 'warn'>): Buffer | undefi
     const path = process.env[variable];
     if (!path?.trim()) continue;
     try {
-      return readFileSync(path);
+      return readLimitedFile(path);
     } catch (error) {
       // The error's message quotes the path, which is a secret if the variable contains the key itself.
       const detail = (error as NodeJS.ErrnoException).code;

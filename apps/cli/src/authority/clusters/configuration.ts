@@ -1,7 +1,7 @@
 /** Changes the clusters in the coordinator's configuration. */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { replaceKeyFile, type OptionsOf } from '@secagg/host';
+import { readLimitedFile, replaceKeyFile, type OptionsOf } from '@secagg/host';
 import { formatRoundEpsilon, warnAboutClosedPairs } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../base/failure';
@@ -135,7 +135,7 @@ async function changeAndReload(
   const clusters = isRepeated ? configuration.clusters : change(configuration.clusters);
   const before = isRepeated
     ? jsonText({ ...configuration, clusters: earlierClusters })
-    : new Uint8Array(readFileSync(path));
+    : new Uint8Array(readLimitedFile(path));
   replaceKeyFile(beforePath, before, path);
   replaceKeyFile(path, jsonText({ ...configuration, clusters }));
   await output.flushFiles?.();

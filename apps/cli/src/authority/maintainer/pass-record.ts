@@ -1,7 +1,7 @@
 /** Lets `status` and the installer see how the maintainer's latest pass ended, because the process survives failures. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type Environment, writeAtomically } from '@secagg/host';
+import { type Environment, readLimitedFile, writeAtomically } from '@secagg/host';
 
 /** The `RuntimeDirectory` of secagg-maintainer.service. It is in memory, and systemd deletes it when the service stops. */
 export const RUNTIME_DIRECTORY = '/run/secagg-maintainer';
@@ -29,5 +29,5 @@ export function recordPass(environment: Environment, error: string | undefined):
 /** Returns undefined until the first pass has ended. */
 export function readPassRecord(directory: string): PassRecord | undefined {
   const file = join(directory, FILE);
-  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PassRecord) : undefined;
+  return existsSync(file) ? (JSON.parse(readLimitedFile(file).toString()) as PassRecord) : undefined;
 }

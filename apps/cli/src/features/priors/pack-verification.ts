@@ -21,8 +21,8 @@ import {
   verifyFleet,
 } from '@secagg/protocol/internal';
 import { clusterName, type KeyFinder } from '../../fleet-directory/fleet-lookup';
+import { readTranscriptFiles } from '../../verification/transcript-files';
 import { type Verdict } from '../../verification/verdict';
-import { readTree } from '../../base/files';
 import { type Target } from '../../target/target';
 import { readPack } from './pack-export';
 import { pluralise } from '../../base/output';
@@ -164,7 +164,7 @@ function createAuditor(
     );
   const found = new Map<number, AuditedRound>();
   for (const name of readdirSync(transcripts)) {
-    const { audited } = auditFiles(readTree(join(transcripts, name)));
+    const { audited } = auditFiles(readTranscriptFiles(join(transcripts, name)));
     const { documents } = audited.view;
     verifyFleet(findKey(documents, audited.round.config.round), documents);
     if (audited.round.config.cluster === cluster) found.set(audited.round.config.round, audited);

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
+import { readLimitedInput } from '@secagg/host';
 import { verifyFleet } from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema/internal';
 import { readAuthorityKey } from '../../fleet-directory/fleet-directory';
@@ -46,7 +46,7 @@ export function runJoinTask(machine: Machine, task: JoinTask, options: RunOption
 /** The entry point of the child process. */
 export async function serveJoinTask(): Promise<void> {
   process.umask(0o077);
-  const task = (await json(process.stdin)) as JoinTask;
+  const task = JSON.parse((await readLimitedInput()).toString()) as JoinTask;
   const reply = await perform(task).catch((error: unknown): JoinReply => ({ failure: toJoinFailure(error) }));
   process.stdout.write(JSON.stringify(reply));
 }

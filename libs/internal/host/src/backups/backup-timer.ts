@@ -1,6 +1,7 @@
 /** Reads the state of secagg-backup.timer, or of the Compose service that replaces it, from files, because the coordinator's sandbox may not reach systemd. */
-import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { readLimitedFile } from '../limited-read';
 import { type BackupFile, listBackups } from './backup-files';
 import { type BackupServiceState, locateServiceState, readServiceState } from './backup-service';
 
@@ -53,5 +54,5 @@ export function readBackupTimer(root: string, nowMs: number): BackupTimer | unde
 export function hasBackupFailed(root: string): boolean {
   const file = join(root, RESULT_FILE);
   // The file is briefly empty while the unit writes it.
-  return existsSync(file) && !['success', ''].includes(readFileSync(file, 'utf8').trim());
+  return existsSync(file) && !['success', ''].includes(readLimitedFile(file).toString().trim());
 }

@@ -3,11 +3,12 @@
  * precedence. Relative paths are resolved against the file's directory if they come from the file, and against the
  * working directory otherwise. An empty variable is treated as unset.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { withoutNulls } from '@secagg/schema/internal';
 import type * as z from 'zod';
 import { exitCodes, HostFault, describeFileError } from '../faults';
+import { readLimitedFile } from '../limited-read';
 import { listRetiredVariables, removeRetiredFields, type RetiredUse } from './retired';
 import { type JsonSchema, toJsonSchema, type Setting, listSettings } from './setting';
 import { parseJsonFile } from './text-file';
@@ -306,7 +307,7 @@ function readJsonObject(source: string, file: string): Record<string, unknown> {
   };
   let value: unknown;
   try {
-    value = withoutNulls(parseJsonFile(readFileSync(file)), CONFIG_DEPTH);
+    value = withoutNulls(parseJsonFile(readLimitedFile(file)), CONFIG_DEPTH);
   } catch (error) {
     return reject(error instanceof InvalidValueError ? `it ${error.message}` : describeFileError(error));
   }

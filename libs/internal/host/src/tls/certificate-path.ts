@@ -1,7 +1,7 @@
 /** Finds the certificates on which a client's trust in a server depends. It does not replace the checks of TLS. */
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
+import { readLimitedFile } from '../limited-read';
 
 const MAX_PATH_LENGTH = 10;
 const CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]*-----END \1-----/g;
@@ -26,7 +26,7 @@ export const parseCertificates = (text: string): X509Certificate[] =>
 /** Returns no certificates if the file is unreadable, as Node.js does for NODE_EXTRA_CA_CERTS. */
 export function readAuthorities(file: string | undefined): X509Certificate[] {
   try {
-    return file ? parseCertificates(readFileSync(file, 'latin1')) : [];
+    return file ? parseCertificates(readLimitedFile(file).toString('latin1')) : [];
   } catch {
     return [];
   }

@@ -1,7 +1,8 @@
 /** Checks the certificate of the coordinator's nginx site from the server itself. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { getErrorMessage } from '../faults';
+import { readLimitedFile } from '../limited-read';
 import { buildPath, listDefaultAuthorities, readAuthorities } from './certificate-path';
 import { fetchServedChain, findSiteAddress, INSTALLED_CA, NGINX_SITE } from './served-chain';
 import { listExpiries, type TlsExpiry } from './tls-expiry';
@@ -16,7 +17,7 @@ export async function checkSite(root: string, fetchChain = fetchServedChain): Pr
   const file = join(root, NGINX_SITE);
   if (!existsSync(file)) return { expiries: [] };
   try {
-    const address = findSiteAddress(readFileSync(file, 'utf8'));
+    const address = findSiteAddress(readLimitedFile(file).toString());
     if (!address) return { cause: `${NGINX_SITE} has no listen directive with ssl` };
     const trusted = [...listDefaultAuthorities(), ...readAuthorities(join(root, INSTALLED_CA))];
     return { expiries: listExpiries(buildPath(await fetchChain(address), trusted)) };

@@ -1,6 +1,7 @@
 /** Detects a deleted certificate or key of the nginx site. nginx continues to serve both until it restarts. */
-import { readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readlinkSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { readLimitedFile } from '../limited-read';
 import { NGINX_SITE } from './served-chain';
 
 const FILE_DIRECTIVE = /\bssl_certificate(?:_key)?\s+["']?(\/[^\s;"'$]+)["']?\s*;/g;
@@ -11,7 +12,7 @@ const CERTBOT_FILE = /^(.*\/letsencrypt)\/live\/([^/]+)\/[^/]+$/;
  * @param root the root of the machine's file system
  */
 export function findMissingSiteFile(root: string): string | undefined {
-  const site = readOrUndefined(() => readFileSync(join(root, NGINX_SITE), 'utf8')) ?? '';
+  const site = readOrUndefined(() => readLimitedFile(join(root, NGINX_SITE)).toString()) ?? '';
   const files = [...site.replace(/#.*/g, '').matchAll(FILE_DIRECTIVE)].map(([, file]) => file);
   return files.find((file) => isMissing(join(root, file)));
 }
