@@ -93,7 +93,8 @@ export const signalDiscarded = defineCondition<{ requests: number }>({
   severity: 'due',
   detail: ({ requests }) =>
     `${requests} requests in signals were deleted before a round used them: their pairs were unlisted for too long, ` +
-    'they were accepted under the privacy unit router, or the node was restored or changed its cluster',
+    'too many unlisted pairs were already waiting, they were accepted under the privacy unit router, or the node was ' +
+    'restored or changed its cluster',
   remedies: () => [{ actor: 'node_owner', text: 'find the pairs that are still unlisted', command: ['names'] }],
 });
 

@@ -46,30 +46,25 @@ export function findMaxRoundedEffect(fields: readonly FieldSpec[]): number {
   return Math.max(1, Math.sqrt(Math.max(0, spare)) / fields[1].scale);
 }
 
-const getWeight = (pair: PairTotals, roundedScale: number): number =>
+export const getWeight = (pair: PairTotals, roundedScale: number): number =>
   (pair.samples ?? 0) + roundedScale * (pair.rounded_samples ?? 0);
 
 /**
  * Returns the factors by which a round reduces the weight of the listed pairs. `rounded` fits the declared effect of a
  * rounded signal into the sensitivity, whichever fields the coordinator chose. `getLimit` enforces the limit of the
- * pair or the router, which reduces the total from `weight` to `counted`.
+ * pair or the router.
  */
 export function findScales(
   layout: Pick<RoundLayout, 'fields' | 'max_requests_per_router' | 'max_requests_per_pair'>,
   listed: SignalTotals,
-): { rounded: number; getLimit: (pair: PairTotals) => number; weight: number; counted: number } {
+): { rounded: number; getLimit: (pair: PairTotals) => number } {
   const { fields, max_requests_per_router: perRouter, max_requests_per_pair: perPair } = layout;
   const { scale, centre_units: centre } = fields[1];
   const effect = Math.hypot(getCountNorm(fields), scale * (listed.bounds.rounded ?? 0) + Math.abs(scale / 2 - centre));
   const rounded = Math.min(1, Math.max(0, requestNorm({ fields }) - ROUNDING_UNITS) / effect);
+  if (perPair !== undefined) return { rounded, getLimit: (pair) => Math.min(1, perPair / getWeight(pair, rounded)) };
   const weight = sumPairs(listed, 'samples') + rounded * sumPairs(listed, 'rounded_samples');
-  if (perPair === undefined)
-    return { rounded, getLimit: () => Math.min(1, perRouter / weight), weight, counted: Math.min(weight, perRouter) };
-  const counted = Object.values(listed.pairs).reduce(
-    (sum, pair) => sum + Math.min(perPair, getWeight(pair, rounded)),
-    0,
-  );
-  return { rounded, getLimit: (pair) => Math.min(1, perPair / getWeight(pair, rounded)), weight, counted };
+  return { rounded, getLimit: () => Math.min(1, perRouter / weight) };
 }
 
 function createFieldEncoder(

@@ -13,13 +13,14 @@
 import { type Aliases, createAliases, MAX_RULES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { decodeText, parseJson, type Step } from '@secagg/host';
-import { compareKeys, joinKey, listSignedKeys, withoutNulls } from '@secagg/schema/internal';
+import { compareKeys, isWatchKey, joinKey, listSignedKeys, withoutNulls } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { readServedColumns, type ServedCount } from '../../store/observations/rows/served-keys';
 import { type NearMatch } from '../../conditions/name-conditions';
 import { LastResult } from '../last-result';
 import { type NameCounts, type StoreStatus } from '../messages';
 import { findNearMatch, IDENTITY_ALIASES, ListedNames, NameExplainer } from './name-explainer';
+import { compareCounts, type KeyCount, SignalCounts } from './signal-counts';
 
 /** The report of names lists at most this many pairs, and the status at most this many unlisted pairs. */
 const MAX_REPORTED_KEYS = 10_000;
@@ -29,22 +30,12 @@ const KEYS_PER_STEP = 100;
 /** The levels of an aliases file: the tables `models` and `tasks`, and the rules in each table. */
 const ALIAS_LEVELS = 2;
 
-type KeyCount = [key: string, requests: number];
 /** The top-level `unlisted` counts only observations. The counts in `names` also include the requests in signals. */
 type NameStatus = Pick<StoreStatus, 'unlisted' | 'missingKeys' | 'names'>;
-
-/** Counts the requests in the waiting signals. */
-interface SignalCounts extends Pick<NameCounts, 'listed' | 'unlisted'> {
-  /** The requests of each unlisted pair. */
-  readonly unlistedByKey: ReadonlyMap<string, number>;
-  /** The unlisted pairs that have the most requests. */
-  readonly largestUnlisted: readonly KeyCount[];
-}
 
 export class WaitingNames {
   /** The keys that the coordinator plans for upcoming rounds. They are an unverified hint. */
   planned: ReadonlySet<string> | undefined;
-  private readonly signalCounts = new LastResult<SignalCounts>();
   private readonly listedNames = new LastResult<ListedNames>();
 
   constructor(
@@ -176,24 +167,17 @@ export class WaitingNames {
     return matches.find(({ isSpelling }) => isSpelling) ?? matches.at(0);
   }
 
-  /** The counts are cached until the signals or the list change, because every status request and scrape needs them. */
+  /** The store updates the counts as signals arrive, because every status request and scrape needs them. */
   private countSignals(): SignalCounts {
-    const { localSignal, catalogue } = this.tables;
+    const { localSignal, catalogue, buckets } = this.tables;
     const fleetList = this.signedPairs ?? [catalogue.list(), this.planned];
-    return this.signalCounts.get([localSignal.revision, fleetList], () => this.recountSignals());
-  }
-
-  private recountSignals(): SignalCounts {
-    const { localSignal, buckets } = this.tables;
-    const all = localSignal.countByKey();
-    const missing = all.filter(([key]) => (this.signedPairs ? buckets.isUnlisted(key) : !this.isInCatalogue(key)));
-    const unlisted = sumCounts(missing);
-    return {
-      listed: sumCounts(all) - unlisted,
-      unlisted,
-      unlistedByKey: new Map(missing),
-      largestUnlisted: selectLargest(missing, MAX_MISSING_KEYS),
-    };
+    return localSignal.follow('names', [fleetList], () => {
+      const { matcher } = buckets;
+      const keys = new Set(this.listFleetKeys());
+      const isListed = (key: string): boolean =>
+        matcher ? isWatchKey(key) || keys.has(matcher.matchKey(key)) : keys.has(key);
+      return new SignalCounts(isListed, MAX_MISSING_KEYS);
+    });
   }
 
   /** Returns the keys that the fleet lists, or undefined if the node does not know them yet. */
@@ -232,9 +216,6 @@ export class WaitingNames {
 }
 
 const sumCounts = (counts: readonly Readonly<KeyCount>[]): number => counts.reduce((sum, [, count]) => sum + count, 0);
-
-/** Sorts the largest count first. */
-const compareCounts = ([, a]: KeyCount, [, b]: KeyCount): number => b - a;
 
 /** Adds up the counts of equal keys, and returns the largest totals. */
 function selectLargest(counts: readonly KeyCount[], limit: number): KeyCount[] {

@@ -8,12 +8,11 @@ import { openRoutingTables, type RoutingTables } from '../../../test/support/rou
 import { settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { chooseData } from '../rounds/choose-data';
-import { LastResult } from '../last-result';
 import { WaitingNames } from '../diagnostics/waiting-names';
 import { observationMigrations, OBSERVATIONS_FILE } from '../../store/observations/observation-migrations';
 import { deleteExpiredChunk } from '../../store/observations/expiry';
 import { acceptSignal } from './accept-signal';
-import { describeSignals, type WaitingReport } from './describe-signals';
+import { describeSignals } from './describe-signals';
 
 const CLUSTER = 'ab'.repeat(16);
 const DAY_MS = 86_400_000;
@@ -73,8 +72,8 @@ function observe() {
 
 describe('when the status is polled', () => {
   function createPoll() {
-    const [names, cache] = [new WaitingNames(store), new LastResult<WaitingReport>()];
-    return (keys = layout.keys) => [names.describe(), describeSignals(store, { ...layout, keys }, nowMs, cache)];
+    const names = new WaitingNames(store);
+    return (keys = layout.keys) => [names.describe(), describeSignals(store, { ...layout, keys }, nowMs)];
   }
 
   it('does not read unchanged signals again', () => {
@@ -88,10 +87,16 @@ describe('when the status is polled', () => {
 
   it('reflects every change to the signals and the catalogue', () => {
     const poll = createPoll();
+    function pollAfresh(keys?: string[]) {
+      // Any change but a new signal discards the store's views.
+      store.localSignal.remove('no round');
+      return poll(keys);
+    }
     for (const change of [
       () => put(takeSignal(3)),
       () => put(takeSignal(2, { model: 'M' })),
       () => store.catalogue.learn(['m:t']),
+      () => put(takeSignal(4, { model: 'M' })),
       () => store.buckets.set({ models: ['m'], tasks: ['general', 't'], max_requests: 10, proofs: false }),
       () => store.localSignal.takeAll('c/1'),
       () => store.localSignal.requeue('c/1'),
@@ -99,9 +104,9 @@ describe('when the status is polled', () => {
       () => put(createPlainSignal(9), { severalSenders: true }),
     ]) {
       change();
-      expect(poll()).toEqual(createPoll()());
+      expect(poll()).toEqual(pollAfresh());
     }
-    expect(poll(['other:t'])).toEqual(createPoll()(['other:t']));
+    expect(poll(['other:t'])).toEqual(pollAfresh(['other:t']));
   });
 });
 

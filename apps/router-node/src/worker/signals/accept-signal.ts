@@ -4,18 +4,16 @@
  * The node cannot see a signal's requests, so the producer clips each one and declares the bound. A bound in the node's
  * configuration would not be enough, because the coordinator can choose a round's layout.
  */
-import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
+import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { decodeText, parseJson } from '@secagg/host';
-import { type RequestSignal, SecaggError } from '@secagg/schema';
+import { type RequestSignal } from '@secagg/schema';
 import {
   addDeclaredMeasures,
-  addTotals,
   checkCluster,
   checkEntries,
   clampMeans,
   type DeclaredMeasures,
-  isWatchKey,
   MAX_LAYOUT_KEYS,
   parseLocalSignal,
   type SignalDeclarations,
@@ -26,10 +24,11 @@ import {
 } from '@secagg/schema/internal';
 import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
+import { admitPairs } from './admit-pairs';
 import { checkPeriodTerms } from './check-period-terms';
 import { checkOrder, findRetry } from './check-repetition';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'account' | 'durably' | 'transaction'>;
+type Tables = Pick<ObservationTables, 'localSignal' | 'buckets' | 'periods' | 'account' | 'durably' | 'transaction'>;
 
 interface SignalRules extends SignalDeclarations, DeclaredMeasures {
   readonly severalSenders?: boolean | undefined;
@@ -41,8 +40,6 @@ interface SignalRules extends SignalDeclarations, DeclaredMeasures {
  * fields allow less.
  */
 const MAX_ROUNDED_EFFECT = 1.7;
-/** Ensures that every count in the status is an exact integer. */
-const MAX_WAITING_REQUESTS = 1e15;
 
 /** A first signal cannot overlap an earlier one, so the node accepts it without this declaration. */
 const UNDECLARED_PERIOD: SignalWarning = {
@@ -83,7 +80,7 @@ export function acceptSignal(
   const { previous } = localSignal;
   checkPeriodTerms(tables, signal, reported, nowMs);
   const endMs = Date.parse(signal.timestamp);
-  const totals = tables.periods.isStale(endMs, nowMs) ? undefined : admitPairs(tables, reported, rules);
+  const totals = tables.periods.isStale(endMs, nowMs) ? undefined : admitPairs(tables, reported, rules.aliases);
   const startMs = signal.period_start === undefined ? undefined : Date.parse(signal.period_start);
   const notes = [...omissions];
   if (!rules.severalSenders) notes.push(...describeOrder(tables, signal));
@@ -109,6 +106,7 @@ export function acceptSignal(
     const accepted = sumPairs(totals, 'requests');
     records.count('discarded', requests - accepted, nowMs);
     tables.account.count({ unlisted: requests - accepted }, nowMs);
+    if (tables.periods.terms) tables.periods.countExpired({ unlisted: requests - accepted });
     return accepted;
   });
 }
@@ -138,18 +136,3 @@ function describeOrder({ localSignal }: Tables, signal: RequestSignal): SignalWa
 
 const sumDeclared = (signal: RequestSignal, { signalRateDecimals: decimals }: SignalDeclarations): SignalTotals =>
   sumRequestSignal(signal, decimals === undefined ? undefined : { decimals, maxEffect: MAX_ROUNDED_EFFECT });
-
-/** Applies the aliases, and limits the size of the waiting signals. */
-function admitPairs({ localSignal }: Tables, totals: SignalTotals, rules: SignalRules): SignalTotals {
-  const stored = localSignal.sumWaiting();
-  if (sumPairs(stored, 'requests') + sumPairs(totals, 'requests') > MAX_WAITING_REQUESTS)
-    throw new SecaggError('too_large', `the waiting signals have too many requests (limit: ${MAX_WAITING_REQUESTS})`);
-  const waiting = Object.keys(stored.pairs);
-  const admitted = addTotals([totals], (given) => {
-    const key = aliasedKey(rules.aliases, given);
-    return isWatchKey(key) ? undefined : key;
-  });
-  if (new Set([...waiting, ...Object.keys(admitted.pairs)]).size > MAX_LAYOUT_KEYS)
-    throw new SecaggError('too_large', `the waiting signals have too many keys (limit: ${MAX_LAYOUT_KEYS})`);
-  return admitted;
-}

@@ -5,15 +5,15 @@ import {
   addTotals,
   buildSignedFields,
   createSignedLayout,
-  reportTotals,
+  reportTally,
   ROUTED_REQUESTS_NOTE,
   type SignalLayout,
-  type SignalReport,
+  SignalTally,
+  type SignalTotals,
   type SignalWarning,
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { FALSE_BOUND_MS, RECENT_MS, type SignalRecords } from '../../store/observations/signals/signal-records';
-import { LastResult } from '../last-result';
 import {
   signalAndObservations,
   signalBoundExceeded,
@@ -25,11 +25,6 @@ import {
 } from '../../conditions/signal-conditions';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'features' | 'observations' | 'buckets'>;
-
-export interface WaitingReport {
-  readonly isEmpty: boolean;
-  readonly report: SignalReport;
-}
 
 /** The status of the signals, before its conditions are rendered. */
 export interface SignalState extends Pick<SignalStatus, 'requests' | 'counted' | 'withheld'> {
@@ -45,26 +40,24 @@ const ALL_FIELDS = buildSignedFields(createSignedLayout({ input: 'signals' }));
 
 /**
  * @param layout the layout of the latest or the planned round, if the node knows one
- * @param cache saves each poll from adding up the waiting signals, which takes seconds if they have many pairs
  * @returns undefined if nothing waits and no signal has arrived recently
  */
 export function describeSignals(
   tables: Tables,
   layout: SignalLayout | undefined,
   nowMs: number,
-  cache = new LastResult<WaitingReport>(),
 ): SignalState | undefined {
   const { localSignal } = tables;
   const { records } = localSignal;
   const sinceMs = nowMs - RECENT_MS;
-  const inputs = [localSignal.revision, layout, tables.buckets.signed];
-  const { isEmpty, report } = structuredClone(cache.get(inputs, () => reportWaiting(tables, layout)));
+  const tally = tallyWaiting(tables, layout);
+  const report = reportTally(tally);
   const latest = records.get('latest', sinceMs);
   const discarded = records.get('discarded', sinceMs);
   const lastRound = records.getLatestRound(sinceMs);
   const repeated = records.get('repeated', sinceMs);
   const errors = describeRouterErrors(records, nowMs);
-  if (isEmpty && errors.length === 0 && !latest && !discarded && !repeated && !lastRound) return undefined;
+  if (tally.isEmpty && errors.length === 0 && !latest && !discarded && !repeated && !lastRound) return undefined;
 
   // Unlisted pairs still wait, so the report already covers them.
   const covered = new Set([
@@ -86,12 +79,16 @@ export function describeSignals(
   return { ...report, warnings, notes, counted: layout ? report.counted : null };
 }
 
-function reportWaiting({ localSignal, buckets: { matcher } }: Tables, layout: SignalLayout | undefined): WaitingReport {
-  const waiting = localSignal.sumWaiting(layout);
-  const totals = matcher ? addTotals([waiting], (key) => matcher.matchKey(key)) : waiting;
-  const keys = Object.keys(totals.pairs);
-  const assumed = layout ?? { keys: keys.sort(), fields: ALL_FIELDS, max_requests_per_router: Infinity };
-  return { isEmpty: keys.length === 0, report: reportTotals(assumed, totals) };
+/** Every signal and every poll needs the tally, so the store updates it as signals arrive. */
+function tallyWaiting({ localSignal, buckets }: Tables, layout: SignalLayout | undefined): SignalTally {
+  const { matcher, signed } = buckets;
+  const createView = () => {
+    const tally = new SignalTally(layout ?? { fields: ALL_FIELDS, max_requests_per_router: Infinity });
+    const add = (totals: SignalTotals): SignalTally =>
+      tally.add(matcher ? addTotals([totals], (key) => matcher.matchKey(key)) : totals);
+    return { tally, add };
+  };
+  return localSignal.follow('report', [layout, signed], createView, layout).tally;
 }
 
 /** An existing router may not check the response, so its owner must also find these errors in the status. */

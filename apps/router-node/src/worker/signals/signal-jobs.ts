@@ -2,10 +2,9 @@
 import { SecaggError } from '@secagg/schema';
 import { type SignalLayout, type SignalReport, type SignedLayout } from '@secagg/schema/internal';
 import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
-import { LastResult } from '../last-result';
 import { type StoreParts } from '../store-parts';
 import { acceptSignal, parseSubmission } from './accept-signal';
-import { describeSignals, type SignalState, type WaitingReport } from './describe-signals';
+import { describeSignals, type SignalState } from './describe-signals';
 import { addMissingDeclarations } from './missing-declarations';
 import { WRONG_INPUT } from '../../conditions/signal-conditions';
 
@@ -15,8 +14,6 @@ interface SignalRequest extends SignalSubmission {
 }
 
 export class SignalJobs {
-  private readonly lastReport = new LastResult<WaitingReport>();
-
   constructor(private readonly parts: StoreParts) {}
 
   /** Stores a precomputed signal to use instead of observations. Returns and throws like {@link acceptSignal}. */
@@ -49,7 +46,7 @@ export class SignalJobs {
 
   describeSignals(layout?: SignalLayout): Promise<SignalState | undefined> {
     const { jobs, tables, now } = this.parts;
-    return jobs.once('routine', () => describeSignals(tables, layout, now(), this.lastReport));
+    return jobs.once('routine', () => describeSignals(tables, layout, now()));
   }
 
   /** Returns what a recent round did with this node's signals, or undefined if it used none. */

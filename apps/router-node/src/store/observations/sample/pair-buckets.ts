@@ -49,6 +49,11 @@ export class PairBuckets {
     return this.signed !== undefined && pairs.length === this.keys.size && pairs.every((key) => this.keys.has(key));
   }
 
+  /** Returns true if the policy signs exactly this key. */
+  isSigned(key: string): boolean {
+    return this.keys.has(key);
+  }
+
   isUnlisted(key: string): boolean {
     return this.signed !== undefined && this.getBucket(key) === UNLISTED;
   }

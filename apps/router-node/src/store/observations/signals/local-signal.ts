@@ -1,7 +1,7 @@
 /**
- * Stores the totals of precomputed signals. One row has the signals since the last round. Further rows have the pairs
- * that rounds did not list, until they expire, and the totals that rounds have claimed. With periods, each row has
- * the signals that arrived within a short time, and a round claims every row unchanged.
+ * Stores the totals of precomputed signals. A few rows have the signals since the last round. Further rows have the
+ * pairs that rounds did not list, until they expire, and the totals that rounds have claimed. With periods, the signals
+ * that arrive within a short time share one time of arrival, and a round claims every row unchanged.
  */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -41,6 +41,21 @@ interface Row extends SignalBatch {
   readonly sinceMs: number | null;
 }
 
+/** Describes a waiting row, so that a new signal does not have to read it. */
+interface RowHeader extends Pick<Row, 'id' | 'unlistedIn' | 'arrivedAtMs'> {
+  readonly pairCount: number;
+}
+
+/** A value that is derived from the waiting totals, and that each new signal updates. */
+interface WaitingView {
+  add(totals: SignalTotals): unknown;
+}
+
+interface WaitingCache {
+  headers?: readonly RowHeader[];
+  readonly views: Map<string, { readonly inputs: readonly unknown[]; readonly view: WaitingView }>;
+}
+
 export interface SignalScope {
   readonly cluster: string;
   readonly retentionMs: number;
@@ -50,12 +65,34 @@ type Catalogue = Pick<SignalLayout, 'keys' | 'max_requests_per_pair'>;
 
 /** Unlisted pairs expire in this many steps, which limits the number of rows. */
 const RETENTION_STEPS = 7;
+/** A signal absorbs a row that has at most this many times its pairs, so the number of rows grows logarithmically. */
+const MERGE_RATIO = 2;
 
 const hashCatalogue = ({ keys }: Catalogue): string => createHash('sha256').update(keys.join('\n')).digest('hex');
 const countRequests = (rows: readonly Row[]): number => rows.reduce((sum, row) => sum + sumPairs(row, 'requests'), 0);
 
 /** The unlisted pairs that a round without a period left behind are older than any period. */
-const isInPeriod = (row: Row, startMs: number): boolean => row.unlistedIn === null && (row.arrivedAtMs ?? 0) >= startMs;
+const isInPeriod = (row: Pick<Row, 'unlistedIn' | 'arrivedAtMs'>, startMs: number): boolean =>
+  row.unlistedIn === null && (row.arrivedAtMs ?? 0) >= startMs;
+
+const toHeader = ({ id, unlistedIn, arrivedAtMs, pairs }: SignalGroup & Pick<Row, 'id'>): RowHeader => ({
+  id,
+  unlistedIn,
+  arrivedAtMs,
+  pairCount: Object.keys(pairs).length,
+});
+
+/** Selects the latest rows that are small enough to merge with a batch, and that have its time of arrival. */
+function selectMergeable(headers: readonly RowHeader[], { pairs, arrivedAtMs }: SignalBatch): RowHeader[] {
+  let pairCount = Object.keys(pairs).length;
+  let first = headers.length;
+  for (; first > 0; first--) {
+    const row = headers[first - 1];
+    if (row.unlistedIn !== null || row.arrivedAtMs !== arrivedAtMs || row.pairCount > MERGE_RATIO * pairCount) break;
+    pairCount += row.pairCount;
+  }
+  return headers.slice(first);
+}
 
 const merge = (batches: readonly SignalBatch[]): SignalBatch => ({
   ...addTotals(batches),
@@ -87,6 +124,8 @@ export class LocalSignalTable {
   revision = 0;
   /** Covers only committed rows, and is discarded when one of them changes, so a rollback cannot make it wrong. */
   private summary = new SignalSummary();
+  /** A new signal updates this cache. Any other change, and the rollback of any change, discards it. */
+  private cache: WaitingCache | undefined;
 
   constructor(
     private readonly database: Database,
@@ -96,6 +135,12 @@ export class LocalSignalTable {
   ) {
     this.records = new SignalRecords(database, sealed);
     this.accepted = new AcceptedSignals(database, sealed, this.records);
+    database.trackMemory(() => {
+      const { revision } = this;
+      return () => {
+        if (this.revision !== revision) this.cache = undefined;
+      };
+    });
   }
 
   get previous(): PreviousSignal | undefined {
@@ -111,16 +156,42 @@ export class LocalSignalTable {
     this.database.run(sql, signal?.endMs ?? null, signal?.sequence ?? null);
   }
 
-  add(batch: SignalBatch): void {
+  /** Reads and rewrites only small rows, so that the average cost of a signal follows its own size. */
+  add(signal: SignalBatch): void {
     const { terms, claimedMs } = this.periods;
-    const arrivedAtMs = this.periods.stamp();
-    const openSinceMs = terms ? Math.max(claimedMs, arrivedAtMs - terms.minMs / PERIOD_STEPS) : 0;
-    const { lastId, latestArrivalMs } = this.summary;
-    const pending = this.read(latestArrivalMs >= openSinceMs ? 0 : lastId).filter((row) =>
-      isInPeriod(row, openSinceMs),
-    );
-    this.delete(pending);
-    this.insert(merge([...pending, { ...batch, arrivedAtMs }]));
+    const nowMs = this.periods.stamp();
+    const openSinceMs = terms ? Math.max(claimedMs, nowMs - terms.minMs / PERIOD_STEPS) : 0;
+    const { views, headers = this.read().map(toHeader) } = this.getCache();
+    // The time must not depend on which rows are merged, because their sizes depend on the requests.
+    const open = headers.findLast((row) => isInPeriod(row, openSinceMs));
+    const batch = { ...signal, arrivedAtMs: open ? open.arrivedAtMs : nowMs };
+    const absorbed = selectMergeable(headers, batch);
+    const rows = absorbed.length > 0 ? this.read(absorbed[0].id - 1) : [];
+    this.delete(rows);
+    const merged = merge([...rows, batch]);
+    const header = toHeader({ ...merged, id: this.insert(merged), unlistedIn: null });
+    for (const { view } of views.values()) view.add(signal);
+    this.cache = { views, headers: [...headers.slice(0, headers.length - absorbed.length), header] };
+  }
+
+  /**
+   * Returns a view that has received all waiting totals. They are read again only if `inputs` differ from those of the
+   * last call with this name, or if anything but a new signal has changed the rows.
+   * @param catalogue as for {@link sumWaiting}
+   */
+  follow<View extends WaitingView>(
+    name: string,
+    inputs: readonly unknown[],
+    create: () => View,
+    catalogue?: Catalogue,
+  ): View {
+    const { views } = this.getCache();
+    const known = views.get(name);
+    if (known && isDeepStrictEqual(inputs, known.inputs)) return known.view as View;
+    const view = create();
+    view.add(this.sumWaiting(catalogue));
+    views.set(name, { inputs, view });
+    return view;
   }
 
   /** Returns everything that waits for a round with this catalogue, including the pairs that it does not list. */
@@ -252,12 +323,17 @@ export class LocalSignalTable {
     return cluster === this.scope.cluster && isPerRequest;
   }
 
-  /** Reads only the rows that the summary lacks. The last row stays outside it, because the next signal may extend that row. */
+  private getCache(): WaitingCache {
+    return (this.cache ??= { views: new Map() });
+  }
+
+  /** Reads only the rows that the summary lacks. The latest arrivals stay outside it, because a signal may absorb them. */
   private groupWaiting(): SignalGroup[] {
     if (this.database.inTransaction) return this.read();
     const rows = this.read(this.summary.lastId);
-    for (const row of rows.slice(0, -1)) this.summary.add(row);
-    return [...this.summary.listGroups(), ...rows.slice(-1)];
+    const closed = 1 + rows.findLastIndex(({ arrivedAtMs }) => arrivedAtMs !== rows.at(-1)?.arrivedAtMs);
+    for (const row of rows.slice(0, closed)) this.summary.add(row);
+    return [...this.summary.listGroups(), ...rows.slice(closed)];
   }
 
   private read(afterId = 0): Row[] {
@@ -277,16 +353,20 @@ export class LocalSignalTable {
     });
   }
 
-  private insert({ pairs, bounds, endMs, arrivedAtMs }: SignalBatch, columns: Record<string, SqlValue> = {}): void {
+  /** Returns the new row's id. */
+  private insert({ pairs, bounds, endMs, arrivedAtMs }: SignalBatch, columns: Record<string, SqlValue> = {}): number {
     const { cluster } = this.scope;
     const id = nextId(this.database, 'local_signal');
     const body = this.sealed.seal(JSON.stringify({ cluster, pairs, bounds, endMs, arrivedAtMs }), 'local_signal', id);
     this.revision += 1;
+    this.cache = undefined;
     this.database.insert('local_signal', { id, body, is_per_request: 1, ...columns });
+    return id;
   }
 
   private change(sql: string, ...values: SqlValue[]): void {
     this.revision += 1;
+    this.cache = undefined;
     this.summary = new SignalSummary(this.summary.boundariesMs);
     this.database.run(sql, ...values);
   }

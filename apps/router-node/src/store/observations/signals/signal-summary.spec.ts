@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
+import { addTotals, createSignedLayout, HOUR_MS, type SignalTotals } from '@secagg/schema/internal';
 import * as fc from 'fast-check';
 import { useTestFolder } from '../../../../test/support/test-directory';
 import { acceptSignal } from '../../../worker/signals/accept-signal';
@@ -61,12 +61,22 @@ describe('the summary', () => {
   const CHANGES = {
     addToNewRow: (table: Table) => add(table, 120_000),
     addToLastRow: (table: Table) => add(table, 1000),
+    addManyPairs: (table: Table) => {
+      const pairs = Object.fromEntries(Array.from({ length: 9 }, (_, i) => [`m:${i}`, { requests: 1 }]));
+      table.add({ pairs, bounds: {}, endMs: nowMs });
+    },
     addAfterClockWasSetBack: (table: Table) => add(table, -300_000),
     claim: (table: Table) => table.takeAll('c/1'),
     requeue: (table: Table) => table.requeue('c/1'),
     rename: (table: Table) => table.rename((key) => key.replace('1', '2')),
     expire: (table: Table) => table.dropExpired(START_MS + 168 * HOUR_MS + 300_000),
   };
+  class RunningSum {
+    totals = addTotals([]);
+    add(totals: SignalTotals): void {
+      this.totals = addTotals([this.totals, totals]);
+    }
+  }
   const name = fc.oneof(
     fc.constant('addToNewRow' as const),
     fc.constantFrom(...(Object.keys(CHANGES) as (keyof typeof CHANGES)[])),
@@ -97,6 +107,7 @@ describe('the summary', () => {
           else run();
           // A transaction reads every row.
           expect(read()).toEqual(transaction(read));
+          expect(localSignal.follow('test', [], () => new RunningSum()).totals).toEqual(read().totals);
         }
       }),
     );

@@ -14,7 +14,6 @@ export interface SignalGroup extends SignalTotals {
 export class SignalSummary {
   /** The summary covers every waiting row up to this id. */
   lastId = 0;
-  latestArrivalMs = -Infinity;
   private readonly groups = new Map<string, SignalGroup>();
 
   /** @param boundariesMs the times that separate the spans */
@@ -27,7 +26,6 @@ export class SignalSummary {
     const group = this.groups.get(name);
     this.groups.set(name, { ...addTotals(group ? [group, row] : [row]), unlistedIn, arrivedAtMs });
     this.lastId = id;
-    this.latestArrivalMs = Math.max(this.latestArrivalMs, arrivedAtMs);
   }
 
   listGroups(): SignalGroup[] {
