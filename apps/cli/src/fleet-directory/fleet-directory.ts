@@ -252,17 +252,21 @@ export class FleetDirectory {
     return roster ? rosterMessage.decode(roster.body).revoked_serials : [];
   }
 
-  /** Changes only a certificate's serial number. A new date would make it look like a later admission. */
-  reissue(certificate: Certificate, serial = this.reserveSerial()): void {
+  /** Changes only the certificates' serial numbers. A new date would make each look like a later admission. */
+  reissue(certificates: readonly Certificate[], firstSerial?: number): void {
+    if (certificates.length === 0) return;
+    const first = firstSerial ?? this.reserveSerials(certificates.length);
     const { fleet, publicKey, secretKey } = this.authority();
-    const signed = signDocument(certificateMessage, fleet, { ...certificate, serial }, secretKey);
-    this.writeParty(certificate.id, signed, publicKey);
+    for (const [i, certificate] of certificates.entries()) {
+      const signed = signDocument(certificateMessage, fleet, { ...certificate, serial: first + i }, secretKey);
+      this.writeParty(certificate.id, signed, publicKey);
+    }
   }
 
-  /** Returns the next serial number. The counter is persisted first, so that the number is never reused. */
-  reserveSerial(): number {
+  /** Returns the first of the next serial numbers. The counter is persisted first, so that no number is reused. */
+  reserveSerials(count: number): number {
     const record = this.record();
-    this.writeRecord({ ...record, next_serial: record.next_serial + 1 });
+    this.writeRecord({ ...record, next_serial: record.next_serial + count }, record);
     return record.next_serial;
   }
 
@@ -277,9 +281,10 @@ export class FleetDirectory {
   /** Cancels every invitation that this directory has issued to these parties so far. */
   cancelInvitations(ids: readonly string[]): void {
     const record = this.record();
-    const cancelled = Object.values(record.invitations ?? {}).filter(({ id }) => ids.includes(id));
+    const named = new Set(ids);
+    const cancelled = Object.values(record.invitations ?? {}).filter(({ id }) => named.has(id));
     for (const invitation of cancelled) invitation.state = 'cancelled';
-    const others = Object.entries(record.invitations ?? {}).filter(([, { id }]) => !ids.includes(id));
+    const others = Object.entries(record.invitations ?? {}).filter(([, { id }]) => !named.has(id));
     if (cancelled.length > 0) this.writeRecord(record, { ...record, invitations: Object.fromEntries(others) });
   }
 

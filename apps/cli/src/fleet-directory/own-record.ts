@@ -31,7 +31,7 @@ type Own = z.infer<typeof ownSchema>;
 export const createDamageError = (file: string): CommandError =>
   new CommandError(`${file} is damaged; restore it from a backup, and repeat later revocations`);
 
-/** The content that was last read or written. A renewal of every party would otherwise validate it thousands of times. */
+/** The content that was last read or written. One command reads the file many times. */
 let latest: { readonly bytes: Uint8Array; readonly own: Own } | undefined;
 
 /**

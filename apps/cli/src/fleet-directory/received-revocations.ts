@@ -34,6 +34,7 @@ export function applyReceived(directory: FleetDirectory, parties: ReadonlyMap<st
   const named = new Set([...history.revoked.values()].flatMap((revocation) => revocation.serials));
   const canSign = existsSync(directory.at('authority.key'));
   const covered: Covered[] = [];
+  const colliding: Certificate[] = [];
   for (const certificate of parties.values()) {
     const { id, serial } = certificate;
     if (own.has(serial) || signed.has(serial)) continue;
@@ -49,8 +50,9 @@ export function applyReceived(directory: FleetDirectory, parties: ReadonlyMap<st
     const latestMs = witness === serial ? certificate.not_before_ms + BACKDATED_MS : 0;
     const isCovered = revocation ? !isReadmission(certificate, revocation, signed) : witness !== undefined;
     if (isCovered) covered.push({ certificate, witness, latestMs });
-    else if (serials.has(serial) && canSign) directory.reissue(certificate);
+    else if (serials.has(serial) && canSign) colliding.push(certificate);
   }
+  directory.reissue(colliding);
   // One write stores the numbers with their dates, so an interruption neither loses a revocation nor dates it as new.
   const added = [...serials, ...covered.map(({ certificate }) => certificate.serial)];
   const before = directory.ownRecord();

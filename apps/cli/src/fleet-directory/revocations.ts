@@ -13,8 +13,7 @@ const WITNESS_DISTANCE = 100_000;
 /** The online keys' name in the history. No party can have it, because it contains a space. */
 const ONLINE_KEYS = 'online keys';
 
-const drawWitness = (directory: FleetDirectory): number =>
-  directory.record().next_serial + randomInt(WITNESS_DISTANCE, 2 * WITNESS_DISTANCE);
+const drawWitness = (nextSerial: number): number => nextSerial + randomInt(WITNESS_DISTANCE, 2 * WITNESS_DISTANCE);
 
 /** Returns each party's certificate. The roster supplies it if the party's directory was removed. */
 export function readParties(directory: FleetDirectory): Map<string, Certificate> {
@@ -27,17 +26,21 @@ export function readOnlineKeySerial(directory: FleetDirectory): number | undefin
   return delegation && freshnessKeyMessage.decode(delegation.body).serial;
 }
 
-/** Dates a revocation that is recorded only by serial number. */
-function estimateRevocationTime(directory: FleetDirectory, { id, serial, not_before_ms: fromMs }: Certificate): number {
+/** Returns a function that dates a revocation that is recorded only by serial number. */
+function createRevocationDater(directory: FleetDirectory): (certificate: Certificate) => number {
   const signed = directory.document('roster');
-  if (!signed) return directory.now();
-  const { revoked_serials: revoked, issued_at_ms: signedAtMs } = rosterMessage.decode(signed.body);
-  // A command was interrupted before it signed the roster.
-  if (!revoked.includes(serial)) return directory.now();
-  // A roster that was imported from an offline authority can already list the replacement.
-  const listed = directory.onRoster().find((certificate) => certificate.id === id);
-  const isReplaced = listed && listed.not_before_ms > fromMs && !revoked.includes(listed.serial);
-  return isReplaced ? listed.not_before_ms + BACKDATED_MS - 1 : signedAtMs;
+  if (!signed) return () => directory.now();
+  const { revoked_serials: serials, issued_at_ms: signedAtMs } = rosterMessage.decode(signed.body);
+  const revoked = new Set(serials);
+  const onRoster = new Map(directory.onRoster().map((certificate) => [certificate.id, certificate]));
+  return ({ id, serial, not_before_ms: fromMs }) => {
+    // A command was interrupted before it signed the roster.
+    if (!revoked.has(serial)) return directory.now();
+    // A roster that was imported from an offline authority can already list the replacement.
+    const listed = onRoster.get(id);
+    const isReplaced = listed && listed.not_before_ms > fromMs && !revoked.has(listed.serial);
+    return isReplaced ? listed.not_before_ms + BACKDATED_MS - 1 : signedAtMs;
+  };
 }
 
 /**
@@ -53,14 +56,18 @@ export function completeRevocations(directory: FleetDirectory): void {
   const parties = readParties(directory);
   const invited = new Set(Object.values(invitations).flatMap(({ id, state }) => (state === 'cancelled' ? [] : id)));
   updateRevocations(directory.path, (history) => {
+    const interrupted: number[] = [];
+    let estimateTime: ReturnType<typeof createRevocationDater> | undefined;
     for (const certificate of parties.values()) {
       const { id, serial } = certificate;
       const revocation = history.revoked.get(id);
       const isRecorded = revocation?.serials.includes(serial) && revocation.keys.includes(hex(certificate.public_key));
-      if (isRecorded && !revoked.has(serial) && revocation?.witness === serial) directory.revoke([serial]);
+      if (isRecorded && !revoked.has(serial) && revocation?.witness === serial) interrupted.push(serial);
       if (isRecorded || !revoked.has(serial)) continue;
-      addRevoked(history, certificate, estimateRevocationTime(directory, certificate));
+      estimateTime ??= createRevocationDater(directory);
+      addRevoked(history, certificate, estimateTime(certificate));
     }
+    if (interrupted.length > 0) directory.revoke(interrupted);
     for (const { id, state } of Object.values(ownInvitations))
       if (state === 'cancelled' && !invited.has(id) && !parties.has(id) && !history.revoked.has(id))
         history.revoked.set(id, { latest_ms: directory.now(), serials: [], keys: [] });
@@ -74,7 +81,8 @@ export function completeRevocations(directory: FleetDirectory): void {
 export function recordRevocations(directory: FleetDirectory, ids: readonly string[]): void {
   if (ids.length === 0) return;
   const parties = readParties(directory);
-  const revoked = new Set(directory.record().revoked_serials);
+  const record = directory.record();
+  const revoked = new Set(record.revoked_serials);
   const nowMs = directory.now();
   updateRevocations(directory.path, (history) => {
     for (const id of ids) {
@@ -82,7 +90,7 @@ export function recordRevocations(directory: FleetDirectory, ids: readonly strin
       const origin = history.renewed.get(id)?.find((serial) => revoked.has(serial));
       if (certificate) addRevoked(history, certificate, nowMs);
       const before = history.revoked.get(id) ?? { latest_ms: nowMs, serials: [], keys: [] };
-      const witness = before.witness ?? drawWitness(directory);
+      const witness = before.witness ?? drawWitness(record.next_serial);
       const latestMs = Math.max(before.latest_ms, nowMs);
       history.revoked.set(id, {
         ...before,
@@ -102,8 +110,7 @@ export function recordRevocations(directory: FleetDirectory, ids: readonly strin
 export function revokeOnlineSerial(directory: FleetDirectory, serial: number): void {
   completeRevocations(directory);
   if (!directory.record().revoked_serials.includes(serial))
-    for (const certificate of readParties(directory).values())
-      if (certificate.serial === serial) directory.reissue(certificate);
+    directory.reissue([...readParties(directory).values()].filter((certificate) => certificate.serial === serial));
   // The entry identifies the number in later merges, when another key may have been lent.
   updateRevocations(directory.path, ({ revoked }) => {
     const serials = normaliseSerials([...(revoked.get(ONLINE_KEYS)?.serials ?? []), serial]);
@@ -118,21 +125,26 @@ export function revokeOnlineSerial(directory: FleetDirectory, serial: number): v
  */
 export function revokeWitnesses(directory: FleetDirectory, issued: readonly Certificate[]): void {
   const { revoked: revocations } = readRevocations(directory.path);
-  const revoked = new Set(directory.record().revoked_serials);
+  const record = directory.record();
+  const revoked = new Set(record.revoked_serials);
   const inUse = new Set([readOnlineKeySerial(directory), ...issued.map(({ serial }) => serial)]);
+  const changed: [id: string, Revocation & { witness: number }][] = [];
+  let nextSerial = record.next_serial;
   for (const { id, serial } of issued) {
     const revocation = revocations.get(id);
     if (!revocation || revocation.keys.length > 0 || revoked.has(serial)) continue;
     const reserved = revocation.witness;
     if (reserved !== undefined && revoked.has(reserved)) continue;
-    const witness = reserved === undefined || inUse.has(reserved) ? drawWitness(directory) : reserved;
-    updateRevocations(directory.path, (history) =>
-      history.revoked.set(id, { ...revocation, witness, serials: [witness] }),
-    );
-    const record = directory.record();
-    directory.writeRecord({ ...record, next_serial: Math.max(record.next_serial, witness + 1) });
-    directory.revoke([witness]);
+    const witness = reserved === undefined || inUse.has(reserved) ? drawWitness(nextSerial) : reserved;
+    changed.push([id, { ...revocation, witness, serials: [witness] }]);
+    nextSerial = Math.max(nextSerial, witness + 1);
   }
+  if (changed.length === 0) return;
+  updateRevocations(directory.path, (history) => {
+    for (const [id, revocation] of changed) history.revoked.set(id, revocation);
+  });
+  directory.writeRecord({ ...record, next_serial: nextSerial });
+  directory.revoke(changed.map(([, { witness }]) => witness));
 }
 
 /**

@@ -160,20 +160,34 @@ const isAtLeastAsLoose = (terms: SpendingTerms, other: SpendingTerms): boolean =
   isDeepStrictEqual(findLoosestTerms([terms, other]), terms);
 
 /**
- * States what the revoked node `id` can have spent, for the invitation of the node that replaces it.
+ * States what each revoked node can have spent, for the invitation of the node that replaces it.
  * @param path the fleet directory
  * @param policy the active policy
- * @returns undefined if the history is missing or outdated, or if it gives no limit on spending
+ * @returns no statement for a node if the history is missing or outdated, or if it gives no limit on spending
  */
-export function describePredecessor(
+export function describePredecessors(
   path: string,
   policy: FleetPolicy,
-  id: string,
+  ids: readonly string[],
+  nowMs: number,
+): Map<string, Predecessor> {
+  const predecessors = new Map<string, Predecessor>();
+  const history = ids.length > 0 ? readHistory(path) : undefined;
+  if (!history || history.policy_version < policy.version) return predecessors;
+  const admitted = new Map(history.admitted);
+  for (const id of ids) {
+    const predecessor = describePredecessor(history, policy, admitted.get(id) ?? history.started_at_ms, nowMs);
+    if (predecessor) predecessors.set(id, predecessor);
+  }
+  return predecessors;
+}
+
+function describePredecessor(
+  history: History,
+  policy: FleetPolicy,
+  admittedMs: number,
   nowMs: number,
 ): Predecessor | undefined {
-  const history = readHistory(path);
-  if (!history || history.policy_version < policy.version) return undefined;
-  const admittedMs = new Map(history.admitted).get(id) ?? history.started_at_ms;
   const entriesSinceAdmission = history.superseded.filter((entry) => entry.until_ms >= admittedMs);
 
   // State the loosest terms of the active policy and of the recent ones. An earlier policy is recent if one of its

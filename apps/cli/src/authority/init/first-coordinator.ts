@@ -20,10 +20,14 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
   const { authority, policy, content, localRounds, cost, capacity } = draft;
   const { clusters } = policy.terms;
   const [cluster] = clusters;
-  for (const id of ['coordinator', 'operator'] as const) {
-    const { publicKey, secretKey } = directory.partyKey(id);
-    certify(directory, authority, { id, roles: [id], publicKey, organisation: authority.fleet }, DAYS, secretKey);
-  }
+  const subjects = (['coordinator', 'operator'] as const).map((id) => ({
+    ...directory.partyKey(id),
+    id,
+    roles: [id],
+    organisation: authority.fleet,
+    days: DAYS,
+  }));
+  certify(directory, authority, subjects);
   directory.writeRecord({ ...directory.record(), coordinator: url });
   signNextRoster(directory);
   const own = directory.at('parties', 'coordinator');

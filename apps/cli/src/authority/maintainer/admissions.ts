@@ -9,8 +9,8 @@
 import { renewsAt } from '@secagg/protocol/internal';
 import { type Certificate, SecaggError } from '@secagg/schema';
 import { type RelayedRequest } from '../../fleet-directory/offline-transfer';
-import { listUnrevoked, renewCertificate } from '../signing/documents';
-import { classifyRequests, issueAll } from '../membership/approve';
+import { listUnrevoked, renewCertificates } from '../signing/documents';
+import { classifyRequests, issueAll, type PendingEnrolment } from '../membership/approve';
 import { getInvitationState } from '../membership/invitations';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { deferAdmissions, type LatestResults } from './deferrals';
@@ -25,10 +25,10 @@ export function approveRequests(
 ): { approved: string[]; renewed: string[]; warnings: string[] } {
   const { waiting, refused } = classifyRequests(directory, requests);
   const record = directory.record();
-  const approved: string[] = [];
   const certificates = new Map(listUnrevoked(directory).map((certificate) => [certificate.id, certificate]));
   const latestMs = directory.now() + directory.policy().clock_tolerance_ms;
-  const renewed: string[] = [];
+  const admissions: PendingEnrolment[] = [];
+  const renewals: Certificate[] = [];
   const warnings = refused.map(({ id, problem }) => `rejected the request of ${id}: ${problem}`);
   const preapproved = waiting.flatMap(({ invitation }) =>
     invitation && getInvitationState(record, invitation) === 'preapproved' ? invitation : [],
@@ -38,24 +38,42 @@ export function approveRequests(
   for (const request of waiting.filter(({ id }) => !deferred.has(id))) {
     const { id, enrolment, invitation } = request;
     const certificate = certificates.get(id);
-    if (invitation && preapproved.includes(invitation)) {
-      try {
-        issueAll(directory, [request], CERTIFICATE_DAYS);
-        approved.push(id);
-      } catch (error) {
-        // A node that the policy cannot include must not block other nodes or the renewals.
-        if (!(error instanceof SecaggError)) throw error;
-        warnings.push(`cannot approve ${id}: ${error.message}`);
-      }
+    if (invitation && getInvitationState(record, invitation) === 'preapproved') {
+      admissions.push(request);
     } else if (!invitation && certificate && isRoutineRenewal(certificate, latestMs)) {
-      renewCertificate(directory, { ...certificate, public_key: enrolment.public_key });
-      renewed.push(id);
+      renewals.push({ ...certificate, public_key: enrolment.public_key });
     } else {
       const reason = invitation ? 'this directory did not preapprove its invitation' : 'no renewal request is expected';
       warnings.push(`${id} is waiting for manual approval, because ${reason}; see secagg routers list`);
     }
   }
-  return { approved, renewed, warnings };
+  const approved = admit(directory, admissions, (warning) => warnings.push(warning));
+  renewCertificates(directory, renewals);
+  return { approved, renewed: renewals.map(({ id }) => id), warnings };
+}
+
+/**
+ * Issues the certificates together, and returns the names that received one. A node that the policy cannot include
+ * must not block other nodes or the renewals, so a batch that fails is split in half.
+ */
+function admit(
+  directory: FleetDirectory,
+  requests: readonly PendingEnrolment[],
+  warn: (text: string) => void,
+): string[] {
+  if (requests.length === 0) return [];
+  try {
+    issueAll(directory, requests, CERTIFICATE_DAYS);
+    return requests.map(({ id }) => id);
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    if (requests.length === 1) {
+      warn(`cannot approve ${requests[0].id}: ${error.message}`);
+      return [];
+    }
+    const half = Math.ceil(requests.length / 2);
+    return [requests.slice(0, half), requests.slice(half)].flatMap((part) => admit(directory, part, warn));
+  }
 }
 
 /**

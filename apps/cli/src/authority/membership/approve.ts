@@ -1,7 +1,6 @@
 /**
  * Verifies and approves enrolment requests. The authority verifies every request itself, regardless of who relayed it.
  */
-import { existsSync } from 'node:fs';
 import { formatSuggestion } from '@secagg/host';
 import {
   type Authority,
@@ -17,11 +16,13 @@ import {
 import { type Certificate, type Enrolment, type Invitation, type PartyId, SecaggError } from '@secagg/schema';
 import { enrolmentMessage } from '@secagg/schema/internal';
 import { certify, changePolicy } from '../signing/documents';
-import { type FleetDirectory, readCertificate } from '../../fleet-directory/fleet-directory';
+import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { type FleetRecord } from '../../fleet-directory/fleet-record';
+import { type Issued } from '../../fleet-directory/own-record';
 import { CommandError } from '../../base/output';
 import { getInvitationState } from './invitations';
 import { completeRevocations } from '../../fleet-directory/revocations';
-import { readRevocations } from '../../fleet-directory/revocation-history';
+import { readRevocations, type RevocationHistory } from '../../fleet-directory/revocation-history';
 import { type RelayedRequest } from '../../fleet-directory/offline-transfer';
 
 export interface PendingEnrolment extends VerifiedEnrolment {
@@ -36,6 +37,29 @@ export interface ClassifiedRequests {
   readonly refused: readonly { readonly id: string; readonly problem: string }[];
 }
 
+/** The parts of the directory that the checks need. They grow with the fleet, so all requests share one reading. */
+interface Snapshot {
+  readonly record: FleetRecord;
+  readonly ownRecord: Issued;
+  readonly revokedSerials: ReadonlySet<number>;
+  readonly revocations: RevocationHistory['revoked'];
+  readonly issued: ReadonlyMap<string, Certificate>;
+}
+
+const readIssued = (directory: FleetDirectory): Map<string, Certificate> =>
+  new Map(directory.certificates().map(({ certificate }) => [certificate.id, certificate]));
+
+function readSnapshot(directory: FleetDirectory): Snapshot {
+  const record = directory.record();
+  return {
+    record,
+    ownRecord: directory.ownRecord(),
+    revokedSerials: new Set(record.revoked_serials),
+    revocations: readRevocations(directory.path).revoked,
+    issued: readIssued(directory),
+  };
+}
+
 /**
  * Sorts requests into valid and invalid ones, without side effects. If a party has requests for two keys, both are
  * rejected, because a coordinator colluding with the thief of an invitation could present both.
@@ -45,6 +69,7 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
   const waiting: PendingEnrolment[] = [];
   const signed: PendingEnrolment[] = [];
   const refused: { id: string; problem: string }[] = [];
+  let snapshot: Snapshot | undefined;
   for (const { id, request } of requests) {
     try {
       const enrolment = enrolmentMessage.decode(request.body);
@@ -53,15 +78,17 @@ export function classifyRequests(directory: FleetDirectory, requests: readonly R
         continue;
       }
       const verified = verifyEnrolment(view, request, directory.now());
-      checkUnused(directory, verified);
-      checkUnrevoked(directory, view, verified);
+      snapshot ??= readSnapshot(directory);
+      checkUnused(snapshot, verified);
+      checkUnrevoked(snapshot, view, verified);
       waiting.push({ ...verified, id: verified.enrolment.id });
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
       refused.push({ id, problem: `${error.code}: ${error.message}` });
     }
   }
-  const isAlone = ({ id }: PendingEnrolment): boolean => waiting.filter((other) => other.id === id).length === 1;
+  const byParty = Map.groupBy(waiting, ({ id }) => id);
+  const isAlone = ({ id }: PendingEnrolment): boolean => byParty.get(id)?.length === 1;
   const problem =
     'duplicate: certificates were requested for two different keys, so one request is not from this ' +
     'party; invite it again';
@@ -75,40 +102,39 @@ export const isCertified = (view: FleetView, enrolment: Enrolment): boolean =>
 
 /** Applies the revocations that the roster does not show. */
 function checkUnrevoked(
-  directory: FleetDirectory,
+  { record, ownRecord, revokedSerials, revocations, issued }: Snapshot,
   view: FleetView,
   { enrolment: { id }, invitation }: VerifiedEnrolment,
 ): void {
-  const record = directory.record();
   if (!invitation) {
     // After an interrupted command, the roster can still admit a revoked party.
     const listed = view.certificates.get(id) as Certificate;
-    const file = directory.at('parties', id, 'certificate.cbor');
-    const stored = existsSync(file) ? readCertificate(file).certificate : listed;
+    const stored = issued.get(id) ?? listed;
     const { serial } = stored.not_before_ms < listed.not_before_ms ? listed : stored;
-    if (record.revoked_serials.includes(serial)) throw new SecaggError('revoked', 'its certificate was revoked');
+    if (revokedSerials.has(serial)) throw new SecaggError('revoked', 'its certificate was revoked');
     return;
   }
   const state = getInvitationState(record, invitation);
   if (state === 'cancelled') throw new SecaggError('revoked', 'its invitation was cancelled or replaced');
   // A revocation cannot cancel the invitations of another copy, or those that a restored directory has forgotten.
-  const isOwn = state !== undefined && getInvitationState(directory.ownRecord(), invitation) !== undefined;
-  if (!isOwn && invitation.issued_at_ms < (readRevocations(directory.path).revoked.get(id)?.ordered_at_ms ?? 0))
+  const isOwn = state !== undefined && getInvitationState(ownRecord, invitation) !== undefined;
+  if (!isOwn && invitation.issued_at_ms < (revocations.get(id)?.ordered_at_ms ?? 0))
     throw new SecaggError('revoked', 'it was revoked after its invitation was issued; invite it again');
 }
 
 /** Rejects a used invitation, because a coordinator could replay the request of a party that has since been revoked. */
-function checkUnused(directory: FleetDirectory, { enrolment, invitation }: VerifiedEnrolment): void {
-  const { used_invitations: used = {}, revoked_serials: revoked } = directory.record();
+function checkUnused(snapshot: Snapshot, { enrolment, invitation }: VerifiedEnrolment): void {
   if (!invitation) return;
-  const issued = directory.certificates().find(({ certificate }) => certificate.id === enrolment.id)?.certificate;
+  const { used_invitations: used = {} } = snapshot.record;
+  const { revokedSerials: revoked } = snapshot;
+  const issued = snapshot.issued.get(enrolment.id);
   // If the certificate was issued from another copy of the fleet directory, only the invitation's age shows that it was
   // used.
   const isOlder = issued && predates(invitation, issued);
   const isUsed = Object.hasOwn(used, hex(invitation.public_key));
-  if (!isUsed && !(isOlder && revoked.includes(issued.serial))) return;
+  if (!isUsed && !(isOlder && revoked.has(issued.serial))) return;
   // Allow a certificate that was issued but not added to a roster, for example because of a crash.
-  if (issued && !revoked.includes(issued.serial) && sameBytes(issued.public_key, enrolment.public_key)) return;
+  if (issued && !revoked.has(issued.serial) && sameBytes(issued.public_key, enrolment.public_key)) return;
   throw new SecaggError('duplicate', 'its invitation has already been used', { party: enrolment.id });
 }
 
@@ -125,14 +151,16 @@ export function selectRequests(
 ): readonly PendingEnrolment[] {
   if (all) return waiting;
   const ids = waiting.map(({ id }) => id);
+  const byParty = Map.groupBy(waiting, ({ id }): string => id);
   return names.map((given) => {
     const [name, key] = given.split('=');
-    const found = waiting.find(({ id }) => id === name);
-    const problem = refused.find(({ id }) => id === name)?.problem;
-    if (!found)
+    const found = byParty.get(name)?.[0];
+    if (!found) {
+      const problem = refused.find(({ id }) => id === name)?.problem;
       throw new CommandError(
         `${name}: ${problem ?? `no pending request (see secagg routers list)${formatSuggestion(name, ids)}`}`,
       );
+    }
     const asked = hex(found.enrolment.public_key);
     if (key !== undefined && key.toLowerCase() !== asked)
       throw new CommandError(`${name}: the pending request is for a different key, ${asked}`);
@@ -145,20 +173,20 @@ export function issueAll(directory: FleetDirectory, waiting: readonly PendingEnr
   const authority = directory.authority();
   completeRevocations(directory);
   joinClusters(directory, authority, waiting);
-  for (const { id, enrolment, invitation } of waiting) {
-    const before = () => directory.certificates().find(({ certificate }) => certificate.id === id)?.certificate;
-    const terms = invitation ?? before();
+  const record = directory.record();
+  const issued = waiting.every(({ invitation }) => invitation) ? undefined : readIssued(directory);
+  const subjects = waiting.map(({ id, enrolment, invitation }) => {
+    const terms = invitation ?? issued?.get(id);
     if (!terms) throw new CommandError(`${directory.path} has no certificate of ${id} to renew`);
-    const { organisation } = terms;
-    const roles = invitation && isPromoted(directory, invitation) ? (['committee', 'router'] as const) : terms.roles;
-    certify(directory, authority, { id, roles, organisation, publicKey: enrolment.public_key }, days);
-    if (invitation) recordUsedInvitation(directory, invitation, enrolment.public_key);
-  }
+    const roles = invitation && isPromoted(record, invitation) ? (['committee', 'router'] as const) : terms.roles;
+    return { id, roles, organisation: terms.organisation, publicKey: enrolment.public_key, days };
+  });
+  certify(directory, authority, subjects);
+  recordUsedInvitations(directory, waiting);
 }
 
 /** Returns true if `fleet policy --candidates` named a router after it was invited. */
-function isPromoted(directory: FleetDirectory, invitation: Invitation): boolean {
-  const record = directory.record();
+function isPromoted(record: FleetRecord, invitation: Invitation): boolean {
   const roles = getInvitationState(record, invitation) && record.invitations?.[hex(invitation.public_key)].roles;
   return !invitation.roles.includes('committee') && roles?.includes('committee') === true;
 }
@@ -168,9 +196,10 @@ function joinClusters(directory: FleetDirectory, authority: Authority, waiting: 
   const terms = directory.policy();
   let isChanged = false;
   const clusters = terms.clusters.map((entry) => {
+    const members = new Set(entry.members);
     const joining = waiting.filter(
       ({ id, invitation }) =>
-        invitation?.cluster === entry.cluster && invitation.roles.includes('router') && !entry.members.includes(id),
+        invitation?.cluster === entry.cluster && invitation.roles.includes('router') && !members.has(id),
     );
     if (entry.members.length === 0 || joining.length === 0) return entry;
     isChanged = true;
@@ -179,8 +208,12 @@ function joinClusters(directory: FleetDirectory, authority: Authority, waiting: 
   if (isChanged) changePolicy(directory, authority, { clusters });
 }
 
-function recordUsedInvitation(directory: FleetDirectory, { public_key }: Invitation, certified: Uint8Array): void {
+function recordUsedInvitations(directory: FleetDirectory, certified: readonly PendingEnrolment[]): void {
+  const entries = certified.flatMap(({ enrolment, invitation }) =>
+    invitation ? [[hex(invitation.public_key), hex(enrolment.public_key)] as const] : [],
+  );
+  if (entries.length === 0) return;
   const record = directory.record();
-  const used = { ...record.used_invitations, [hex(public_key)]: hex(certified) };
+  const used = { ...record.used_invitations, ...Object.fromEntries(entries) };
   directory.writeRecord({ ...record, used_invitations: used }, record);
 }

@@ -22,12 +22,19 @@ export function signRenewals(directory: FleetDirectory, names: readonly string[]
   completeRevocations(directory);
   const renewable = listUnrevoked(directory);
   const ids = renewable.map(({ id }) => id);
-  const unknown = names.find((name) => !ids.some((id) => id === name));
+  const named = new Set(names);
+  const [unknown] = named.difference(new Set(ids));
   if (unknown !== undefined)
     throw new CommandError(`${unknown} has no certificate to renew${formatSuggestion(unknown, ids)}`);
-  const chosen = renewable.filter(({ id }) => names.length === 0 || names.includes(id));
-  for (const { id, roles, organisation, public_key } of chosen)
-    certify(directory, authority, { id, roles, organisation, publicKey: next ?? public_key }, days);
+  const chosen = renewable.filter(({ id }) => names.length === 0 || named.has(id));
+  const subjects = chosen.map(({ id, roles, organisation, public_key }) => ({
+    id,
+    roles,
+    organisation,
+    publicKey: next ?? public_key,
+    days,
+  }));
+  certify(directory, authority, subjects);
   const untilMs = directory.now() + days * DAY_MS;
   if (names.length === 0) changePolicy(directory, authority, { not_after_ms: untilMs });
   signNextRoster(directory);
@@ -42,8 +49,7 @@ export function certifyParty(directory: FleetDirectory, id: string, { roles, day
     completeRevocations(directory);
     const { organisation = authority.fleet } = given;
     const key = given.publicKey ? { publicKey: given.publicKey, secretKey: undefined } : directory.partyKey(id);
-    const subject = { id, roles, publicKey: key.publicKey, organisation };
-    const { serial, path } = certify(directory, authority, subject, days, key.secretKey);
+    const [{ serial, path }] = certify(directory, authority, [{ ...key, id, roles, organisation, days }]);
     return { id, serial, folder: path };
   });
 }

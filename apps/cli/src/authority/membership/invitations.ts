@@ -11,7 +11,7 @@ import { type FleetRecord, type InvitationRecord } from '../../fleet-directory/f
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { UsageError } from '../../base/output';
 import { completeRevocations } from '../../fleet-directory/revocations';
-import { describePredecessor } from '../../fleet-directory/spending-history';
+import { describePredecessors } from '../../fleet-directory/spending-history';
 import {
   INVITATION_FILE,
   updateInvitationFile,
@@ -56,13 +56,15 @@ export function issueInvitations(
   const issuedAtMs = directory.now();
   const notAfterMs = issuedAtMs + Math.round(hours * HOUR_MS);
   const terms = { fleet, authorityKey: directory.publicKey(), organisation, cluster, issuedAtMs, notAfterMs };
-  const replaced = listReplaceable(directory);
+  const replaceable = new Set(listReplaceable(directory));
+  const replaced = invitees.flatMap(({ id }) => (replaceable.has(id) ? id : []));
+  const predecessors = describePredecessors(directory.path, directory.policy(), replaced, directory.now());
   const invited = invitees.map((invitee) => ({
     ...invitee,
     token: {
       ...invite(operator, { ...terms, ...invitee }, systemRandom),
       ...(name !== cluster && { cluster_name: name }),
-      ...(replaced.includes(invitee.id) && statePredecessor(directory, invitee.id)),
+      ...(predecessors.has(invitee.id) && { predecessor: predecessors.get(invitee.id) }),
     },
   }));
   const tokens = invited.map(({ token }) => token);
@@ -81,11 +83,6 @@ function listReplaceable(directory: FleetDirectory): string[] {
   if (!existsSync(directory.at('authority.key'))) return [];
   const revoked = new Set(directory.findRecord()?.revoked_serials);
   return directory.onRoster().flatMap(({ id, serial }) => (revoked.has(serial) ? id : []));
-}
-
-function statePredecessor(directory: FleetDirectory, id: string): Pick<InvitationToken, 'predecessor'> {
-  const predecessor = describePredecessor(directory.path, directory.policy(), id, directory.now());
-  return predecessor ? { predecessor } : {};
 }
 
 const hasSeveralOwners = (directory: FleetDirectory): boolean => directory.findRecord()?.owners === 'several';

@@ -24,8 +24,9 @@ export function assignRoles(
 }
 
 export function warnAboutCertified(directory: FleetDirectory, ids: readonly PartyId[]): string[] {
+  const invited = new Set(ids);
   return (directory.findRecord() ? listUnrevoked(directory) : [])
-    .filter(({ id, not_after_ms: endMs }) => ids.includes(id) && directory.now() <= endMs)
+    .filter(({ id, not_after_ms: endMs }) => invited.has(id) && directory.now() <= endMs)
     .map(
       ({ id }) =>
         `${id} already has a certificate; to replace the node, run secagg routers revoke ${id} and then invite it again`,

@@ -3,7 +3,7 @@ import { shellQuote } from '@secagg/host';
 import { isClusterMember, MIN_HONEST, minCommitteeSize, warnAboutClosedPairs } from '@secagg/protocol/internal';
 import { type Certificate, type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { type Role } from '@secagg/schema/internal';
-import { listUnrevoked, renewCertificate } from '../signing/documents';
+import { listUnrevoked, renewCertificates } from '../signing/documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { predictRound, readExpectedRounds, warnAboutLowCap } from '../signing/pair-minimum';
@@ -28,8 +28,10 @@ export function addCommitteeRoles(directory: FleetDirectory, candidates: readonl
   for (const invitation of invited) invitation.roles = ['committee', 'router'];
   if (invited.length > 0) directory.writeRecord(record);
   const lacking = listValid(directory).filter(lacksRole);
-  for (const certificate of lacking)
-    renewCertificate(directory, { ...certificate, roles: [...certificate.roles, 'committee' as const].sort() });
+  renewCertificates(
+    directory,
+    lacking.map((certificate) => ({ ...certificate, roles: [...certificate.roles, 'committee' as const].sort() })),
+  );
   return [...new Set([...lacking, ...invited].map(({ id }) => id))];
 }
 
@@ -99,7 +101,7 @@ function warnAboutCluster(
 }
 
 function warnAboutExpiredRouters(directory: FleetDirectory, validRouters: readonly string[]): string[] {
-  const expired = listCountedRouters(directory).filter((id) => !validRouters.includes(id));
+  const expired = [...new Set(listCountedRouters(directory)).difference(new Set(validRouters))];
   if (expired.length === 0) return [];
   return [
     `the minimum of a round still counts ${expired.join(', ')}, whose invitations or certificates have expired; run ` +

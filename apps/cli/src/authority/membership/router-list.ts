@@ -24,7 +24,8 @@ export async function listRouters(directory: FleetDirectory, coordinator?: strin
   const overview = await withCoordinator(url, { directory }, (client) => client.overview());
   const contacts = new Map(overview.contacts?.map((contact) => [contact.party, contact]));
   const record = directory.findRecord();
-  const hasNoRequest = (name: string): boolean => !requests.waiting.some(({ id }) => id === name);
+  const waitingIds = new Set<string>(requests.waiting.map(({ id }) => id));
+  const hasNoRequest = (name: string): boolean => !waitingIds.has(name);
   const invited = listInvited(record, overview).filter(hasNoRequest);
   const expired = listExpiredInvitees(record, overview).filter(hasNoRequest);
   const { certificates } = fleetOverview(directory, directory.now());

@@ -1,26 +1,20 @@
 /**
  * Chooses between each party's local and published certificates. A revocation on either side takes precedence, unless
  * the other side has admitted the party since. Otherwise, the more recent certificate is chosen.
- *
- * A serial number is revoked before its certificate is stored, so an interrupted merge readmits no party.
  */
 import { existsSync } from 'node:fs';
 import { type FleetView, hex, sameBytes, sameDocument } from '@secagg/protocol/internal';
 import { type Certificate, type PartyId, type Signed } from '@secagg/schema';
 import { certificateMessage, rosterMessage } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
-import {
-  addRevoked,
-  readRevocations,
-  type RevocationHistory,
-  updateRevocations,
-} from '../../fleet-directory/revocation-history';
+import { readRevocations, type RevocationHistory } from '../../fleet-directory/revocation-history';
 import {
   completeRevocations,
   followsRevocation,
   readOnlineKeySerial,
   readParties,
 } from '../../fleet-directory/revocations';
+import { MergeChanges } from './merge-changes';
 import { completeSerialMove, isUnknownTo, reissueTakenSerials, skipPublishedSerials } from './serial-collisions';
 
 export type Warn = (text: string) => void;
@@ -30,6 +24,7 @@ interface Merge {
   readonly directory: FleetDirectory;
   readonly published: FleetView;
   readonly warn: Warn;
+  readonly changes: MergeChanges;
   readonly history: RevocationHistory;
   /** The directory's revoked serial numbers, stored certificates and roster. */
   readonly revoked: ReadonlySet<number>;
@@ -37,6 +32,10 @@ interface Merge {
   readonly listed: ReadonlyMap<string, Certificate>;
   /** The party that has each serial number on the published roster. */
   readonly holders: ReadonlyMap<number, string>;
+  /** The serial numbers of the online key, and those that the history attributes to a name. */
+  readonly attributed: ReadonlySet<number | undefined>;
+  /** The revocations of the local roster, if it is later than the published one and has all of its revocations. */
+  readonly laterRevoked: ReadonlySet<number> | undefined;
 }
 
 /** @param ids defaults to every party on either side */
@@ -51,15 +50,20 @@ export function mergeParties(
   skipPublishedSerials(directory, published);
   reissueTakenSerials(directory, published);
   const parties = readParties(directory);
+  const history = readRevocations(directory.path);
+  const named = [...history.revoked.values()].flatMap(({ serials }) => serials);
   const merge: Merge = {
     directory,
     published,
     warn,
-    history: readRevocations(directory.path),
+    changes: new MergeChanges(),
+    history,
     revoked: new Set(directory.record().revoked_serials),
     stored: new Map(directory.certificates().map(({ certificate, signed }) => [certificate.id, signed])),
     listed: new Map(directory.onRoster().map((certificate) => [certificate.id, certificate])),
     holders: new Map([...published.certificates.values()].map(({ serial, id }) => [serial, id])),
+    attributed: new Set([...named, readOnlineKeySerial(directory)]),
+    laterRevoked: readLaterRevocations(directory, published),
   };
   for (const id of ids ?? new Set([...parties.keys(), ...published.certificates.keys()])) {
     const ours = parties.get(id);
@@ -68,6 +72,13 @@ export function mergeParties(
     else if (published.revoked.has(theirs.serial)) mergeRevoked(merge, theirs, ours);
     else mergeUnrevoked(merge, theirs, ours);
   }
+  merge.changes.apply(directory, published);
+}
+
+function readLaterRevocations(directory: FleetDirectory, published: FleetView): Merge['laterRevoked'] {
+  const { version, revoked_serials: serials } = rosterMessage.decode(directory.documents().roster.body);
+  const revoked = new Set(serials);
+  return version > published.roster.version && revoked.isSupersetOf(published.revoked) ? revoked : undefined;
 }
 
 const isSameCertificate = (a: Certificate, b: Certificate | undefined): boolean =>
@@ -79,15 +90,14 @@ const isAsRecent = (theirs: Certificate, ours: Certificate | undefined): boolean
 
 /** Merges a party that the published roster revokes. */
 function mergeRevoked(merge: Merge, theirs: Certificate, ours: Certificate | undefined): void {
-  const { history, revoked, published } = merge;
+  const { changes, history, revoked, published } = merge;
   const signedAtMs = published.roster.issued_at_ms;
   const revocation = history.revoked.get(theirs.id);
   const isKnown = revoked.has(theirs.serial) && !isRevokedForAnother(merge, theirs);
   if (!ours || isAsRecent(theirs, ours)) {
-    // After an interruption, the local certificate must not be valid on a roster that revokes the witness.
     if (ours && ours.serial !== theirs.serial && merge.stored.has(ours.id) && !revoked.has(ours.serial))
-      revoke(merge, ours, signedAtMs);
-    if (!isKnown || !isSameCertificate(theirs, ours)) revoke(merge, theirs, signedAtMs);
+      changes.revokedLocal.push([ours, signedAtMs]);
+    if (!isKnown || !isSameCertificate(theirs, ours)) changes.revokedPublished.push([theirs, signedAtMs]);
     return store(merge, theirs);
   }
   if (revoked.has(ours.serial) || isImportedReplacement(merge, ours)) return;
@@ -97,12 +107,8 @@ function mergeRevoked(merge: Merge, theirs: Certificate, ours: Certificate | und
 }
 
 /** Returns true if the certificate is only on a later local roster, which has all of the published revocations. */
-function isImportedReplacement({ directory, published, stored }: Merge, { id, serial }: Certificate): boolean {
-  if (stored.has(id)) return false;
-  const { version, revoked_serials: serials } = rosterMessage.decode(directory.documents().roster.body);
-  const isInformed = [...published.revoked].every((revoked) => serials.includes(revoked));
-  return version > published.roster.version && isInformed && !serials.includes(serial);
-}
+const isImportedReplacement = ({ laterRevoked, stored }: Merge, { id, serial }: Certificate): boolean =>
+  !stored.has(id) && laterRevoked?.has(serial) === false;
 
 /** Merges a party that the published roster admits. */
 function mergeUnrevoked(merge: Merge, theirs: Certificate, ours: Certificate | undefined): void {
@@ -124,7 +130,7 @@ function mergeUnrevoked(merge: Merge, theirs: Certificate, ours: Certificate | u
 
   const isReplaced = !admitted || isRevokedElsewhere(merge, admitted);
   if (isCollision) {
-    if (isReplaced || theirs.not_before_ms > admitted.not_before_ms) directory.reissue(theirs);
+    if (isReplaced || theirs.not_before_ms > admitted.not_before_ms) merge.changes.reissued.push(theirs);
   } else if (isReplaced || isAsRecent(theirs, ours)) store(merge, theirs, !admitted);
 }
 
@@ -136,23 +142,24 @@ function keepOut(merge: Merge, theirs: Certificate, ours: Certificate | undefine
       `${id} stays revoked: the coordinator's roster lists it with certificate ${serial}, but does not show that an ` +
         `operator admitted it after the revocation in ${merge.directory.path}; ${adviseAdmission(theirs)}`,
     );
-  if (!isAsRecent(theirs, ours)) return merge.directory.revoke([serial]);
-  revoke(merge, theirs, merge.history.revoked.get(id)?.latest_ms ?? merge.directory.now());
-  store(merge, theirs);
+  if (isAsRecent(theirs, ours)) {
+    merge.changes.revokedPublished.push([theirs, merge.history.revoked.get(id)?.latest_ms ?? merge.directory.now()]);
+    store(merge, theirs);
+  } else merge.changes.revokedSerials.push(serial);
 }
 
 /** Rejects a published certificate of a party that has been revoked and admitted again. */
 function retainAdmitted(merge: Merge, theirs: Certificate, admitted: Certificate): void {
-  const { directory, revoked } = merge;
+  const { changes, directory, revoked } = merge;
   const { id, serial } = theirs;
   if (isRevokedElsewhere(merge, admitted)) revokeOurs(merge, admitted);
-  else if (admitted.serial === serial) directory.reissue(admitted);
+  else if (admitted.serial === serial) changes.reissued.push(admitted);
   if (revoked.has(serial)) return;
   merge.warn(
     `revoked certificate ${serial} of ${id} on the coordinator's roster, because it may belong to the party that ` +
       `was revoked and replaced in ${directory.path}`,
   );
-  directory.revoke([serial]);
+  changes.revokedSerials.push(serial);
 }
 
 /** Returns true if the published roster newly revokes the certificate, or one that it was renewed from. */
@@ -166,11 +173,8 @@ function isRevokedElsewhere(merge: Merge, { id, serial }: Certificate): boolean 
 }
 
 /** Returns true if the directory revoked the certificate's serial number only for another party or the online key. */
-function isRevokedForAnother({ directory, history }: Merge, { id, serial }: Certificate): boolean {
-  if (history.revoked.get(id)?.serials.includes(serial)) return false;
-  const revocations = [...history.revoked.values()];
-  return revocations.some(({ serials }) => serials.includes(serial)) || readOnlineKeySerial(directory) === serial;
-}
+const isRevokedForAnother = ({ attributed, history }: Merge, { id, serial }: Certificate): boolean =>
+  attributed.has(serial) && !history.revoked.get(id)?.serials.includes(serial);
 
 function adoptRevocation(merge: Merge, ours: Certificate | undefined): void {
   if (ours && !merge.revoked.has(ours.serial) && isRevokedElsewhere(merge, ours)) revokeOurs(merge, ours);
@@ -181,7 +185,7 @@ function revokeOurs(merge: Merge, ours: Certificate): void {
     `${ours.id} is now revoked in ${merge.directory.path}, because the coordinator's roster revokes a serial number ` +
       `that it has had; ${adviseAdmission(ours)}`,
   );
-  revoke(merge, ours, merge.published.roster.issued_at_ms);
+  merge.changes.revokedLocal.push([ours, merge.published.roster.issued_at_ms]);
 }
 
 function adviseAdmission({ id, roles }: Certificate): string {
@@ -190,15 +194,10 @@ function adviseAdmission({ id, roles }: Certificate): string {
   return `if it belongs in the fleet, run secagg ${command}`;
 }
 
-function revoke({ directory }: Merge, certificate: Certificate, latestMs: number): void {
-  updateRevocations(directory.path, (history) => addRevoked(history, certificate, latestMs));
-  directory.revoke([certificate.serial]);
-}
-
-function store({ directory, published, stored, listed }: Merge, { id }: Certificate, isAdmission = false): void {
+function store({ changes, published, stored, listed }: Merge, { id }: Certificate, isAdmission = false): void {
   const signed = published.signedCertificates.get(id) as Signed;
   const before = stored.get(id);
   // Do not recreate a party directory that was removed. Signing the next roster reports it as missing.
   const isNeeded = before ? !sameDocument(before, signed) : isAdmission || !listed.has(id);
-  if (isNeeded) directory.writeParty(id, signed, published.authorityKey);
+  if (isNeeded) changes.stored.push(id);
 }

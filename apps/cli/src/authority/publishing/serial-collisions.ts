@@ -39,16 +39,14 @@ export function reissueTakenSerials(directory: FleetDirectory, published: FleetV
     // A roster omits a revoked party if its directory was removed. An earlier roster must then have listed the party.
     return localRoster.get(serial) !== id || (!revoked.has(serial) && isUnknownTo(published, certificate, history));
   };
-  for (const { certificate } of directory.certificates()) {
-    if (!isTaken(certificate)) continue;
-    if (revoked.has(certificate.serial)) moveRevoked(directory, certificate);
-    else directory.reissue(certificate);
-  }
+  const taken = directory.certificates().flatMap(({ certificate }) => (isTaken(certificate) ? certificate : []));
+  directory.reissue(taken.filter(({ serial }) => !revoked.has(serial)));
+  for (const certificate of taken) if (revoked.has(certificate.serial)) moveRevoked(directory, certificate);
 }
 
 /** Reissues a revoked certificate. It stays revoked, even if the command is interrupted. */
 function moveRevoked(directory: FleetDirectory, certificate: Certificate): void {
-  const to = directory.reserveSerial();
+  const to = directory.reserveSerials(1);
   const record = directory.record();
   directory.writeRecord({
     ...record,
@@ -56,7 +54,7 @@ function moveRevoked(directory: FleetDirectory, certificate: Certificate): void 
     moved_serial: { from: certificate.serial, to },
   });
   updateRevocations(directory.path, (history) => addRevoked(history, { ...certificate, serial: to }, 0));
-  directory.reissue(certificate, to);
+  directory.reissue([certificate], to);
   completeSerialMove(directory);
 }
 

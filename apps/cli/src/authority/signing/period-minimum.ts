@@ -4,8 +4,10 @@ import { type Certificate, type ClusterPolicy } from '@secagg/schema';
 import { rosterMessage } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 
-const listRouters = (certificates: readonly Certificate[], revoked: readonly number[]): string[] =>
-  certificates.flatMap(({ id, roles, serial }) => (roles.includes('router') && !revoked.includes(serial) ? id : []));
+function listRouters(certificates: readonly Certificate[], revokedSerials: readonly number[]): string[] {
+  const revoked = new Set(revokedSerials);
+  return certificates.flatMap(({ id, roles, serial }) => (roles.includes('router') && !revoked.has(serial) ? id : []));
+}
 
 /** Returns the routers of the next roster. */
 const listCertifiedRouters = (directory: FleetDirectory): string[] =>

@@ -12,7 +12,7 @@ import {
   getPolicyStart,
   listUnrevoked,
   refreshStatement,
-  renewCertificate,
+  renewCertificates,
   signNextRoster,
 } from './documents';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
@@ -45,7 +45,7 @@ export function completeRoster(directory: FleetDirectory): void {
 export function renewDocuments(directory: FleetDirectory): string[] {
   const nowMs = directory.now();
   const due = listUnrevoked(directory).filter((held) => isRenewalDue(held.not_before_ms, held.not_after_ms, nowMs));
-  for (const certificate of due) renewCertificate(directory, certificate);
+  renewCertificates(directory, due);
   const renewed: string[] = due.map(({ id }) => id);
   const fromMs = getPolicyStart(directory);
   const endMs = directory.policy().not_after_ms;
