@@ -27,8 +27,8 @@ const formatCommand = (command, path) =>
     : command.commands.map((child) => formatCommand(child, `${path} ${child.name()}`.trim())).join('\n');
 
 async function listCommands() {
-  const { createProgram } = await importSource('apps/cli/src/program.ts');
-  return formatCommand(createProgram({ out: console.log, err: console.error }), '');
+  const { loadProgram } = await importSource('apps/cli/src/program.ts');
+  return formatCommand(await loadProgram({ out: console.log, err: console.error }), '');
 }
 
 /** Starts a temporary node, because its features add their routes at startup. */

@@ -1,40 +1,11 @@
 import { describeRemovedUsage, rejectLongDashes } from '@secagg/host';
 import { type Command, CommanderError, type Option } from 'commander';
-import { version } from '../package.json';
-import { group, PrintingCommand } from './commands/command';
-import { auditCommand } from './commands/audit';
-import { backupCommand, restoreCommand } from './commands/backup';
-import { budgetCommand } from './commands/budget';
-import { checkSourceCommand } from './commands/check-source';
-import { clusterCommand } from './commands/cluster';
-import { completionCommand } from './commands/completion';
-import { decisionCommand } from './commands/decision';
-import { doctorCommand } from './commands/doctor';
-import { epochCommand } from './commands/epoch';
-import { evidenceCommand } from './commands/evidence';
-import { fleetCommand } from './commands/fleet';
-import { identityCommand } from './commands/identity';
-import { joinCommand, rejectJoinWithoutUrl } from './commands/join';
-import { litellmCommand } from './commands/litellm';
-import { loginCommand } from './commands/login';
-import { namesCommand } from './commands/names';
-import { previewCommand } from './commands/preview';
-import { privacyCommand } from './commands/privacy';
+import { PrintingCommand } from './commands/command';
 import { programCommands } from './commands/executables';
-import { roundCommand } from './commands/round';
-import { routersCommand } from './commands/routers';
-import { serviceCommand } from './commands/service';
-import { settingsCommand } from './commands/settings';
-import { statusCommand } from './commands/status';
-import { totalCommand } from './commands/total';
+import { addGroupedCommands, connectOutput, createRoot } from './commands/help';
 import { describeFailure, USAGE } from './base/failure';
 import { parseCluster, withClusterNames } from './fleet-directory/fleet-lookup';
 import { several } from './base/parameter-roles';
-import { compareCommand } from './commands/features/compare';
-import { priorsCommand } from './commands/features/priors';
-import { startCommand } from './commands/features/start';
-import { unwatchCommand, watchCommand } from './commands/features/watch';
-import { addGroupedCommands } from './commands/help';
 import { ExitWithStatus, type Output, sanitiseOutput, UsageError } from './base/output';
 import { getLocalHost, getWorkingDirectory } from './system/installed-services';
 import { parseText } from './base/parse';
@@ -45,45 +16,55 @@ import { resolveTargets } from './target/resolve';
 import { type Selection } from './target/selection';
 import { Target } from './target/target';
 
-/** Builds the tree of all commands, from which `npm run reference` also generates their list. */
-export function createProgram(output: Output): Command {
-  const program = group(
-    'secagg',
-    'Secure aggregation of reward signals: manage fleets, run and audit rounds, and plan privacy budgets',
-  ).version(version, '--version', 'print the version');
-  const commands = [
-    statusCommand,
-    doctorCommand,
-    fleetCommand,
-    clusterCommand,
-    routersCommand,
-    joinCommand,
-    serviceCommand,
-    identityCommand,
-    epochCommand,
-    roundCommand,
-    auditCommand,
-    decisionCommand,
-    totalCommand,
-    evidenceCommand,
-    privacyCommand,
-    budgetCommand,
-    loginCommand,
-    litellmCommand,
-    checkSourceCommand,
-    previewCommand,
-    namesCommand,
-    backupCommand,
-    restoreCommand,
-    settingsCommand,
-    () => completionCommand(program),
-    // Optional features.
-    startCommand,
-    compareCommand,
-    watchCommand,
-    unwatchCommand,
-    priorsCommand,
-  ].map((create) => create());
+/** Imports a command only if it is needed, because loading all of them would cost more than most commands do. */
+const LOADERS: Readonly<Record<string, (program: Command) => Promise<Command>>> = {
+  audit: async () => (await import('./commands/audit')).auditCommand(),
+  backup: async () => (await import('./commands/backup')).backupCommand(),
+  budget: async () => (await import('./commands/budget')).budgetCommand(),
+  'check-source': async () => (await import('./commands/check-source')).checkSourceCommand(),
+  cluster: async () => (await import('./commands/cluster')).clusterCommand(),
+  completion: async (program) => (await import('./commands/completion')).completionCommand(program),
+  decision: async () => (await import('./commands/decision')).decisionCommand(),
+  doctor: async () => (await import('./commands/doctor')).doctorCommand(),
+  epoch: async () => (await import('./commands/epoch')).epochCommand(),
+  evidence: async () => (await import('./commands/evidence')).evidenceCommand(),
+  fleet: async () => (await import('./commands/fleet')).fleetCommand(),
+  identity: async () => (await import('./commands/identity')).identityCommand(),
+  join: async () => (await import('./commands/join')).joinCommand(),
+  litellm: async () => (await import('./commands/litellm')).litellmCommand(),
+  login: async () => (await import('./commands/login')).loginCommand(),
+  names: async () => (await import('./commands/names')).namesCommand(),
+  preview: async () => (await import('./commands/preview')).previewCommand(),
+  privacy: async () => (await import('./commands/privacy')).privacyCommand(),
+  restore: async () => (await import('./commands/backup')).restoreCommand(),
+  round: async () => (await import('./commands/round')).roundCommand(),
+  routers: async () => (await import('./commands/routers')).routersCommand(),
+  service: async () => (await import('./commands/service')).serviceCommand(),
+  settings: async () => (await import('./commands/settings')).settingsCommand(),
+  status: async () => (await import('./commands/status')).statusCommand(),
+  total: async () => (await import('./commands/total')).totalCommand(),
+  // Optional features.
+  compare: async () => (await import('./commands/features/compare')).compareCommand(),
+  priors: async () => (await import('./commands/features/priors')).priorsCommand(),
+  start: async () => (await import('./commands/features/start')).startCommand(),
+  unwatch: async () => (await import('./commands/features/watch')).unwatchCommand(),
+  watch: async () => (await import('./commands/features/watch')).watchCommand(),
+};
+
+/**
+ * Builds the tree of the commands that a command line needs. The others have only a name and a summary.
+ * @param args if omitted, the tree is complete, and `npm run reference` generates the list of commands from it
+ */
+export async function loadProgram(output: Output, args?: readonly string[]): Promise<Command> {
+  // Only options without a value, `--` and `help` can precede the name of a command.
+  const selected = args?.find((word) => Object.hasOwn(LOADERS, word));
+  const loaders = Object.entries(LOADERS).filter(([name]) => !args || [name, 'completion'].includes(selected ?? ''));
+  const program = createRoot();
+  return assembleProgram(program, output, await Promise.all(loaders.map(([, load]) => load(program))));
+}
+
+/** Adds the commands to the program, and applies the rules that all of them share. */
+export function assembleProgram(program: Command, output: Output, commands: readonly Command[]): Command {
   addGroupedCommands(program, [...commands, ...programCommands()]);
   configure(program, output, commands);
   return program;
@@ -96,7 +77,7 @@ export function createProgram(output: Output): Command {
  */
 export async function runCli(args: readonly string[], terminal: Output, selection?: Selection): Promise<number> {
   const output = sanitiseOutput(terminal);
-  const program = createProgram(output);
+  const program = await loadProgram(output, args);
   // The words after `--` are never options of this program.
   const ownArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
   const isJson = ownArgs.includes('--json');
@@ -107,7 +88,7 @@ export async function runCli(args: readonly string[], terminal: Output, selectio
     const removed = describeRemovedUsage(ownArgs);
     if (removed) throw new UsageError(removed);
     const line = CommandLine.parse(program, args);
-    if (line) rejectJoinWithoutUrl(line);
+    if (line?.command.name() === 'join') (await import('./commands/join')).rejectJoinWithoutUrl(line);
     if (line) ({ target, listWarnings } = bindTarget(line, output, selection));
     await program.parseAsync([...args], { from: 'user' });
     return 0;
@@ -145,13 +126,7 @@ function bindTarget(line: CommandLine, output: Output, selection: Selection | un
  * @param children excludes the commands that parse their own options
  */
 function configure(command: Command, output: Output, children: readonly Command[] = command.commands): void {
-  command
-    .exitOverride()
-    .showHelpAfterError('(use --help to list the options)')
-    .configureOutput({
-      writeOut: (text) => output.out(text.trimEnd()),
-      writeErr: (text) => output.err(text.trimEnd()),
-    });
+  connectOutput(command, output);
   for (const option of command.options)
     if (!option.parseArg && (option.required || option.optional) && !option.variadic) option.argParser(parseText);
   for (const option of command.options) warnAboutReplacedList(option, output);

@@ -1,6 +1,6 @@
 import { tolerateClosedOutput } from '@secagg/host';
-import { type Output } from './base/output';
-import { runCli } from './program';
+import { type Output, sanitiseOutput } from './base/output';
+import { isOverviewRequest, printOverview } from './commands/help';
 import { type Selection } from './target/selection';
 
 /** What the command's process has received from the step that chose its user. */
@@ -19,5 +19,8 @@ export const createProcessOutput = ({ columns, flushFiles }: RunContext = {}): O
 /** Runs the command line with the streams of this process. */
 export async function run(args: readonly string[], context: RunContext): Promise<void> {
   tolerateClosedOutput();
-  process.exitCode = await runCli(args, createProcessOutput(context), context.selection);
+  const output = createProcessOutput(context);
+  if (isOverviewRequest(args)) return printOverview(args, sanitiseOutput(output));
+  const { runCli } = await import('./program');
+  process.exitCode = await runCli(args, output, context.selection);
 }

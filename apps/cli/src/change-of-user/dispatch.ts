@@ -8,7 +8,7 @@ import { EXECUTABLE } from '../system/layout';
 import { isRunThroughSudo, SUDO_VARIABLE } from '../base/own-command';
 import { CommandError, type Output, sanitiseOutput, UsageError } from '../base/output';
 import { parsePath } from '../base/parse';
-import { createProgram } from '../program';
+import { loadProgram } from '../program';
 import { createProcessOutput } from '../run';
 import { readSecretVariables } from '../base/secret-variables';
 import { STOP_SIGNALS } from '../base/stop-signals';
@@ -47,7 +47,7 @@ export async function dispatch(
   terminal: Output,
 ): Promise<Outcome> {
   const output = sanitiseOutput(terminal);
-  const line = CommandLine.parse(createProgram(output), args);
+  const line = CommandLine.parse(await loadProgram(output, args), args);
   if (!line || (host.uid !== 0 && !line.scope.installed)) return undefined;
   const isJson = line.has('json') || args.includes('--json');
   try {

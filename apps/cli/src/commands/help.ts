@@ -1,8 +1,13 @@
-/** The overview in `secagg --help`, and the examples in each command's own `--help`. */
+/**
+ * The overview in `secagg --help`, and the examples in each command's own `--help`. This file must not import a command
+ * or a schema, because the overview would then load it.
+ */
 import { existsSync } from 'node:fs';
 import { shellQuote } from '@secagg/host';
-import { type Command } from 'commander';
+import { Command, CommanderError } from 'commander';
+import { version } from '../../package.json';
 import { MANUAL_PATH } from '../base/deploy-files';
+import { type Output } from '../base/output';
 import { getExecutable } from '../base/own-command';
 import { getFullName } from '../target/command-line';
 
@@ -87,15 +92,49 @@ function addExamples(command: Command): void {
   for (const child of command.commands) addExamples(child);
 }
 
+export const createRoot = (): Command =>
+  new Command('secagg')
+    .description('Secure aggregation of reward signals: manage fleets, run and audit rounds, and plan privacy budgets')
+    .version(version, '--version', 'print the version');
+
+/** Makes a command print to `output`, and throw instead of exiting the process. */
+export function connectOutput(command: Command, output: Output): void {
+  command
+    .exitOverride()
+    .showHelpAfterError('(use --help to list the options)')
+    .configureOutput({
+      writeOut: (text) => output.out(text.trimEnd()),
+      writeErr: (text) => output.err(text.trimEnd()),
+    });
+}
+
+/** Returns true if the arguments request only the overview or the version, for which no command needs to be loaded. */
+export const isOverviewRequest = (args: readonly string[]): boolean =>
+  args.length === 1 && ['--help', '-h', 'help', '--version'].includes(args[0]);
+
+/** @param args must satisfy {@link isOverviewRequest} */
+export function printOverview(args: readonly string[], output: Output): void {
+  const program = createRoot();
+  addGroupedCommands(program, []);
+  connectOutput(program, output);
+  try {
+    program.parse(args, { from: 'user' });
+  } catch (error) {
+    // Commander throws after it has printed the text.
+    if (!(error instanceof CommanderError)) throw error;
+  }
+}
+
 /**
- * Adds the commands to the program, under their headings.
+ * Adds the commands to the program, under their headings. Any other command that has a summary gets a placeholder, so
+ * that the overview and the suggestions for a misspelt name are complete.
  * @throws Error if a command has no summary
  */
 export function addGroupedCommands(program: Command, commands: readonly Command[]): void {
   for (const [heading, summaries] of Object.entries(SUMMARIES))
     for (const [name, summary] of Object.entries(summaries)) {
-      const command = commands.find((candidate) => candidate.name() === name);
-      if (command) program.addCommand(command.helpGroup(heading).summary(summary));
+      const command = commands.find((candidate) => candidate.name() === name) ?? new Command(name);
+      program.addCommand(command.helpGroup(heading).summary(summary));
     }
   const missing = commands.find((command) => command.parent === null);
   if (missing) throw new Error(`the command ${missing.name()} has no summary; add it to apps/cli/src/commands/help.ts`);

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { type Command, type Option } from 'commander';
 import * as fc from 'fast-check';
 import { json, secagg } from '../../test/support/secagg';
+import { createProgram } from '../../test/support/whole-program';
 import { getFullName } from '../target/command-line';
 import { parseTraffic } from '../features/compare/node-set-up';
 import { clusterHashOption } from '../joining/signal-declarations';
 import { nameList, parseNameArguments } from '../base/parse';
-import { createProgram } from '../program';
 
 /** Two valid entries for each option. Any other list accepts `a` and `b`. */
 const ENTRIES: Partial<Record<string, readonly [string, string]>> = {

@@ -1,9 +1,10 @@
 /** Runs the CLI in this process. */
 import { getLocalHost } from '../../src/system/installed-services';
-import { createProgram, runCli } from '../../src/program';
+import { runCli } from '../../src/program';
 import { CommandLine } from '../../src/target/command-line';
 import { resolveTargets } from '../../src/target/resolve';
 import { Target } from '../../src/target/target';
+import { createProgram } from './whole-program';
 
 async function run(args: readonly string[], columns?: number): Promise<{ status: number; out: string; err: string }> {
   const lines = { out: [] as string[], err: [] as string[] };

@@ -1,6 +1,6 @@
 /** A valid command line for every command, in which nothing selects a target. */
 import { type Command } from 'commander';
-import { createProgram } from '../../src/program';
+import { createProgram } from '../support/whole-program';
 
 const FILE = '/srv/input';
 const KEY = 'ab'.repeat(32);

@@ -16,8 +16,8 @@ jest.mock('@secagg/journal/sqlite', () => {
 // The resolver only reads the definitions, so it can share them. `runCli` still builds its own.
 jest.mock('../../src/program', () => {
   const actual = jest.requireActual<typeof program>('../../src/program');
-  const definitions = actual.createProgram({ out: () => undefined, err: () => undefined });
-  return { ...actual, createProgram: () => definitions };
+  const definitions = actual.loadProgram({ out: () => undefined, err: () => undefined });
+  return { ...actual, loadProgram: () => definitions };
 });
 
 const EVERY_ROLE = ['maintainer', 'coordinator', 'join'] as const;

@@ -6,9 +6,10 @@ import { needsLinux } from '@secagg/test-support/platform';
 import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../../src/fleet-directory/fleet-directory';
 import { listServices } from '../../src/system/installed-services';
-import { createProgram, runCli } from '../../src/program';
+import { runCli } from '../../src/program';
 import { CommandLine } from '../../src/target/command-line';
 import { resolveTargets } from '../../src/target/resolve';
+import { createProgram } from '../support/whole-program';
 import { TestHost } from './test-host';
 import { json } from '../support/secagg';
 

@@ -1,10 +1,10 @@
 /** Checks the resolver's result if something selects a target. selection.spec.ts covers the fallback. */
 import { lchownSync, rmSync, symlinkSync } from 'node:fs';
 import { needsLinux } from '@secagg/test-support/platform';
-import { createProgram } from '../../src/program';
 import { listServices } from '../../src/system/installed-services';
 import { CommandLine } from '../../src/target/command-line';
 import { listFiles, type Resolution, resolveTargets } from '../../src/target/resolve';
+import { createProgram } from '../support/whole-program';
 import { TestHost, USERS } from './test-host';
 
 const program = createProgram({ out: () => undefined, err: () => undefined });

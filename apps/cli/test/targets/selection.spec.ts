@@ -2,9 +2,9 @@ import { symlinkSync } from 'node:fs';
 import { needsLinux } from '@secagg/test-support/platform';
 import { listServices } from '../../src/system/installed-services';
 import { reportOnEach } from '../../src/change-of-user/several-services';
-import { createProgram } from '../../src/program';
 import { CommandLine } from '../../src/target/command-line';
 import { type Resolution, resolveTargets } from '../../src/target/resolve';
+import { createProgram } from '../support/whole-program';
 import { TestHost, USERS } from './test-host';
 
 const program = createProgram({ out: () => undefined, err: () => undefined });
