@@ -23,7 +23,7 @@ export { type SaveKeys } from './local/json';
 export { type PublishedResult } from './core/result/published-result';
 export { LocalVectorFleet, type LocalVectorFleetOptions, type LocalVectorResult } from './local/local-vector-fleet';
 export { auditTranscript } from './auditor/audit-round';
-export { decodeAuthorityKey } from './auditor/transcript-files';
+export { decodeAuthorityKey } from './auditor/authority-key';
 
 // Types that documented signatures use.
 export type { GroupScore } from './stored-rounds/groups/examine';

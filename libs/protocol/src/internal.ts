@@ -216,7 +216,7 @@ export {
   recommendQuorum,
 } from './core/fleet/recommended-terms';
 export { parseReadProof, type ReaderKeys, signRead } from './core/fleet/signed-read';
-export { authorityOfRecord, type FleetUpdated, sameDocument, updateFleet } from './core/fleet/update-fleet';
+export { authorityOfRecord, type FleetUpdated, updateFleet } from './core/fleet/update-fleet';
 export { namedView } from './core/fleet/view-of-round';
 
 export { answer, attestOutcome, takeTransfers, transferSeeds } from './core/member/answer';
@@ -364,7 +364,15 @@ export {
 } from './core/verified-inputs/capacity';
 export { planInputs } from './core/verified-inputs/terms';
 
-export { hex, type Identity, isSignedBy, openDocument, sameBytes, signDocument } from './core/wire/documents';
+export {
+  hex,
+  type Identity,
+  isSignedBy,
+  openDocument,
+  sameBytes,
+  sameDocument,
+  signDocument,
+} from './core/wire/documents';
 
 export { LocalCoordinator } from './local/local-coordinator';
 export { toEncryptedContribution } from './local/contribution-json';

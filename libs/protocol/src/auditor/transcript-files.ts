@@ -168,18 +168,6 @@ function decodeSigned(bytes: Bytes, readOwner: (signed: Signed) => string | numb
   return signed;
 }
 
-/**
- * Decodes an authority key file, which contains 64 hexadecimal digits. It ignores surrounding white space and a byte
- * order mark.
- * @throws SecaggError `invalid` for any other content.
- */
-export function decodeAuthorityKey(bytes: Bytes): Bytes {
-  checkBytes('bytes', bytes);
-  const key = decodeHexKey(bytes);
-  if (!key) throw new SecaggError('invalid', 'invalid authority key: expected 64 hexadecimal digits');
-  return key;
-}
-
 /** Every file of a transcript has exactly one valid encoding, so that an audit detects any changed byte. */
 function decodeAuthorityFile(bytes: Bytes): Bytes {
   const key = decodeHexKey(bytes);

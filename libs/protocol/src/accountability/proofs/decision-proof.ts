@@ -11,10 +11,10 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { checkBytes, decisionProofMessage, voteBodyMessage } from '@secagg/schema/internal';
+import { sameDocument } from '../../core/wire/documents';
 import { blameFleet, inPart } from '../../core/wire/transcript-part';
 import { verifyEpoch } from '../../core/epoch/verified-epoch';
 import { type FleetDocuments, type FleetView, verifyFleet } from '../../core/fleet/fleet-view';
-import { sameDocument } from '../../core/fleet/update-fleet';
 import { type VerifiedDecision, verifyDecision } from '../../core/round/decision';
 import {
   openAnnouncement,

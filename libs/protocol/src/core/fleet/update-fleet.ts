@@ -1,11 +1,11 @@
 /**
  * Verifies and applies newer fleet documents, which are never rolled back (docs/design/protocol.md, "Fleet documents").
  */
-import { type Bytes, SecaggError, type Signed } from '@secagg/schema';
+import { type Bytes, SecaggError } from '@secagg/schema';
 import { freshnessProofMessage } from '@secagg/schema/internal';
 import { AUTHORITY, encodeEvidence, ProvenMisbehaviour } from '../../accountability/evidence/verify-evidence';
 import { ensure } from '../checks/check';
-import { sameBytes } from '../wire/documents';
+import { sameBytes, sameDocument } from '../wire/documents';
 import { type FleetDocuments, type FleetView, rivalHandOvers, verifyFleet } from './fleet-view';
 import { type FreshnessTaken, storedFreshness, type VerifiedFreshness } from './freshness';
 
@@ -68,9 +68,6 @@ function verifyNext(view: FleetView, documents: FleetDocuments): FleetView {
   ensure('fleet.authority', isKept, 'policy', "the roster omits one of the authority's known hand-overs");
   return next;
 }
-
-export const sameDocument = (a: Signed, b: Signed): boolean =>
-  sameBytes(a.body, b.body) && sameBytes(a.signature, b.signature);
 
 /** The minimum number of previous views to retain. A round in progress survives this many document updates. */
 const MIN_VIEWS = 4;

@@ -42,11 +42,10 @@ import {
 import { checkInRound, getCoordinator } from '../round/statements';
 import { ofRoundKey, roundBinding, type VerifiedRound } from '../round/verified-round';
 import { listDisputes } from '../verified-inputs/contributions';
-import { sameBytes, signDocument } from '../wire/documents';
+import { sameBytes, sameDocument, signDocument } from '../wire/documents';
 import { type OpenedViews } from './check-views';
 import { type MemberEvent, type MemberState } from './state';
 import { isRevokedSince } from '../fleet/fleet-view';
-import { sameDocument } from '../fleet/update-fleet';
 
 /**
  * Signs the member's report on which contributions it can use. Routers revoked since the announcement are declared

@@ -49,3 +49,6 @@ export const hex = (bytes: Bytes): string => {
   checkBytes('bytes', bytes);
   return Buffer.from(bytes).toString('hex');
 };
+
+export const sameDocument = (a: Signed, b: Signed): boolean =>
+  sameBytes(a.body, b.body) && sameBytes(a.signature, b.signature);

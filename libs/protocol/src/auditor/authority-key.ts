@@ -1,0 +1,14 @@
+import { type Bytes, SecaggError } from '@secagg/schema';
+import { checkBytes, decodeHexKey } from '@secagg/schema/internal';
+
+/**
+ * Decodes an authority key file, which contains 64 hexadecimal digits. It ignores surrounding white space and a byte
+ * order mark.
+ * @throws SecaggError `invalid` for any other content.
+ */
+export function decodeAuthorityKey(bytes: Bytes): Bytes {
+  checkBytes('bytes', bytes);
+  const key = decodeHexKey(bytes);
+  if (!key) throw new SecaggError('invalid', 'invalid authority key: expected 64 hexadecimal digits');
+  return key;
+}
