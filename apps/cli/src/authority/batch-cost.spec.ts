@@ -7,6 +7,7 @@ import { type PartyId, SecaggError } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { AuthorityCopy } from '../../test/support/authority-copy';
+import { json } from '../../test/support/secagg';
 import { readSecret } from '../base/files';
 import { FleetDirectory } from '../fleet-directory/fleet-directory';
 import { type RelayedRequest } from '../fleet-directory/offline-transfer';
@@ -131,6 +132,19 @@ it.each(Object.entries(SCENARIOS))("accesses the fleet's files a constant number
   const few = countOperations(scenario, 7);
   expect(few.writes).toBeGreaterThan(0);
   expect(countOperations(scenario, 9)).toEqual(few);
+});
+
+it('reads the record a constant number of times in secagg routers invite', async () => {
+  async function countReads(parties: number): Promise<number> {
+    const { path } = original.copy().directory;
+    const findRecord = jest.spyOn(FleetDirectory.prototype, 'findRecord').mockClear();
+    const options = ['--preapprove', '--coordinator', 'https://coordinator.example', '--dir', path];
+    await json('routers', 'invite', ...listIds(parties), ...options);
+    return findRecord.mock.calls.length;
+  }
+  const few = await countReads(7);
+  expect(few).toBeGreaterThan(0);
+  expect(await countReads(9)).toBe(few);
 });
 
 it('approves the other nodes if one cannot receive a certificate', () => {

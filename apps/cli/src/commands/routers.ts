@@ -2,13 +2,12 @@
 import { basename } from 'node:path';
 import { shellQuote } from '@secagg/host';
 import { type InvitationToken } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { signNextRoster } from '../authority/signing/documents';
 import { EXECUTABLE } from '../system/layout';
 import { command, group } from './command';
 import { approve } from '../authority/membership/approval-steps';
 import { getInvitedId, INVITATION_FILE } from '../invitation-format/invitation-file';
-import { DEFAULT_INVITATION_HOURS, locateInvitations } from '../authority/membership/invitations';
+import { createInvitationLocator, DEFAULT_INVITATION_HOURS } from '../authority/membership/invitations';
 import { warnAboutMembership } from '../authority/membership/membership';
 import { formatShortInvitation } from '../invitation-format/short-invitation';
 import { addWarnings, CommandResult } from '../base/output';
@@ -104,9 +103,10 @@ const inviteCommand = () =>
       const { unit } = target.selection;
       const { result, invited, expires, url, warnings } = await inviteRouters(fleet, names, options);
       const coordinator = repeatLocation(options.coordinator).flatMap((shown) => ['--coordinator', shown]);
+      const locate = options.preapprove && createInvitationLocator(fleet);
       const paragraphs = [
         `Send each node's owner the invitation file, as you would send a password. It expires at ${expires}.`,
-        ...invited.map(({ token }) => describeInvitation(token, url, options.preapprove && fleet, unit !== undefined)),
+        ...invited.map(({ token }) => describeInvitation(token, url, locate, unit !== undefined)),
         unit
           ? 'docs/guide/join-a-fleet.md describes that command, the option --ca, and other ways to run a node.'
           : 'That command runs the node in a terminal. For a service, the owner follows docs/guide/join-a-fleet.md instead.',
@@ -121,16 +121,16 @@ const inviteCommand = () =>
 
 /**
  * Advises a file, because an argument would appear in the process list and in npm's log.
- * @param directory the fleet directory, if it has the invitation in a file
+ * @param locate returns the invitation's file, if the fleet directory has one
  */
 function describeInvitation(
   token: InvitationToken,
   url: string,
-  directory: FleetDirectory | undefined,
+  locate: ((id: string) => string) | undefined,
   isInstalled: boolean,
 ): string {
   const id = getInvitedId(token);
-  const path = directory && locateInvitations(directory, id);
+  const path = locate?.(id);
   const file = path ? basename(path) : `${id}.txt`;
   const source = path ? `send ${path}` : `save this line as ${file}\n  ${formatShortInvitation(token)}`;
   // The name of the directory selects a line of the shared file.

@@ -88,9 +88,13 @@ function listReplaceable(directory: FleetDirectory): string[] {
 const hasSeveralOwners = (directory: FleetDirectory): boolean => directory.findRecord()?.owners === 'several';
 
 /** Returns the path of a node's preapproved invitation, or without a name, the path that contains all of them. */
-export function locateInvitations(directory: FleetDirectory, id?: string): string {
-  if (!hasSeveralOwners(directory)) return directory.at(INVITATION_FILE);
-  return id === undefined ? directory.at(INVITATION_DIRECTORY) : locateOwnInvitation(directory.path, id);
+export const locateInvitations = (directory: FleetDirectory, id?: string): string =>
+  createInvitationLocator(directory)(id);
+
+/** Returns a function like {@link locateInvitations}, which does not read the fleet's record again for each name. */
+export function createInvitationLocator(directory: FleetDirectory): (id?: string) => string {
+  if (!hasSeveralOwners(directory)) return () => directory.at(INVITATION_FILE);
+  return (id) => (id === undefined ? directory.at(INVITATION_DIRECTORY) : locateOwnInvitation(directory.path, id));
 }
 
 function writeInvitations(directory: FleetDirectory, tokens: readonly InvitationToken[]): void {
