@@ -67,6 +67,14 @@ jest.setTimeout(120_000);
       expect([statSync('signed.json').uid, statSync(host.at(`${FLEET}/authority-1.pub`)).uid]).toEqual([0, MAINTAINER]);
     });
 
+    it('stops copying an endless device at the limit', async () => {
+      symlinkSync('/dev/zero', 'device');
+      expect(await run('fleet', 'sign', 'device')).toMatchObject({
+        status: 1,
+        err: expect.stringContaining('device is too large: more than 134217728 bytes'),
+      });
+    });
+
     it('rejects a device as --out before it replaces the key', async () => {
       symlinkSync('/dev/null', 'device');
       expect(await run('fleet', 'hand-over', '--out', 'device')).toMatchObject({ status: 2 });
