@@ -3,6 +3,7 @@ import { parseObservation, type RewardObservation, SecaggError } from '@secagg/s
 import { type Aliases } from './aliases';
 import { asObject } from './fields';
 import { readJsonRows } from './json/json-rows';
+import { catchRowProblem } from './row-problems';
 import { idsOfPlain, type IncomingRow, MAX_BATCH } from './rows';
 import { readObservationUsage } from './token-usage';
 
@@ -53,14 +54,9 @@ function addTask(value: unknown, task: string | undefined): unknown {
   return row && (row.task ?? '') === '' ? { ...row, task } : value;
 }
 
-/** An error retains the closures on its stack, so none of them may refer to the value. */
 function tryParse(value: unknown, aliases: Aliases | undefined): ParsedObservation {
-  try {
-    return { observation: parseAliasedObservation(value, aliases) };
-  } catch (error) {
-    if (error instanceof SecaggError) return { problem: error };
-    throw error;
-  }
+  const result = catchRowProblem(() => parseAliasedObservation(value, aliases));
+  return result instanceof SecaggError ? { problem: result } : { observation: result };
 }
 
 function parseAliasedObservation(value: unknown, aliases: Aliases | undefined): RewardObservation {

@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { SecaggError } from '@secagg/schema';
 import { checkJsonStructure, MAX_JSON_DEPTH } from '@secagg/schema/internal';
 import { asObject } from '../fields';
+import { catchRowProblem } from '../row-problems';
 import { quoteBareNumbers } from './bare-numbers';
 import { parseDeferred } from './deferred-json';
 import { MAX_VALUES, tooManyValues, ValueBudget } from './value-limit';
@@ -109,7 +110,11 @@ export class RowScanner {
 
   /** Parses the row. A syntax error gives a problem with the code `malformed`. */
   parse(): RowResult {
-    if (this.exceeded) return { problem: this.exceeded };
+    const result = this.exceeded ?? catchRowProblem(() => this.parseBuffer());
+    return result instanceof SecaggError ? { problem: result } : result;
+  }
+
+  private parseBuffer(): RowResult {
     const bytes = this.buffer.subarray(0, this.length);
     try {
       if (this.values > MAX_VALUES) return parseDenseRow(bytes, this.rules.strict);
@@ -174,7 +179,8 @@ function parseDenseRow(bytes: Buffer, strict: boolean): RowResult {
 function parseRow(text: string, bytes: Buffer, strict: boolean): unknown {
   try {
     return JSON.parse(text);
-  } catch {
+  } catch (error) {
+    if (!text.includes('NaN') && !text.includes('Infinity')) throw error;
     const value: unknown = JSON.parse(quoteBareNumbers(bytes).toString());
     if (!strict) return value;
     // Reading NaN as a string would make `"id": NaN` an id that many rows share.

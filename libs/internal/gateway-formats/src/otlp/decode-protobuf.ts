@@ -1,5 +1,7 @@
 /** Decodes the items of a protobuf export request one at a time, so that only one is in memory besides the body. */
+import { SecaggError } from '@secagg/schema';
 import { type YieldToEventLoop, type ParsedRow } from '../json/json-rows';
+import { catchRowProblem } from '../row-problems';
 import { messageType } from './definitions';
 import { type Signal } from './format';
 import { decodeItem, LENGTH_DELIMITED, toProblem } from './protobuf-item';
@@ -50,11 +52,14 @@ export async function* protobufRows(
 }
 
 function toRow(type: Type, bytes: Uint8Array, index: number): ParsedRow {
-  try {
-    return { index, ...decodeItem(type, bytes) };
-  } catch (error) {
-    return { index, problem: toProblem(error, 'the item') };
-  }
+  const result = catchRowProblem(() => {
+    try {
+      return decodeItem(type, bytes);
+    } catch (error) {
+      return toProblem(error, 'the item');
+    }
+  });
+  return result instanceof SecaggError ? { index, problem: result } : { index, ...result };
 }
 
 /** Yields the position of each item. Throws the library's own errors for invalid protobuf. */
