@@ -23,15 +23,21 @@ function sending(body: AsyncIterable<Uint8Array>, ...answers: readonly (IngestPr
     const answer = answers[steps.push(step) - 1];
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
   };
+  /** The number of steps that the store had received at each call of `abandonIngest`. */
+  const abandonedAt: number[] = [];
+  const abandonIngest = async (): Promise<void> => void abandonedAt.push(steps.length);
+  const client = new EventTarget();
   const parts = {
-    observations: { ingest },
+    observations: { ingest, abandonIngest },
     values,
     reports: new Reports(metrics, () => 0),
     rejectedBatches: new RejectedBatches(() => 0),
     onIngested: jest.fn(),
   };
-  const answer = ingestBody({ source: 'litellm', format: 'json' }, body, parts);
-  return { answer, steps, metrics, onIngested: parts.onIngested, reports: parts.reports };
+  const answer = ingestBody({ source: 'litellm', format: 'json' }, body, parts, {
+    onDisconnect: (listener) => client.addEventListener('close', listener),
+  });
+  return { answer, steps, metrics, client, abandonedAt, onIngested: parts.onIngested, reports: parts.reports };
 }
 
 function body(...pieces: (number | Error)[]) {
@@ -82,7 +88,7 @@ it('forwards a body in large steps and counts the outcomes', async () => {
   });
   expect(given(steps)).toEqual([
     [1, LARGE],
-    [2, 3, 'whole'],
+    [5, 'whole'],
   ]);
   expect(new Set(steps.map(({ id }) => id)).size).toBe(1);
   expect([steps[0].start?.source, steps[1].start]).toEqual(['litellm', undefined]);
@@ -108,6 +114,13 @@ it('notifies the store of an interrupted body, retaining earlier rows', async ()
   expect(given(steps)).toEqual([[1, 'broken']]);
 });
 
+it('notifies the store of a disconnect that precedes the first step', async () => {
+  const { answer, client, abandonedAt } = sending(body(1).stream, progress({ result: { answer: nothing } }));
+  client.dispatchEvent(new Event('close'));
+  await answer;
+  expect(abandonedAt).toContain(1);
+});
+
 it('propagates a store error and closes the body', async () => {
   const { stream, read } = body(LARGE, 2);
   const { answer } = sending(stream, new Error('database or disk is full'));
@@ -124,7 +137,7 @@ it('notifies the features of committed rows before throwing a disk error', async
 });
 
 it('copies only the chunks that share their buffer', async () => {
-  const [whole, shared] = [new Uint8Array(3).fill(1), new Uint8Array(9).fill(2).subarray(4, 6)];
+  const [whole, shared] = [new Uint8Array(3000).fill(1), new Uint8Array(9).fill(2).subarray(4, 6)];
   const stream = async function* () {
     yield* await Promise.resolve([whole, shared]);
   };

@@ -1,38 +1,54 @@
 /** Streams a request body to the observation store. The main thread's work does not depend on the body's content. */
 import { type IngestAnswer } from '@secagg/client';
+import { MAX_READER_BYTES } from '@secagg/gateway-formats/reader-limits';
 import { deserializeError } from '@secagg/host';
+import { appendChunk, type Call } from '@secagg/http';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationStore } from '../worker/observation-store';
 import { type IngestStart, type IngestStep } from '../worker/messages';
 import { type OutcomeRecorders, recordOutcome } from './record-outcome';
 
 export interface IngestParts extends OutcomeRecorders {
-  readonly observations: Pick<ObservationStore, 'ingest'>;
+  readonly observations: Pick<ObservationStore, 'ingest' | 'abandonIngest'>;
 }
 
 /** The number of body bytes per step. Each step has a fixed cost on both threads, whatever it contains. */
 const STEP_BYTES = 1024 * 1024;
 
+/** The most bytes of one streamed body that the two threads hold at a time. */
+export const MAX_HELD_BYTES = MAX_READER_BYTES + STEP_BYTES;
+
 let lastBodyId = 0;
 
 /**
  * Resolves once all accepted rows are durable. If reading the body fails, it rethrows the error with the result for the
- * earlier rows in its details.
+ * earlier rows in its details. If the client disconnects, the store stops reading the body.
  */
 export async function ingestBody(
   start: Omit<IngestStart, 'bounds'>,
   body: AsyncIterable<Uint8Array>,
   parts: IngestParts,
+  call: Pick<Call, 'onDisconnect'>,
 ): Promise<IngestAnswer> {
   lastBodyId += 1;
   const id = lastBodyId;
   const pieces = body[Symbol.asyncIterator]();
   let warnings: string[] = [];
+  let isAbandoned = false;
+  // If the store has failed, the step in progress reports that.
+  const abandon = (): void => void parts.observations.abandonIngest(id).catch(() => undefined);
+  call.onDisconnect?.(() => {
+    isAbandoned = true;
+    abandon();
+  });
   try {
     for (let isFirst = true; ; isFirst = false) {
       const { readError, ...input } = await readNextStep(pieces);
       const step = isFirst ? { id, start: { ...start, bounds: parts.values.bounds }, ...input } : { id, ...input };
-      const { notes, result, ...state } = await parts.observations.ingest(step);
+      const progress = parts.observations.ingest(step);
+      // The store has ignored an earlier call, because it did not know the body yet.
+      if (isFirst && isAbandoned) abandon();
+      const { notes, result, ...state } = await progress;
       const error = readError ?? (result?.problem && deserializeError(result.problem));
       const counted = result && error && !isFinal(error) ? omitUnstoredRows(result.answer) : result?.answer;
       const newWarnings = recordOutcome(parts, { source: start.source, state, notes, answer: counted });
@@ -41,7 +57,7 @@ export async function ingestBody(
       const { answer } = result;
       const response = warnings.length > 0 ? { ...answer, warnings } : answer;
       if (!error) return response;
-      if (!isFinal(error)) throw error as Error;
+      if (!(error instanceof SecaggError) || error.code === 'overloaded') throw error as Error;
       throw new SecaggError(error.code, error.message, { ...error.details, ...response });
     }
   } finally {
@@ -50,7 +66,8 @@ export async function ingestBody(
 }
 
 /** Returns false for a failure after which the sender repeats the body, such as a failed write. */
-const isFinal = (error: unknown): error is SecaggError => error instanceof SecaggError && error.code !== 'overloaded';
+const isFinal = (error: unknown): boolean =>
+  error instanceof SecaggError && error.code !== 'overloaded' && error.code !== 'unavailable';
 
 /** A retry would count the skipped and rejected rows again, whereas it recognises the stored rows by their ids. */
 const omitUnstoredRows = ({ accepted, tasks }: IngestAnswer): IngestAnswer => ({
@@ -70,7 +87,7 @@ async function readNextStep(body: AsyncIterator<Uint8Array>): Promise<StepInput>
       const next = await body.next();
       if (next.done) return { pieces, end: 'whole' };
       length += next.value.length;
-      pieces.push(toTransferable(next.value));
+      appendChunk(pieces, toTransferable(next.value));
     }
     return { pieces };
   } catch (readError) {

@@ -7,7 +7,6 @@ import { PIECE_BYTES } from './send-reply';
 const limits = {
   ...limitsSchema().parse(undefined),
   requestsAtWork: 2,
-  bodyBytes: 100,
   replyBytes: 3 * PIECE_BYTES,
   waits: 3,
   waitsPerAddress: 2,
@@ -30,7 +29,7 @@ const catchRejection = (act: () => unknown): SecaggError => {
 };
 
 describe('Admission', () => {
-  it('enforces request, byte and poll limits until capacity is released', () => {
+  it('enforces request and poll limits until capacity is released', () => {
     const admission = new Admission(limits, () => 0);
     const [one] = [admission.beginWork(), admission.beginWork()];
     expect(catchRejection(() => admission.requireCapacity())).toMatchObject({
@@ -40,10 +39,6 @@ describe('Admission', () => {
     one();
     one();
     admission.requireCapacity();
-    admission.reserveBytes(100);
-    expect(catchRejection(() => admission.reserveBytes(1)).code).toBe('unavailable');
-    admission.freeBytes(60);
-    admission.reserveBytes(60);
     const leave = admission.beginWait('a', 'r1');
     admission.beginWait('a', 'r2');
     expect(catchRejection(() => admission.beginWait('a', 'r3')).code).toBe('overloaded');

@@ -3,7 +3,7 @@
  * limit is rejected before its body is read, with a retry time. Rejections are cheap, so most of the time goes to
  * accepted requests. The limits cover:
  * - Queued requests, counted from the end of the body until the response is sent, including the wait for the disk.
- * - Request bytes being read or processed. They are counted on arrival, so a slow sender holds only what it has sent.
+ * - Request bytes being read or processed (body-buffer.ts).
  * - Bytes of large responses that clients have not read yet, which stay in memory.
  * - Long polls, which use only memory.
  * - Requests per second and concurrent long polls, per address.
@@ -11,12 +11,13 @@
  */
 import { SecaggError } from '@secagg/schema';
 import { LRUCache } from 'lru-cache';
+import { BodyBuffer } from './body-buffer';
 import { type Limits } from './limits';
 import { PIECE_BYTES } from './send-reply';
 
 export class Admission {
+  readonly bodies: BodyBuffer;
   private queued = 0;
-  private bytes = 0;
   /** The large responses being sent, with the number of clients that share each buffer. */
   private readonly leaving = new Map<object, number>();
   private leavingBytes = 0;
@@ -36,6 +37,7 @@ export class Admission {
     this.routers = new RateLimit({ perSecond: limits.perRouterPerSecond, burst: limits.perRouterBurst, callers });
     // Start from 200 requests per second, which a small machine can serve.
     this.schedule = new RetrySchedule(200, limits.retryAfterMostMs);
+    this.bodies = new BodyBuffer(limits, now, (message) => this.refusal(message));
   }
 
   /** Counts a request from an address. Throws `overloaded` if the address exceeds its rate limit. */
@@ -63,17 +65,6 @@ export class Admission {
       this.queued -= 1;
       this.schedule.served(this.now());
     });
-  }
-
-  /** Reserves buffer space for body bytes that have arrived. Throws `unavailable` if the buffer limit is exceeded. */
-  reserveBytes(bytes: number): void {
-    if (this.bytes + bytes > this.limits.bodyBytes)
-      throw this.refusal('the buffer for request bodies is full; retry later');
-    this.bytes += bytes;
-  }
-
-  freeBytes(bytes: number): void {
-    this.bytes -= bytes;
   }
 
   /**

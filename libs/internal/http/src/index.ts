@@ -14,6 +14,7 @@ export {
   PROTOBUF_TYPE,
   signedCbor,
 } from './content';
+export { appendChunk } from './request-body';
 export { type DirectCaller } from './direct-caller';
 export { type HttpServers, httpServers } from './servers';
 export { limitsSchema } from './limits';

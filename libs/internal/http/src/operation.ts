@@ -35,8 +35,14 @@ export interface Call<Path = Readonly<Record<string, unknown>>, Query = Readonly
    * or `too_slow`.
    */
   body(limit: number): Promise<Buffer>;
-  /** Reads the body in chunks, without buffering all of it. Iterating throws the same errors as `body`. */
-  stream(limit: number): AsyncIterable<Buffer>;
+  /**
+   * Reads the body in chunks, and waits if `limits.bodyBytes` has no space for them. Iterating throws the same errors as
+   * `body`.
+   * @param maxHeldBytes The most bytes of the body that the handler holds at a time.
+   */
+  stream(limit: number, maxHeldBytes: number): AsyncIterable<Buffer>;
+  /** Calls `listener` if the client has disconnected, or when it does. Absent for a call from within the process. */
+  onDisconnect?(listener: () => void): void;
 }
 
 /** A body of known length that is produced as the client reads it. */

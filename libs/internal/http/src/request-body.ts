@@ -4,7 +4,7 @@ import { pipeline, Readable, type Transform } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';
 import { SecaggError } from '@secagg/schema';
-import { type Admission } from './admission';
+import { type BodyBuffer, type Holding, interrupted } from './body-buffer';
 import { CBOR_TYPE, JSON_LINES_TYPE, JSON_TYPE, PROTOBUF_TYPE } from './content';
 import { type Operation } from './operation';
 
@@ -34,30 +34,54 @@ const DECOMPRESS: ReadonlyMap<string, () => Transform> = new Map([
   ['br', createBrotliDecompress],
 ]);
 
-interface Pace {
+export interface Pace {
   /** The time allowed for receiving the body, in milliseconds. Time spent processing chunks does not count. */
   readonly allowedMs: number;
   /** The additional time allowed for each byte received. */
   readonly msPerByte: number;
   /** Aborts the read. */
   readonly signal?: AbortSignal;
+  readonly lag?: LagRule;
 }
+
+/** Applies to a sender that has fallen behind the minimum rate. Unlike the deadline, it ignores an earlier burst. */
+interface LagRule {
+  readonly graceMs: number;
+  /** The time that each byte makes up. */
+  readonly msPerByte: number;
+  /** Called regularly while the sender is more than `graceMs` behind. An error ends the read. */
+  check(): SecaggError | undefined;
+}
+
+const LAG_CHECK_MS = 1000;
+
+export const getEncoding = ({ headers }: IncomingMessage): string =>
+  (headers['content-encoding'] ?? 'identity').toLowerCase();
+
+type Chunks = AsyncIterable<Buffer>;
 
 /**
  * Streams a decompressed body. Throws:
  * - `too_large` if it exceeds `limit` bytes before or after decompression, immediately if Content-Length shows that
  * - `malformed` if its length differs from Content-Length, or if it cannot be decompressed
  * - `too_slow` if it misses its deadline
- * - `unavailable` if the service is shutting down
+ * - `unavailable` if the read is aborted, or the rule for lagging senders ends it
+ * @param readCompressed Receives the chunks of a compressed body before the decompressor does.
  */
-export function bodyStream(request: IncomingMessage, type: string, limit: number, pace: Pace): AsyncIterable<Buffer> {
-  const { 'content-length': announced, 'content-encoding': encoding = 'identity' } = request.headers;
-  if (announced !== undefined && Number(announced) > limit) throw tooLarge(limit);
+export function bodyStream(
+  request: IncomingMessage,
+  type: string,
+  limit: number,
+  pace: Pace,
+  readCompressed = (chunks: Chunks): Chunks => chunks,
+): Chunks {
+  if (Number(request.headers['content-length']) > limit) throw tooLarge(limit);
   const packed = arriving(request, limit, pace);
-  if (encoding.toLowerCase() === 'identity') return packed;
-  const decompress = PACKABLE.has(type) ? DECOMPRESS.get(encoding.toLowerCase()) : undefined;
+  const encoding = getEncoding(request);
+  if (encoding === 'identity') return packed;
+  const decompress = PACKABLE.has(type) ? DECOMPRESS.get(encoding) : undefined;
   if (!decompress) throw new SecaggError('malformed', 'unsupported content encoding');
-  return unpack(packed, decompress(), limit);
+  return unpack(readCompressed(packed), decompress(), limit);
 }
 
 async function* unpack(packed: AsyncIterable<Buffer>, unpacked: Transform, limit: number): AsyncGenerator<Buffer> {
@@ -76,31 +100,26 @@ async function* unpack(packed: AsyncIterable<Buffer>, unpacked: Transform, limit
   }
 }
 
-/**
- * Collects a body into one buffer, which counts against the admission limit until `free` is called. Throws
- * `unavailable` if the limit is exceeded.
- */
-export async function readBody(
-  pieces: AsyncIterable<Buffer>,
-  admission: Pick<Admission, 'reserveBytes' | 'freeBytes'>,
-): Promise<{ readonly bytes: Buffer; free(): void }> {
+/** Collects a body into one buffer, and adds it to `holding`. Throws `unavailable` if it does not fit. */
+export async function readBody(pieces: Chunks, buffer: BodyBuffer, holding: Holding): Promise<Buffer> {
   const held: Buffer[] = [];
-  let length = 0;
-  const free = (): void => {
-    admission.freeBytes(length);
-    length = 0;
-  };
-  try {
-    for await (const piece of pieces) {
-      admission.reserveBytes(piece.length);
-      length += piece.length;
-      held.push(piece);
-    }
-  } catch (error) {
-    free();
-    throw error;
+  for await (const piece of pieces) {
+    buffer.add(holding, piece.length);
+    appendChunk(held, piece);
   }
-  return { bytes: held.length === 1 ? held[0] : Buffer.concat(held, length), free };
+  return held.length === 1 ? held[0] : Buffer.concat(held);
+}
+
+const MAX_MERGED_BYTES = 1024;
+
+/** Merges consecutive tiny chunks, because each chunk needs about 100 bytes of memory that no limit counts. */
+export function appendChunk(chunks: Uint8Array[], chunk: Uint8Array): void {
+  const last = chunks.at(-1);
+  if (!last || last.length + chunk.length > MAX_MERGED_BYTES) return void chunks.push(chunk);
+  const merged = Buffer.alloc(last.length + chunk.length);
+  merged.set(last);
+  merged.set(chunk, last.length);
+  chunks[chunks.length - 1] = merged;
 }
 
 const tooLarge = (limit: number) =>
@@ -117,7 +136,7 @@ export function rejectBody(request: IncomingMessage): void {
 }
 
 async function* arriving(request: IncomingMessage, limit: number, pace: Pace): AsyncGenerator<Buffer> {
-  const { allowedMs, msPerByte, signal } = pace;
+  const { allowedMs, msPerByte, lag } = pace;
   const { 'content-length': header } = request.headers;
   const declared = header === undefined ? undefined : Number(header);
   const requireComplete = (length: number): void => {
@@ -138,18 +157,21 @@ async function* arriving(request: IncomingMessage, limit: number, pace: Pace): A
   // Do not destroy the socket on an early exit, because the response still has to be sent on it.
   const pieces = request.iterator({ destroyOnReturn: false });
   let leftMs = allowedMs;
+  let slackMs = lag?.graceMs ?? 0;
   let length = 0;
   try {
     for (;;) {
       const since = performance.now();
-      const next = await withLimits(pieces.next() as Promise<IteratorResult<Buffer>>, leftMs, signal);
+      const next = await withLimits(pieces.next() as Promise<IteratorResult<Buffer>>, leftMs, slackMs, pace);
       if (next.done) {
         requireComplete(length);
         return;
       }
       length += next.value.length;
       if (length > limit) throw tooLarge(limit);
-      leftMs += msPerByte * next.value.length - (performance.now() - since);
+      const waitedMs = performance.now() - since;
+      leftMs += msPerByte * next.value.length - waitedMs;
+      if (lag) slackMs = Math.min(lag.graceMs, Math.max(0, slackMs - waitedMs) + lag.msPerByte * next.value.length);
       yield next.value;
     }
   } finally {
@@ -161,24 +183,32 @@ async function* arriving(request: IncomingMessage, limit: number, pace: Pace): A
 
 const endedEarly = () => new SecaggError('malformed', 'the body is shorter than its declared length');
 
-function withLimits<T>(piece: Promise<T>, ms: number, signal?: AbortSignal): Promise<T> {
+function withLimits<T>(piece: Promise<T>, leftMs: number, slackMs: number, { signal, lag }: Pace): Promise<T> {
   return new Promise((resolve, reject) => {
-    const onAbort = () => {
+    let lagTimer: NodeJS.Timeout | undefined;
+    const cleanUp = (): void => {
       clearTimeout(timer);
-      reject(new SecaggError('unavailable', 'the service is shutting down'));
+      clearTimeout(lagTimer);
+      signal?.removeEventListener('abort', onAbort);
+    };
+    const fail = (error: SecaggError): void => {
+      cleanUp();
+      reject(error);
+    };
+    const onAbort = (): void => fail(interrupted());
+    const checkLag = (): void => {
+      const error = lag?.check();
+      if (error) fail(error);
+      else lagTimer = setTimeout(checkLag, LAG_CHECK_MS);
     };
     const timer = setTimeout(
-      () => reject(new SecaggError('too_slow', 'timed out reading the request body')),
-      Math.max(0, ms),
+      () => fail(new SecaggError('too_slow', 'timed out reading the request body')),
+      Math.max(0, leftMs),
     );
+    if (lag && slackMs < leftMs) lagTimer = setTimeout(checkLag, slackMs);
     signal?.addEventListener('abort', onAbort, { once: true });
     if (signal?.aborted) onAbort();
-    piece
-      .then(resolve, () => reject(endedEarly()))
-      .finally(() => {
-        clearTimeout(timer);
-        signal?.removeEventListener('abort', onAbort);
-      });
+    piece.then(resolve, () => reject(endedEarly())).finally(cleanUp);
   });
 }
 

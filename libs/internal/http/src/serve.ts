@@ -8,6 +8,7 @@ import { problems } from '@secagg/schema/internal';
 import { type NextFunction, type Request, type Response, Router } from 'express';
 import { type Access, hasShortBody, rejectForeign, requireLogin } from './access';
 import { type Admission, type WorkQueue } from './admission';
+import { Holding } from './body-buffer';
 import { callerAddress } from './caller-address';
 import { type Limits } from './limits';
 import { type Call, type Operation, type Reply } from './operation';
@@ -16,6 +17,7 @@ import { closeWithConnection } from './pipelining';
 import { asSecaggError, problemReply } from './problem';
 import { acceptedType, bodyStream, discardRest, readBody } from './request-body';
 import { sendReply } from './send-reply';
+import { streamBody } from './streamed-body';
 
 export interface ServeOptions {
   /** Names the server in the response to an unknown path, such as `this Secagg coordinator`. */
@@ -146,7 +148,7 @@ async function serve(operation: Operation, shared: Shared, request: Request, res
   const held = new HeldResources();
   let leaves: (() => void) | undefined;
   try {
-    let reply = await answer(operation, shared, request, gone, held);
+    let reply = await answer(operation, shared, request, { response, gone, held });
     try {
       const { download, body } = reply;
       const buffer = download ? (download.sharedBuffer ?? { length: download.bufferBytes }) : body;
@@ -178,13 +180,8 @@ async function serve(operation: Operation, shared: Shared, request: Request, res
 }
 
 /** Produces the response once all state that it could reveal is durable. A timeout error reveals no state. */
-async function answer(
-  operation: Operation,
-  shared: Shared,
-  request: Request,
-  gone: () => AbortSignal,
-  held: HeldResources,
-): Promise<Reply> {
+async function answer(operation: Operation, shared: Shared, request: Request, exchange: Exchange): Promise<Reply> {
+  const holding = new Holding();
   const waits = operation.waits !== undefined;
   const handled = async (deadline: Deadline): Promise<Reply> => {
     let reply: Reply;
@@ -196,8 +193,8 @@ async function answer(
       requireLogin(operation, request.headers, shared.access);
       const query = extractQuery(request.url);
       // Apply admission control first, so that rejected requests never reach the database.
-      if (operation.bypassesAdmission !== true) enter(operation, shared.admission, address, query, held);
-      const call = createCall(operation, shared, request, { address, query, gone, deadline, held });
+      if (operation.bypassesAdmission !== true) enter(operation, shared.admission, address, query, exchange.held);
+      const call = createCall(operation, shared, request, { ...exchange, address, query, deadline, holding });
       if (!operation.mayBeStale) await shared.fresh?.();
       if (!operation.mayBeUncommitted) settled = shared.reading?.();
       reply = await operation.handle(call);
@@ -209,11 +206,13 @@ async function answer(
     await settled?.();
     return reply;
   };
+  // A handler holds its body until it returns, even if the request has timed out.
+  const release = (): void => shared.admission.bodies.release(holding);
   let deadline: Deadline | undefined;
   try {
     return await new Promise<Reply>((resolve, reject) => {
       deadline = new Deadline(shared.limits.requestTimeoutMs + (waits ? MAX_WAIT_MS : 0), reject);
-      handled(deadline).then(resolve, reject);
+      handled(deadline).finally(release).then(resolve, reject);
     });
   } catch (error) {
     return rejectRequest(shared, error, operation, request);
@@ -243,12 +242,17 @@ function enter(
   held.add(admission.beginWait(address, id));
 }
 
-interface CallParts {
+interface Exchange {
+  readonly response: Response;
+  readonly gone: () => AbortSignal;
+  readonly held: HeldResources;
+}
+
+interface CallParts extends Exchange {
   readonly address: string;
   readonly query: URLSearchParams;
-  readonly gone: () => AbortSignal;
   readonly deadline: Deadline;
-  readonly held: HeldResources;
+  readonly holding: Holding;
 }
 
 /**
@@ -270,11 +274,13 @@ function createCall(
   operation: Operation,
   { access, admission, queue, limits }: Shared,
   request: Request,
-  { address, query, gone, deadline, held }: CallParts,
+  { response, address, query, gone, deadline, held, holding }: CallParts,
 ): Call {
   const { urgent } = operation;
   const type = acceptedType(operation, request.headers);
   const msPerByte = 1000 / limits.bodyBytesPerSecond;
+  const buffer = admission.bodies;
+  const lag = { graceMs: limits.bodyGraceMs, msPerByte, check: () => buffer.rejectionIfContended(holding) };
   return Object.assign(new WithSignal(gone), {
     params: parseParameters(operation.params ?? {}, request.params),
     query: operation.ignoresQuery ? {} : parseQuery(operation.query ?? {}, query),
@@ -289,23 +295,27 @@ function createCall(
       if (urgent !== true) admission.requireCapacity();
       deadline.pause();
       const allowedMs = limits.bodyGraceMs + msPerByte * Number(request.headers['content-length'] ?? limit);
-      const pieces = bodyStream(request, type, limit, { allowedMs, msPerByte: 0 });
-      const { bytes, free } = await readBody(pieces, admission);
+      const pieces = bodyStream(request, type, limit, { allowedMs, msPerByte: 0, lag });
+      const bytes = await readBody(pieces, buffer, holding);
       deadline.restart();
-      held.add(free);
       held.add(admission.beginWork());
       if (urgent !== true) await queue.waitToStart();
       return bytes;
     },
-    stream: async function* (limit) {
+    stream: async function* (limit, maxHeldBytes) {
       if (urgent !== true) admission.requireCapacity();
       deadline.pause();
       held.add(admission.beginWork());
       try {
-        yield* bodyStream(request, type, limit, { allowedMs: limits.bodyGraceMs, msPerByte, signal: gone() });
+        const pace = { allowedMs: limits.bodyGraceMs, msPerByte, signal: gone(), lag };
+        yield* streamBody(request, { type, limit, maxHeldBytes, pace, buffer, holding });
       } finally {
         deadline.restart();
       }
+    },
+    onDisconnect: (listener) => {
+      if (response.destroyed) listener();
+      else response.once('close', () => response.writableEnded || listener());
     },
   } satisfies Omit<Call, 'signal'>);
 }

@@ -70,7 +70,8 @@ const operations: Operation[] = [
     request: CBOR,
     replies: {},
     handle: async (call) => {
-      for await (const piece of call.stream(2 * MIB)) if (piece.includes('!')) throw new SecaggError('malformed', '!');
+      for await (const piece of call.stream(2 * MIB, MIB))
+        if (piece.includes('!')) throw new SecaggError('malformed', '!');
       return noContent;
     },
   }),

@@ -1,4 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
 import { mapScore, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { createRowReader } from '@secagg/gateway-formats/sources';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
@@ -91,4 +92,39 @@ it('passes no skipped row to the features if a write fails', async () => {
   );
   await session.take(bytes(scores(1)), 'whole');
   expect(session.settled).toEqual([]);
+});
+
+describe('when a body is abandoned', () => {
+  it('stops within the step, and reports the rows that are stored', async () => {
+    let written = 0;
+    const session = begin({
+      acceptRows: (rows) => {
+        written += rows.length;
+        session.abandon();
+        return prompt.acceptRows(rows);
+      },
+    });
+    const { result } = await session.take(bytes(scores(50_000)), 'whole');
+    expect(written).toBeLessThan(20_000);
+    expect(result).toMatchObject({ answer: { accepted: written }, problem: { code: 'unavailable' } });
+  });
+
+  it('stops within a body that has few rows', async () => {
+    const session = begin(prompt);
+    session.abandon();
+    expect((await session.take(Buffer.alloc(33 * 1024 * 1024, '['))).result?.problem?.code).toBe('unavailable');
+  });
+
+  it('still stores an ordinary batch that has arrived whole', async () => {
+    const session = begin(prompt);
+    session.abandon();
+    expect((await session.take(bytes(scores(5000)), 'whole')).result?.answer.accepted).toBe(5000);
+  });
+});
+
+it('rejects a row without capturing a stack trace', async () => {
+  const reject = jest.spyOn(IngestResponseBuilder.prototype, 'reject');
+  await begin(prompt).take(bytes('[{}]'), 'whole');
+  expect(reject.mock.calls[0][1].stack).not.toMatch(/\n\s+at /);
+  reject.mockRestore();
 });

@@ -7,6 +7,7 @@ import { type Names } from '@secagg/gateway-formats/names';
 import { type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
 import { FailureWithoutModelError, findRejectedPlace, type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
+import { catchRowProblem } from '@secagg/gateway-formats/row-problems';
 import {
   type CallAttempt,
   type IncomingRow,
@@ -68,11 +69,15 @@ export class OpenBatches {
   async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'stale'>> {
     const session = start ? this.openSession(start) : this.open.get(id);
     if (!session) throw new Error(`no open batch with id ${id}`);
-    this.open.delete(id);
+    this.open.set(id, session);
     const progress = await session.take(pieces.length === 1 ? pieces[0] : Buffer.concat(pieces), end);
-    if (!progress.result) this.open.set(id, session);
+    if (progress.result) this.open.delete(id);
     const summaries = this.features.summarise(session.settled.splice(0));
     return { ...progress, summaries, failures: this.features.failures.splice(0) };
+  }
+
+  abandon(id: number): void {
+    this.open.get(id)?.abandon();
   }
 
   private openSession(start: IngestStart): IngestSession {
@@ -90,6 +95,8 @@ export class OpenBatches {
 }
 
 const ROWS_PER_COMMIT = 1000;
+/** An abandoned body is still read if it has at most this many bytes and `MAX_BATCH` rows. */
+const MAX_ABANDONED_BYTES = 32 * 1024 * 1024;
 
 /**
  * Ingests one request body. Each row is handled independently, and the response reports the outcome of each. Rows take
@@ -109,6 +116,9 @@ export class IngestSession {
   private readonly deferredCounts: (() => void)[] = [];
   private readonly skippedSpans = new Map<SkipReason, number>();
   private notes: ValueNotes[] = [];
+  private rowCount = 0;
+  private byteCount = 0;
+  private isAbandoned = false;
 
   constructor(
     private readonly read: RowReader,
@@ -133,9 +143,22 @@ export class IngestSession {
     return { notes, result: { answer, ...(problem && { problem }) } };
   }
 
+  /**
+   * Stops reading at the next slice, and discards the rows that are not stored yet. An ordinary batch that has arrived
+   * whole still counts, because its sender may have exited without waiting for the response.
+   */
+  abandon(): void {
+    this.isAbandoned = true;
+  }
+
   private async storeRows(piece: Uint8Array, isLast: boolean): Promise<void> {
+    this.byteCount += piece.length;
+    let hasStopped = false;
     try {
       for await (const rows of this.read(piece, isLast)) {
+        this.rowCount += rows.length;
+        hasStopped = this.isAbandoned && (this.rowCount > MAX_BATCH || this.byteCount > MAX_ABANDONED_BYTES);
+        if (hasStopped) break;
         for (const row of rows) this.takeRow(row);
         if (this.countBuffered() > MAX_BATCH) await this.commit();
       }
@@ -144,6 +167,7 @@ export class IngestSession {
       if (error instanceof SecaggError && !(error instanceof LateScopeError)) await this.commit();
       throw error;
     }
+    if (hasStopped) throw new SecaggError('unavailable', 'the client has disconnected');
     if (isLast) await this.commit();
   }
 
@@ -160,10 +184,10 @@ export class IngestSession {
   }
 
   private takeRow(parsed: ParsedRow): void {
-    const { index } = parsed;
+    if ('problem' in parsed) return this.rejectRow(parsed, parsed.problem);
+    const mapped = catchRowProblem(() => this.map(parsed.value));
+    if (mapped instanceof SecaggError) return this.rejectRow(parsed, mapped);
     try {
-      if ('problem' in parsed) throw parsed.problem;
-      const mapped = this.map(parsed.value);
       for (const row of 'kind' in mapped ? [mapped] : mapped) {
         const note = this.readNotes?.(parsed.value, row);
         if (row.kind === 'skip') this.skipRow(row, note);
@@ -171,11 +195,16 @@ export class IngestSession {
       }
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
-      if (error instanceof FailureWithoutModelError) this.withoutModel.push({ index, error });
-      else this.answer.reject(index, error);
-      const place = this.hasSpans && 'value' in parsed ? findRejectedPlace(parsed.value) : undefined;
-      if (place?.parent !== undefined) this.skippedChildren.push({ reason: 'rejected', place });
+      this.rejectRow(parsed, error);
     }
+  }
+
+  private rejectRow(parsed: ParsedRow, error: SecaggError): void {
+    const { index } = parsed;
+    if (error instanceof FailureWithoutModelError) this.withoutModel.push({ index, error });
+    else this.answer.reject(index, error);
+    const place = this.hasSpans && 'value' in parsed ? findRejectedPlace(parsed.value) : undefined;
+    if (place?.parent !== undefined) this.skippedChildren.push({ reason: 'rejected', place });
   }
 
   private skipRow(row: SkippedRow, note: ByFeature | undefined): void {

@@ -40,6 +40,11 @@ export class ReportJobs {
     const progress = await this.openBatches.step(step);
     return { ...progress, ...describeIngestState(this.parts) };
   }
+
+  /** Stops reading a streamed body whose sender has disconnected, even during a step. Ignores an unknown id. */
+  async abandonIngest(id: number): Promise<void> {
+    this.openBatches.abandon(id);
+  }
 }
 
 const describeIngestState = ({ writer }: StoreParts): IngestState => ({ stale: writer.rows.counts.stale });

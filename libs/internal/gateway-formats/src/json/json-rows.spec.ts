@@ -187,6 +187,12 @@ describe.each(['', '  '])('when JSON lines are sent as JSON with the indentation
   });
 });
 
+it('holds no more than two rows after a truncated line', () => {
+  const body = `{"a":[\n${`{"b":"${'x'.repeat(60)}"}\n`.repeat(10)}`;
+  const [rowsBeforeEnd] = readJsonRows(Buffer.from(body), { maxRowBytes: 100 });
+  expect(rowsBeforeEnd).toHaveLength(11);
+});
+
 it('does not read a nested object of a truncated value as a row', async () => {
   expect(await read('{\n  "a": [\n    {"b":1}\n')).toEqual(['ended: malformed']);
 });

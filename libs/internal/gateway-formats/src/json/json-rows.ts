@@ -3,6 +3,7 @@
  * limit, only that row is rejected, so that its content does not affect whether the others in its batch are counted.
  */
 import { SecaggError } from '@secagg/schema';
+import { MAX_ROW_BYTES } from '../reader-limits';
 import { DocumentSplitter } from './document-splitter';
 import { LEFT_BRACKET, skipWhiteSpace } from './json-row-scanner';
 import {
@@ -32,8 +33,6 @@ export interface JsonRowsOptions {
   /** The size limit of one row. The default is 32 MiB. */
   readonly maxRowBytes?: number;
 }
-
-const MAX_ROW_BYTES = 32 * 1024 * 1024;
 
 /**
  * Accepts the next piece of a body, and yields the rows that it completes.

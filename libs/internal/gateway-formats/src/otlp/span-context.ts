@@ -7,11 +7,10 @@ import { asList, asObject, asText, type JsonObject } from '../fields';
 import { measureContainer } from '../json/deferred-json';
 import { type ParsedRow, type RowReader } from '../json/json-rows';
 import { MAX_VALUES } from '../json/value-limit';
+import { MAX_WAITING_LENGTH } from '../reader-limits';
 import { AI_SDK_SCOPE, CONTEXT_PREFIX, SCOPE_ATTRIBUTE } from './conventions';
 import { hexId, readAttributes } from './format';
 
-/** Limits the total JSON length of the model calls that wait for their parents. */
-const MAX_WAITING_LENGTH = 16 * 1024 * 1024;
 /** A call counts as at least this long for each of its values, so that the limit also bounds their number. */
 const MIN_LENGTH_PER_VALUE = 12;
 

@@ -1,0 +1,144 @@
+/** Tests over HTTP what request bodies count against `limits.bodyBytes`, and when they release it. */
+import { randomBytes } from 'node:crypto';
+import { type ClientRequest, createServer, request, type Server } from 'node:http';
+import { brotliCompressSync, gzipSync } from 'node:zlib';
+import { getPort, listen } from '@secagg/test-support/ports';
+import { until } from '@secagg/test-support/wait';
+import { Admission, WorkQueue } from './admission';
+import { JSON_TYPE } from './content';
+import { type Limits, limitsSchema } from './limits';
+import { type Call, defineOperation, noContent, type Operation } from './operation';
+import { appendChunk } from './request-body';
+import { createListener } from './serve';
+
+const MIB = 1024 * 1024;
+const MAX_BODY_BYTES = 64 * MIB;
+
+let server: Server | undefined;
+let admission: Admission;
+let readBytes: number;
+let disconnects: number;
+/** Handlers return only after this gate has opened. */
+let gate: PromiseWithResolvers<void>;
+
+const defineRoute = (id: string, read: (call: Call) => Promise<unknown>): Operation =>
+  defineOperation({
+    id,
+    method: 'post',
+    path: `/${id}`,
+    summary: '',
+    request: [{ type: JSON_TYPE }],
+    replies: {},
+    async handle(call) {
+      call.onDisconnect?.(() => (disconnects += 1));
+      await read(call);
+      await gate.promise;
+      return noContent;
+    },
+  });
+
+const operations = [
+  defineRoute('whole', (call) => call.body(MAX_BODY_BYTES)),
+  defineRoute('stream', async (call) => {
+    for await (const chunk of call.stream(MAX_BODY_BYTES, MAX_BODY_BYTES)) readBytes += chunk.length;
+  }),
+  defineRoute('busy', async (call) => {
+    for await (const chunk of call.stream(MAX_BODY_BYTES, MAX_BODY_BYTES)) {
+      readBytes += chunk.length;
+      await gate.promise;
+    }
+  }),
+];
+
+async function start(overrides: Partial<Limits> = {}): Promise<void> {
+  [readBytes, disconnects, gate] = [0, 0, Promise.withResolvers()];
+  const limits = { ...limitsSchema().parse(undefined), ...overrides };
+  admission = new Admission(limits, () => performance.now());
+  const shared = { admission, limits, queue: new WorkQueue(), closing: new AbortController().signal };
+  server = createServer(
+    createListener(operations, { ...shared, onProblem: () => undefined, access: { allowedHosts: [] } }),
+  );
+  await listen(server);
+}
+
+afterEach(async () => {
+  if (!server) return;
+  gate.resolve();
+  server.closeAllConnections();
+  await new Promise((resolve) => server?.close(resolve));
+  server = undefined;
+  await until(() => admission.bodies.heldBytes === 0);
+});
+
+function open(path: string, headers: object = {}): { call: ClientRequest; status: Promise<number | undefined> } {
+  const options = { method: 'POST', headers: { 'content-type': JSON_TYPE, ...headers }, agent: false };
+  const call = request(`http://127.0.0.1:${getPort(server!)}${path}`, options);
+  const status = new Promise<number | undefined>((resolve) => {
+    call.on('response', (response) => resolve(response.resume().statusCode));
+    call.on('error', () => resolve(undefined));
+  });
+  return { call, status };
+}
+
+function send(path: string, body: Buffer, headers?: object): Promise<number | undefined> {
+  const { call, status } = open(path, headers);
+  call.end(body);
+  return status;
+}
+
+const spaces = Buffer.alloc(3 * MIB, ' ');
+
+it.each([
+  ['with a length', spaces, {}, 3 * MIB],
+  ['without a length', spaces, { 'transfer-encoding': 'chunked' }, 3 * MIB],
+  ['in gzip', gzipSync(spaces), { 'content-encoding': 'gzip' }, 3 * MIB],
+  ['in Brotli', brotliCompressSync(spaces), { 'content-encoding': 'br' }, 19 * MIB],
+])('counts a streamed body %s until its handler returns', async (_, body, headers, bytes) => {
+  await start();
+  void send('/stream', body, headers);
+  await until(() => readBytes === spaces.length);
+  expect(admission.bodies.heldBytes).toBeGreaterThanOrEqual(bytes);
+});
+
+it('counts the body of a handler that outlives its timeout', async () => {
+  await start({ requestTimeoutMs: 500 });
+  expect(await send('/whole', Buffer.alloc(1000))).toBe(503);
+  expect(admission.bodies.heldBytes).toBe(1000);
+});
+
+it('accepts concurrent streams that each exceed the limit', async () => {
+  await start({ bodyBytes: MIB });
+  gate.resolve();
+  const statuses = [{}, { 'transfer-encoding': 'chunked' }].flatMap((headers) => [
+    send('/stream', spaces, headers),
+    send('/stream', gzipSync(spaces), { ...headers, 'content-encoding': 'gzip' }),
+  ]);
+  expect(await Promise.all(statuses)).toEqual([204, 204, 204, 204]);
+  expect(disconnects).toBe(0);
+});
+
+it.each(['/stream', '/whole'])('takes the space of a sender that stalls on %s', async (path) => {
+  // The first bytes extend the stalled body's deadline by more than an hour.
+  await start({ bodyBytes: 4 * MIB, bodyGraceMs: 100, bodyBytesPerSecond: 500 });
+  gate.resolve();
+  const stalled = open(path, { 'content-length': 3 * MIB });
+  stalled.call.write(spaces.subarray(0, 2 * MIB));
+  await until(() => admission.bodies.heldBytes >= 2 * MIB);
+  expect(await Promise.all([stalled.status, send('/stream', spaces)])).toEqual([503, 204]);
+});
+
+it('notices a disconnect before a compressed body has been processed', async () => {
+  await start();
+  const { call } = open('/busy', { 'content-encoding': 'gzip' });
+  call.end(gzipSync(randomBytes(2 * MIB)));
+  await until(() => readBytes > 0 && call.writableFinished);
+  call.destroy();
+  await until(() => disconnects === 1);
+});
+
+it('merges tiny chunks without changing their bytes', () => {
+  const bytes = randomBytes(10_240);
+  const chunks: Uint8Array[] = [];
+  for (let at = 0; at < bytes.length; at++) appendChunk(chunks, bytes.subarray(at, at + 1));
+  expect([chunks.length, bytes.equals(Buffer.concat(chunks))]).toEqual([10, true]);
+});
