@@ -108,6 +108,11 @@ export class RowScanner {
     return at;
   }
 
+  /** Frees the bytes of a finished row that has a syntax error. Parsing it still gives a problem. */
+  discard(): void {
+    this.buffer = NO_BYTES;
+  }
+
   /** Parses the row. A syntax error gives a problem with the code `malformed`. */
   parse(): RowResult {
     const result = this.exceeded ?? catchRowProblem(() => this.parseBuffer());

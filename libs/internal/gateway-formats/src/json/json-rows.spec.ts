@@ -187,12 +187,6 @@ describe.each(['', '  '])('when JSON lines are sent as JSON with the indentation
   });
 });
 
-it('holds no more than two rows after a truncated line', () => {
-  const body = `{"a":[\n${`{"b":"${'x'.repeat(60)}"}\n`.repeat(10)}`;
-  const [rowsBeforeEnd] = readJsonRows(Buffer.from(body), { maxRowBytes: 100 });
-  expect(rowsBeforeEnd).toHaveLength(11);
-});
-
 it('does not read a nested object of a truncated value as a row', async () => {
   expect(await read('{\n  "a": [\n    {"b":1}\n')).toEqual(['ended: malformed']);
 });
@@ -203,22 +197,35 @@ it.each([true, false])('skips byte order marks that span chunks (lines: %s)', as
     expect(await read(body, { lines }, size)).toEqual([{ a: 1 }, { b: 2 }, 'malformed']);
 });
 
-it('retains no memory for each line of a row', async () => {
+function measureMemory(): NodeJS.MemoryUsage {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc') as () => void;
-  const measureHeap = (): number => {
-    collectGarbage();
-    return process.memoryUsage().heapUsed;
-  };
+  // V8 frees array buffers in the background, and completes that work before the next collection.
+  collectGarbage();
+  collectGarbage();
+  return process.memoryUsage();
+}
+
+it('retains no memory for each line of a row', async () => {
   const lines = 500_000;
   const reader = jsonReader(yieldToEventLoop);
-  const before = measureHeap();
+  const before = measureMemory().heapUsed;
   for await (const rows of reader(Buffer.from(`{"a":[${'0,\n'.repeat(lines)}`), false)) expect(rows).toEqual([]);
   // One Buffer object for each line would need about 50 MB.
-  expect(measureHeap() - before).toBeLessThan(15e6);
+  expect(measureMemory().heapUsed - before).toBeLessThan(15e6);
   const found: ParsedRow[] = [];
   for await (const rows of reader(Buffer.from('0],"b":1}'), true)) found.push(...rows);
   expect(found).toHaveProperty('0.value.b', 1);
+});
+
+it('retains at most one line of an oversized row', async () => {
+  const line = Buffer.from(`{"b":"${'x'.repeat(2e6)}"},\n`);
+  const reader = jsonReader(yieldToEventLoop, { maxRowBytes: 3e6 });
+  const before = measureMemory().arrayBuffers;
+  for (const piece of [Buffer.from('{"a":[\n'), ...Array<Buffer>(15).fill(line)])
+    for await (const rows of reader(piece, false)) expect(rows).toEqual([]);
+  expect(measureMemory().arrayBuffers - before).toBeLessThan(15e6);
+  await expect(Array.fromAsync(reader(Buffer.from('{}]}'), true))).rejects.toMatchObject({ code: 'too_large' });
 });
 
 it('yields to the event loop while reading', async () => {

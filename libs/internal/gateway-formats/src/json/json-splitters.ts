@@ -191,10 +191,12 @@ export class LineSplitter implements Splitter {
     if (firstByte !== LEFT_BRACE) this.joinedLines = undefined;
     // In valid JSON, a nested object follows one of these bytes. Otherwise the previous line was cut off.
     else if (![COLON, COMMA, LEFT_BRACKET].includes(this.row.lastByte)) this.endRow(rows);
-    // The row is rejected in any case, and its lines must not accumulate.
-    else if (this.joinedLines && this.row.length > this.rules.maxRowBytes) this.endRow(rows);
     else if (this.joinedLines?.length === MAX_JOINED_LINES) this.joinedLines = undefined;
-    else this.joinedLines?.push(new RowScanner(this.rules));
+    else {
+      // The previous line ends with one of those bytes, so it is invalid as a row of its own.
+      this.joinedLines?.at(-1)?.discard();
+      this.joinedLines?.push(new RowScanner(this.rules));
+    }
   }
 
   private endRow(rows: ParsedRow[]): void {
