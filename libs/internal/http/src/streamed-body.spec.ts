@@ -19,7 +19,8 @@ let admission: Admission;
 let readBytes: number;
 let disconnects: number;
 /** Handlers return only after this gate has opened. */
-let gate: PromiseWithResolvers<void>;
+let gate: Promise<void>;
+let openGate: () => void;
 
 const defineRoute = (id: string, read: (call: Call) => Promise<unknown>): Operation =>
   defineOperation({
@@ -32,7 +33,7 @@ const defineRoute = (id: string, read: (call: Call) => Promise<unknown>): Operat
     async handle(call) {
       call.onDisconnect?.(() => (disconnects += 1));
       await read(call);
-      await gate.promise;
+      await gate;
       return noContent;
     },
   });
@@ -45,13 +46,14 @@ const operations = [
   defineRoute('busy', async (call) => {
     for await (const chunk of call.stream(MAX_BODY_BYTES, MAX_BODY_BYTES)) {
       readBytes += chunk.length;
-      await gate.promise;
+      await gate;
     }
   }),
 ];
 
 async function start(overrides: Partial<Limits> = {}): Promise<void> {
-  [readBytes, disconnects, gate] = [0, 0, Promise.withResolvers()];
+  [readBytes, disconnects] = [0, 0];
+  gate = new Promise((resolve) => (openGate = resolve));
   const limits = { ...limitsSchema().parse(undefined), ...overrides };
   admission = new Admission(limits, () => performance.now());
   const shared = { admission, limits, queue: new WorkQueue(), closing: new AbortController().signal };
@@ -63,7 +65,7 @@ async function start(overrides: Partial<Limits> = {}): Promise<void> {
 
 afterEach(async () => {
   if (!server) return;
-  gate.resolve();
+  openGate();
   server.closeAllConnections();
   await new Promise((resolve) => server?.close(resolve));
   server = undefined;
@@ -108,7 +110,7 @@ it('counts the body of a handler that outlives its timeout', async () => {
 
 it('accepts concurrent streams that each exceed the limit', async () => {
   await start({ bodyBytes: MIB });
-  gate.resolve();
+  openGate();
   const statuses = [{}, { 'transfer-encoding': 'chunked' }].flatMap((headers) => [
     send('/stream', spaces, headers),
     send('/stream', gzipSync(spaces), { ...headers, 'content-encoding': 'gzip' }),
@@ -120,7 +122,7 @@ it('accepts concurrent streams that each exceed the limit', async () => {
 it.each(['/stream', '/whole'])('takes the space of a sender that stalls on %s', async (path) => {
   // The first bytes extend the stalled body's deadline by more than an hour.
   await start({ bodyBytes: 4 * MIB, bodyGraceMs: 100, bodyBytesPerSecond: 500 });
-  gate.resolve();
+  openGate();
   const stalled = open(path, { 'content-length': 3 * MIB });
   stalled.call.write(spaces.subarray(0, 2 * MIB));
   await until(() => admission.bodies.heldBytes >= 2 * MIB);

@@ -112,7 +112,8 @@ describe('when a body is abandoned', () => {
   it('stops within a body that has few rows', async () => {
     const session = begin(prompt);
     session.abandon();
-    expect((await session.take(Buffer.alloc(33 * 1024 * 1024, '['))).result?.problem?.code).toBe('unavailable');
+    const { result } = await session.take(Buffer.alloc(33 * 1024 * 1024, '['));
+    expect(result?.problem).toMatchObject({ code: 'unavailable' });
   });
 
   it('still stores an ordinary batch that has arrived whole', async () => {
