@@ -50,3 +50,7 @@ export function shareRun<T>(measure: (bench: Bench) => T): (bench: Bench) => T {
   let result: T | undefined;
   return (bench) => (result ??= measure(bench));
 }
+
+/** @param pattern a name, or a prefix that is followed by `*` */
+export const matchesName = (pattern: string, name: string): boolean =>
+  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern;

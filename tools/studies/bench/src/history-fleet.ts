@@ -1,16 +1,15 @@
-/** A recommended fleet with 84 model–task pairs. It publishes one real round, and copies it to create a history. */
+/** A recommended fleet with twelve tasks. It publishes one real round, and copies it to create a history. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { HOUR_MS } from '@secagg/schema/internal';
 import Libsql from 'libsql';
 import { request } from 'undici';
-import { type BenchFleet } from './fleet';
+import { type BenchFleet, listIds } from './fleet';
 
 export type Service = 'coordinator' | 'node';
 
 const NODES = ['node', 'peer'];
-const MODELS = Array.from({ length: 7 }, (_, i) => `model-${i}`);
 const TASKS = ['general', ...Array.from({ length: 11 }, (_, i) => `task-${i}`)];
 const INTERVAL_MS = 6 * HOUR_MS;
 const TIMEOUT_MS = 120_000;
@@ -31,14 +30,26 @@ export type MeteredGet = (
   path: string,
 ) => Promise<{ status: number; text: string; readBytes: number }>;
 
+interface HistoryOptions {
+  /** Defaults to 7, which gives 84 model–task pairs. */
+  readonly models?: number | undefined;
+  /** The token of an existing login. By default, a new login is created. */
+  readonly token?: string;
+}
+
 /** Publishes a round, and restarts the coordinator and one node with the history of this many rounds. */
-export async function startWithHistory(fleet: BenchFleet, rounds: number): Promise<MeteredGet> {
-  const get = createMeteredGet(fleet, fleet.writeLogin('reader', 'viewer'));
-  await startNewFleet(fleet);
-  await publishRound(fleet);
+export async function startWithHistory(
+  fleet: BenchFleet,
+  rounds: number,
+  options: HistoryOptions = {},
+): Promise<MeteredGet> {
+  const get = createMeteredGet(fleet, options.token ?? fleet.writeLogin('reader', 'viewer'));
+  const models = listIds('model', options.models ?? 7);
+  await startNewFleet(fleet, models);
+  await publishRound(fleet, models);
   for (const name of [...NODES, 'coordinator']) await fleet.launcher.get(name).stop();
   copyRound(fleet, rounds);
-  await startServices(fleet, ['node']);
+  await startServices(fleet, models, ['node']);
   // These reports wait for the reads that the services begin at startup.
   await get('coordinator', `/v1/clusters/${fleet.cluster}/regressions`);
   await get('node', '/v1/regressions');
@@ -59,21 +70,21 @@ function createMeteredGet(fleet: BenchFleet, token: string): MeteredGet {
   };
 }
 
-async function startNewFleet(fleet: BenchFleet): Promise<void> {
+async function startNewFleet(fleet: BenchFleet, models: readonly string[]): Promise<void> {
   const [reader, member] = NODES.map((id) => fleet.enrolNode(id, ['router', 'committee']));
   fleet.writePolicy(
-    { ...createRecommendedTerms({ models: MODELS, tasks: TASKS }, 1), min_participants_per_group: NODES.length },
+    { ...createRecommendedTerms({ models, tasks: TASKS }, 1), min_participants_per_group: NODES.length },
     { ...RECOMMENDED_FLEET_TERMS, committee: { candidates: [member.id], size: 1, threshold: 1 } },
   );
-  await startServices(fleet, NODES);
+  await startServices(fleet, models, NODES);
   await fleet.signReadsAs(reader);
   await fleet.waitForEpoch();
 }
 
-async function startServices(fleet: BenchFleet, nodes: readonly string[]): Promise<void> {
+async function startServices(fleet: BenchFleet, models: readonly string[], nodes: readonly string[]): Promise<void> {
   const plan = {
     cluster: fleet.cluster,
-    models: MODELS,
+    models,
     tasks: TASKS,
     minParticipantsPerGroup: NODES.length,
     maxParticipants: NODES.length,
@@ -86,9 +97,9 @@ async function startServices(fleet: BenchFleet, nodes: readonly string[]): Promi
   await fleet.startNodes(nodes, NODE_SETTINGS);
 }
 
-async function publishRound(fleet: BenchFleet): Promise<void> {
+async function publishRound(fleet: BenchFleet, models: readonly string[]): Promise<void> {
   const values = { success: true, latency_s: 2, cost_usd: 0.002, tokens: 1000, quality: 0.8 };
-  const rows = MODELS.flatMap((model) => TASKS.map((task) => ({ model, task, ...values })));
+  const rows = models.flatMap((model) => TASKS.map((task) => ({ model, task, ...values })));
   for (const id of NODES)
     await fleet.waitFor('the first period', id, TIMEOUT_MS, async () => (await fleet.router(id).status()).periods);
   for (const id of NODES) await fleet.router(id).postObservations(Array.from({ length: 30 }, () => rows).flat());
@@ -117,7 +128,7 @@ function copyRound(fleet: BenchFleet, last: number): void {
     join(fleet.dataDir('node'), 'router.db'),
     `${listLatest(RETAINED.results)} INSERT INTO round_history
        SELECT cluster, n, round_time_ms - ${age}, of_use, bytes, body, sums FROM round_history, copies;
-       DELETE FROM round_history WHERE round = 1;
+       DELETE FROM round_history WHERE round <= ${last - RETAINED.results};
        UPDATE aggregate SET round = ${last}, body = json_set(body, '$.signal.aggregation_round', ${last});
        ${listLatest(RETAINED.decisions)} INSERT INTO decided_round
          (round_key, policy, roster, epoch_certificate, announcement, decision, at_ms)

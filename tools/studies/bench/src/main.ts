@@ -6,9 +6,10 @@ import { outputFile, runTool, toolCommand } from '@secagg/sandbox/command-line';
 import { writeJson } from '@secagg/sandbox/report';
 import { machine, machineLine } from '@secagg/testbed/measure';
 import { Bench, type Note } from './bench';
-import { type Benchmark } from './benchmark';
+import { type Benchmark, matchesName } from './benchmark';
 import { figures } from './figures';
 import { getFloors } from './floors';
+import { measureGrowth, parseGrowthOptions } from './growth/command';
 import { load, parseLoadOptions } from './load/command';
 import { measureEncryption } from './original-classes';
 import { measureInSubprocess } from './subprocess';
@@ -66,10 +67,7 @@ async function measure(bench: Bench, figure: Benchmark, only: string | undefined
 
 async function run({ json, only, compare, profile }: ReturnType<typeof parseOptions>): Promise<number> {
   const before = readPreviousResults(compare);
-  const pattern = only ?? '*';
-  const chosen = figures.filter(({ name }) =>
-    pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
-  );
+  const chosen = figures.filter(({ name }) => matchesName(only ?? '*', name));
   if (chosen.length === 0) {
     console.error(`unknown benchmark ${only}; expected one of: ${figures.map(({ name }) => name).join(', ')}`);
     return 2;
@@ -111,7 +109,10 @@ async function run({ json, only, compare, profile }: ReturnType<typeof parseOpti
 
 const args = process.argv.slice(2);
 const parseLoad = () => parseLoadOptions(args.slice(1));
+const parseGrowth = () => parseGrowthOptions(args.slice(1));
 if (args[0] === 'load') process.exitCode = await runTool(parseLoad, (options) => load(options, scripts));
+else if (args[0] === 'growth')
+  process.exitCode = await runTool(parseGrowth, (options) => measureGrowth(options, scripts));
 // `Bench.timeEncryption` starts this script as `encrypt PAIRS --json FILE`.
 else if (args[0] === 'encrypt') writeJson(args[3], measureEncryption(Number(args[1])));
 // The preview's benchmarks start this script as `read-log FILE`.

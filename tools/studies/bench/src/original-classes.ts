@@ -27,8 +27,8 @@ const MEANS = { success_rate: 0.9, avg_latency: 15, quality_score: 0.8, cost_eff
 
 type LocalSignal = Pick<RequestSignal, 'reward_signals' | 'request_bounds' | 'period_start' | 'timestamp'>;
 
-function createSignal(catalogue: readonly string[], endMs: number): LocalSignal {
-  const counts = { total_samples: REQUESTS, quality_samples: REQUESTS, cost_samples: REQUESTS };
+export function createSignal(catalogue: readonly string[], endMs: number, requests: number): LocalSignal {
+  const counts = { total_samples: requests, quality_samples: requests, cost_samples: requests };
   const signal: LocalSignal = {
     reward_signals: Object.fromEntries(catalogue.map((pair) => [pair, { ...MEANS, ...counts }])),
     request_bounds: { latency_s: 60, cost_usd_per_token: 1e-4 },
@@ -38,11 +38,16 @@ function createSignal(catalogue: readonly string[], endMs: number): LocalSignal 
   return JSON.parse(JSON.stringify(signal)) as LocalSignal;
 }
 
-function checkSum(catalogue: readonly string[], sum: FederatedRewardSignal | null): void {
+export function checkSum(
+  catalogue: readonly string[],
+  sum: FederatedRewardSignal | null,
+  requests: number,
+  tolerance = TOLERANCE,
+): void {
   for (const pair of catalogue) {
     const entry: Record<string, number | undefined> = sum?.reward_signals[pair] ?? {};
-    for (const [name, expected] of Object.entries({ ...MEANS, total_samples: ROUTERS * REQUESTS }))
-      if (Math.abs((entry[name] ?? 0) / expected - 1) > TOLERANCE)
+    for (const [name, expected] of Object.entries({ ...MEANS, total_samples: requests }))
+      if (Math.abs((entry[name] ?? 0) / expected - 1) > tolerance)
         throw new Error(`incorrect sum: expected ${expected} as the ${name} of ${pair}, got ${entry[name]}`);
   }
 }
@@ -60,14 +65,14 @@ export function measureEncryption(pairs: number): EncryptionTimes {
     coordinator.openRound();
     for (const [i, node] of nodes.entries()) {
       if (round >= WARM_UP_ROUNDS && i % 10 === 0) verifyTimes.push(measureVerifyMs());
-      const signal = createSignal(catalogue, startMs + round);
+      const signal = createSignal(catalogue, startMs + round, REQUESTS);
       const before = process.cpuUsage();
       const contribution = node.encryptRewardSignal(signal);
       const { user, system } = process.cpuUsage(before);
       times.push((user + system) / 1000);
       coordinator.collectContribution(contribution);
     }
-    checkSum(catalogue, coordinator.performSecureAggregation({ minParticipants: ROUTERS }).signal);
+    checkSum(catalogue, coordinator.performSecureAggregation({ minParticipants: ROUTERS }).signal, ROUTERS * REQUESTS);
   }
   return {
     firstMs: times[0],

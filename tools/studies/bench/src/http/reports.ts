@@ -23,7 +23,7 @@ export async function batchCpuMs(fleet: BenchFleet, note: RecordMetric): Promise
     for (let left = batches; left > 0; left--)
       await postCalls(
         url,
-        Array.from({ length: ROWS }, () => payload(`call-${(sent += 1)}`)),
+        Array.from({ length: ROWS }, () => createLitellmCall(`call-${(sent += 1)}`)),
       );
   };
   await send(WARM_UP);
@@ -56,7 +56,7 @@ const price = Object.fromEntries(
 const text = 'Write a poem about the sea in autumn, and let it have "four" verses.\n'.repeat(15);
 
 /** Builds a 6 KB payload, which is typical of a short LiteLLM call. */
-const payload = (id: string) => {
+export const createLitellmCall = (id: string): object => {
   const startTime = Date.now() / 1000;
   return {
     id,

@@ -1,7 +1,7 @@
 /** Measures whether a node's CPU time per signal grows with the signals that wait for a round. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RouterNodeClient } from '@secagg/client';
-import { getCpuSeconds } from '@secagg/fixtures/processes';
+import { getCpuSeconds, type ServiceProcess } from '@secagg/fixtures/processes';
 import { createRecommendedTerms } from '@secagg/fixtures/recommended';
 import { DEFAULT_MEASURES, GENERAL_TASK, type SignedLayout } from '@secagg/schema/internal';
 import { type Bench } from '../bench';
@@ -28,15 +28,26 @@ const PAUSE_MS = 110;
 const SIGNALS_PER_STEP = 50;
 const STEPS = 7;
 
+/** Starts a node that accepts signals, and waits until it knows the policy. */
+export async function startSignalNode(
+  fleet: BenchFleet,
+  id: string,
+  pairs: typeof PAIRS,
+  periodMs: number,
+): Promise<ServiceProcess> {
+  const terms = createRecommendedTerms({ ...pairs, measures: DEFAULT_MEASURES, maxScores: undefined }, periodMs);
+  const layout = { ...(terms.layout as SignedLayout), input: 'signals' } as const;
+  await startPolicyServer(fleet, id, { ...terms, layout }, pairs);
+  const node = await fleet.startNode(id, SETTINGS);
+  while (!(await fleet.router(id).status()).values?.bounds_known) await pause(PAUSE_MS);
+  return node;
+}
+
 /** Returns the CPU time per signal when about 300 signals wait, divided by that when about 50 do. */
 export function measureSignalBacklog({ scripts, note }: Bench): Promise<number> {
   return new BenchFleet(scripts).use(async (fleet) => {
-    const terms = createRecommendedTerms({ ...PAIRS, measures: DEFAULT_MEASURES }, PERIOD_MS);
-    const layout = { ...(terms.layout as SignedLayout), input: 'signals' } as const;
-    await startPolicyServer(fleet, 'sender', { ...terms, layout }, PAIRS);
-    const { pid } = await fleet.startNode('sender', SETTINGS);
+    const { pid } = await startSignalNode(fleet, 'sender', PAIRS, PERIOD_MS);
     const client = fleet.router('sender');
-    while (!(await client.status()).values?.bounds_known) await pause(PAUSE_MS);
     const costsMs: number[] = [];
     for (let step = 0; step < STEPS; step++) {
       const before = getCpuSeconds(pid);

@@ -1,5 +1,6 @@
 /** The reports that the ingestion benchmarks send. Every report has new random ids. */
-import { randomInt, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
+import { UnsafeDraw } from '@secagg/test-support/random';
 
 export const PAIRS = { models: ['large', 'medium', 'small'], tasks: ['analysis', 'coding', 'other', 'writing'] };
 
@@ -36,50 +37,52 @@ export interface Workload {
   readonly createBody: (reports: number) => TraceExport | readonly Observation[];
 }
 
-const createId = (bytes: number): string =>
-  randomUUID()
-    .replaceAll('-', '')
-    .slice(-2 * bytes);
-const pick = (names: readonly string[]): string => names[randomInt(names.length)];
+const createId = (draw: UnsafeDraw, bytes: number): string => Buffer.from(draw.bytes(bytes)).toString('hex');
+/** Has the length and the format of a UUID. */
+const createRequestId = (draw: UnsafeDraw): string => [4, 2, 2, 2, 6].map((bytes) => createId(draw, bytes)).join('-');
+/** Every batch continues the same sequence, so that no id repeats. */
+const unseeded = new UnsafeDraw(randomUUID());
 
 /** Builds a span of about 600 bytes. */
-const createSpan = (): Span => ({
-  traceId: createId(16),
-  spanId: createId(8),
-  parentSpanId: createId(8),
+export const createSpan = (draw: UnsafeDraw): Span => ({
+  traceId: createId(draw, 16),
+  spanId: createId(draw, 8),
+  parentSpanId: createId(draw, 8),
   name: 'chat',
   kind: 3,
-  startTimeUnixNano: `${Date.now() - randomInt(500, 5000)}000000`,
+  startTimeUnixNano: `${Date.now() - 500 - draw.below(4500)}000000`,
   endTimeUnixNano: `${Date.now()}000000`,
   attributes: [
     { key: 'gen_ai.operation.name', value: { stringValue: 'chat' } },
-    { key: 'gen_ai.request.model', value: { stringValue: pick(PAIRS.models) } },
-    { key: 'gen_ai.response.id', value: { stringValue: `chatcmpl-${createId(16)}` } },
-    { key: 'gen_ai.usage.input_tokens', value: { intValue: randomInt(1, 2000) } },
-    { key: 'gen_ai.usage.output_tokens', value: { intValue: randomInt(1, 500) } },
-    { key: 'secagg.task', value: { stringValue: pick(PAIRS.tasks) } },
+    { key: 'gen_ai.request.model', value: { stringValue: draw.pick(PAIRS.models) } },
+    { key: 'gen_ai.response.id', value: { stringValue: `chatcmpl-${createId(draw, 16)}` } },
+    { key: 'gen_ai.usage.input_tokens', value: { intValue: 1 + draw.below(1999) } },
+    { key: 'gen_ai.usage.output_tokens', value: { intValue: 1 + draw.below(499) } },
+    { key: 'secagg.task', value: { stringValue: draw.pick(PAIRS.tasks) } },
   ],
 });
 
-const createObservation = (): Observation => ({
-  id: randomUUID(),
-  model: pick(PAIRS.models),
-  task: pick(PAIRS.tasks),
-  success: randomInt(20) > 0,
-  latency_s: randomInt(500, 5000) / 1000,
-  tokens: randomInt(1, 2500),
+export const createObservation = (draw: UnsafeDraw): Observation => ({
+  id: createRequestId(draw),
+  model: draw.pick(PAIRS.models),
+  task: draw.pick(PAIRS.tasks),
+  success: draw.below(20) > 0,
+  latency_s: (500 + draw.below(4500)) / 1000,
+  tokens: 1 + draw.below(2499),
 });
 
 export const SPANS: Workload = {
   name: 'span',
   path: '/v1/traces',
   batchSize: 512,
-  createBody: (length) => ({ resourceSpans: [{ scopeSpans: [{ spans: Array.from({ length }, createSpan) }] }] }),
+  createBody: (length) => ({
+    resourceSpans: [{ scopeSpans: [{ spans: Array.from({ length }, () => createSpan(unseeded)) }] }],
+  }),
 };
 
 export const OBSERVATIONS: Workload = {
   name: 'observation',
   path: '/v1/observations',
   batchSize: 100,
-  createBody: (length) => Array.from({ length }, createObservation),
+  createBody: (length) => Array.from({ length }, () => createObservation(unseeded)),
 };

@@ -25,18 +25,20 @@ export interface OwnersOptions {
   readonly hasMinimum?: boolean;
   /** Whether `maxParticipants` and all deadlines have their defaults. A busy machine can then miss the deadline. */
   readonly followsRoster?: boolean;
+  /** Defaults to 3 of 7. */
+  readonly committee?: { readonly size: number; readonly threshold: number };
 }
 
 /** The fleet's nodes are the committee members, and do not contribute. */
 export async function startOwnersFleet(
   fleet: BenchFleet,
-  { pairs, hasMinimum, followsRoster }: OwnersOptions,
+  { pairs, hasMinimum, followsRoster, committee = COMMITTEE }: OwnersOptions,
 ): Promise<void> {
-  const candidates = listIds('member', COMMITTEE.size);
+  const candidates = listIds('member', committee.size);
   for (const id of candidates) fleet.enrolNode(id, ['committee']);
   const models = Array.from({ length: pairs / TASKS.length }, (_, i) => `model-${i}`);
   const nodes = fleet.routers.length;
-  const { threshold } = COMMITTEE;
+  const { threshold } = committee;
   const { minParticipants, colluders, epsilon } = recommendTerms({ owners: 'several', nodes, threshold });
   const choices = { nodes, threshold, minParticipants, colluders, rho: epsilonToRho(epsilon, DELTA) };
   const layoutWithMinimum = addRecommendedMinimum(createPairLayout({ models, tasks: TASKS }), choices)?.layout;
@@ -46,7 +48,7 @@ export async function startOwnersFleet(
     min_participants_per_group: minParticipants,
     min_assumed_colluders: colluders,
   };
-  fleet.writePolicy(terms, { ...RECOMMENDED_FLEET_TERMS, committee: { candidates, ...COMMITTEE } });
+  fleet.writePolicy(terms, { ...RECOMMENDED_FLEET_TERMS, committee: { candidates, ...committee } });
 
   const plan = {
     cluster: fleet.cluster,

@@ -1,0 +1,88 @@
+/** The two classes, `SecureRewardAggregatorNode` and `SecureRewardAggregatorCoordinator`, which run in this process. */
+import {
+  createSecureAggregationKeys,
+  SecureRewardAggregatorCoordinator,
+  SecureRewardAggregatorNode,
+} from '@secagg/protocol';
+import { GENERAL_TASK } from '@secagg/schema/internal';
+import { checkSum, createSignal } from '../original-classes';
+import { oncePerFleet } from './cases';
+import { createName } from './inputs';
+import { type Case, type Fixture, type Growth, list, type Scenario } from './scenario';
+
+type Step = 'create' | 'encrypt' | 'collect' | 'aggregate' | 'receive';
+const COMMITTEE = { size: 4, threshold: 2 } as const;
+/** The first round warms up the JIT compiler. */
+const ROUNDS = 2;
+/** This is within the limit per pair for every catalogue. */
+const REQUESTS = 2000;
+/** The largest relative error of the noise. A missing contribution changes the sum of ten routers by twice as much. */
+const TOLERANCE = 0.05;
+const RECEIVERS = 5;
+
+/** Returns the CPU time of each step in the last round. The steps of a router count once, and not for every router. */
+function runRounds({ draw }: Fixture, routers: number, pairs: number): Record<Step, number> {
+  const costs = { create: 0, encrypt: 0, collect: 0, aggregate: 0, receive: 0 };
+  const time = <T>(step: Step, calls: number, action: () => T): T => {
+    const before = process.cpuUsage();
+    const result = action();
+    const { user, system } = process.cpuUsage(before);
+    costs[step] = (user + system) / 1000 / calls;
+    return result;
+  };
+  const catalogue = list(pairs, () => `${createName(draw)}:${GENERAL_TASK}`);
+  const { coordinator, nodes } = time('create', 1, () => {
+    const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'one', committee: COMMITTEE });
+    const source = new SecureRewardAggregatorCoordinator(keys);
+    return { coordinator: source, nodes: keys.routers.map((router) => new SecureRewardAggregatorNode(router, source)) };
+  });
+  const startMs = Date.now();
+  for (let round = 0; round < ROUNDS; round++) {
+    coordinator.openRound();
+    const signal = createSignal(catalogue, startMs + round, REQUESTS);
+    const contributions = time('encrypt', routers, () => nodes.map((node) => node.encryptRewardSignal(signal)));
+    time('collect', routers, () => contributions.map((contribution) => coordinator.collectContribution(contribution)));
+    const outcome = time('aggregate', 1, () => coordinator.performSecureAggregation({ minParticipants: routers }));
+    checkSum(catalogue, outcome.signal, routers * REQUESTS, TOLERANCE);
+    const receivers = nodes.slice(0, RECEIVERS);
+    const results = time('receive', RECEIVERS, () =>
+      receivers.map((node) => node.receiveResult(outcome.published ?? '')),
+    );
+    for (const result of results) checkSum(catalogue, result?.signal ?? null, routers * REQUESTS, TOLERANCE);
+  }
+  return costs;
+}
+
+function listCases(run: (fixture: Fixture) => Record<Step, number>, growths: Record<Step, Growth>): Case[] {
+  const runOnce = oncePerFleet(async (fixture) => run(fixture));
+  return Object.entries(growths).map(([name, growth]) => ({
+    name,
+    growth,
+    covers: [],
+    runsOnce: true,
+    measure: async (fixture) => (await runOnce(fixture))[name as Step],
+  }));
+}
+
+const LINEAR = {
+  create: 'linear',
+  encrypt: 'linear',
+  collect: 'linear',
+  aggregate: 'linear',
+  receive: 'linear',
+} as const;
+
+export const classScenarios: Scenario[] = [
+  {
+    name: 'class_routers',
+    unit: 'routers of the classes',
+    usualSize: 30,
+    cases: listCases((f) => runRounds(f, f.size, 4), { ...LINEAR, encrypt: 'constant', collect: 'constant' }),
+  },
+  {
+    name: 'class_pairs',
+    unit: 'pairs of the classes',
+    usualSize: 20,
+    cases: listCases((f) => runRounds(f, 10, f.size), LINEAR),
+  },
+];
