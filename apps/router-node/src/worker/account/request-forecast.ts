@@ -8,6 +8,7 @@ import { isClosed, isWatchKey, selectRows } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type Account } from './account';
 import { type WaitingNames } from '../diagnostics/waiting-names';
+import { LastResult } from '../last-result';
 import { StoredRequests } from './stored-requests';
 
 /** A larger store ignores the limit per requester, because reading all its rows would delay the reports. */
@@ -31,16 +32,20 @@ export interface Forecast {
 
 type KeyCount = readonly [key: string, requests: number];
 
+interface BucketCounts {
+  readonly byBucket: ReadonlyMap<string, number>;
+  readonly unlisted: number;
+}
+
 /** The waiting requests of the period. */
-interface WaitingRequests {
-  /** The requests within the limit per requester. A key can occur more than once. */
-  readonly byKey: readonly KeyCount[];
+interface WaitingRequests extends BucketCounts {
   readonly overRequesterLimit: number;
 }
 
 export class RequestForecast {
   /** Separate from the account's, because each caches its scan for its own times. */
   private readonly stored: StoredRequests;
+  private readonly signedCounts = new LastResult<BucketCounts>();
 
   constructor(
     private readonly tables: ObservationTables,
@@ -62,8 +67,7 @@ export class RequestForecast {
     const isPartial =
       markMs !== undefined && fleetStartMs !== undefined && markMs > Math.max(fleetStartMs, this.findOwnRoundTime());
 
-    const { byKey, overRequesterLimit } = this.countWaiting(startMs);
-    const { byBucket, unlisted } = this.groupByBucket(byKey);
+    const { byBucket, unlisted, overRequesterLimit } = this.countWaiting(startMs);
     const { bucketLimit, nodeLimit } = this.tables.sample.sampler;
     const countAllowed = (bucket: string): number => Math.min(byBucket.get(bucket) ?? 0, bucketLimit);
     const allowed = sum([...byBucket.keys()].map(countAllowed));
@@ -110,7 +114,9 @@ export class RequestForecast {
     // The dashboard polls the status, so read individual rows only if the stored totals are not enough.
     if (lastClaimedId === 0 && !hasRequesterLimit) {
       const [, rows] = this.stored.countWaitingRows([startMs ?? 0]);
-      return { byKey: [...rows].filter(([key]) => !isWatchKey(key)), overRequesterLimit: 0 };
+      const group = () => this.groupByBucket([...rows].filter(([key]) => !isWatchKey(key)));
+      const counts = hasSignedPairs ? this.signedCounts.get([rows, buckets.signed], group) : group();
+      return { ...counts, overRequesterLimit: 0 };
     }
 
     const earlierIds = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(lastClaimedId, startMs));
@@ -122,11 +128,11 @@ export class RequestForecast {
     const onlyRequesterLimit = { maxRequests: Infinity, requestsPerRequester };
     const { selected } = selectRows({ max_requests_per_router: Infinity }, listed, onlyRequesterLimit);
     const byKey = [...selected, ...unlisted].map(({ key }): KeyCount => [key, 1]);
-    return { byKey, overRequesterLimit: listed.length - selected.length };
+    return { ...this.groupByBucket(byKey), overRequesterLimit: listed.length - selected.length };
   }
 
   /** Adds up the requests of listed keys by their bucket, and those of all other keys in `unlisted`. */
-  private groupByBucket(byKey: readonly KeyCount[]): { byBucket: Map<string, number>; unlisted: number } {
+  private groupByBucket(byKey: readonly KeyCount[]): BucketCounts {
     const byBucket = new Map<string, number>();
     let unlisted = 0;
     for (const [key, requests] of byKey) {

@@ -37,6 +37,7 @@ export class WaitingNames {
   /** The keys that the coordinator plans for upcoming rounds. They are an unverified hint. */
   planned: ReadonlySet<string> | undefined;
   private readonly listedNames = new LastResult<ListedNames>();
+  private readonly signedStatus = new LastResult<NameStatus & Pick<StoreStatus, 'nearMatch'>>();
 
   constructor(
     private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue' | 'buckets'>,
@@ -69,8 +70,17 @@ export class WaitingNames {
 
   /** Returns the part of the store's status that concerns names. */
   describe(): NameStatus & Pick<StoreStatus, 'nearMatch'> {
-    const status = this.signedPairs ? this.compareWithSignedPairs() : this.compareWithCatalogue();
-    return { ...status, nearMatch: this.selectNearMatch(status.missingKeys) };
+    const { observations, localSignal } = this.tables;
+    const complete = (status: NameStatus) => ({ ...status, nearMatch: this.selectNearMatch(status.missingKeys) });
+    if (!this.signedPairs) return complete(this.compareWithCatalogue());
+    // The status is polled, and a store can have many unlisted names.
+    const inputs = [
+      observations.served.countWaiting(),
+      localSignal.revision,
+      this.signedPairs,
+      this.getCatalogueSource(),
+    ];
+    return this.signedStatus.get(inputs, () => complete(this.compareWithSignedPairs()));
   }
 
   /** Adds up the requests whose keys the signed pairs or the announced catalogue lack. */

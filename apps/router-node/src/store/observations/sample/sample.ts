@@ -39,6 +39,7 @@ interface Tables {
 
 export class Sample {
   sampler: Reservoir | QuotaSampler;
+  private readonly pairCounts = new WeakMap<object, { signed: unknown; pairs: ReadonlyMap<string, number> }>();
 
   constructor(
     private readonly database: Database,
@@ -130,19 +131,29 @@ export class Sample {
 
   /** Counts the waiting rows that a round can select, and how many of them the limit per bucket allows. */
   private countUsable(): { listed: number; allowed: number } {
-    const { observations, buckets } = this.tables;
     const { bucketLimit } = this.sampler;
-    if (!buckets.signed) return { listed: this.size, allowed: this.size };
+    if (!this.tables.buckets.signed) return { listed: this.size, allowed: this.size };
     const counts = { listed: 0, allowed: 0 };
-    const pairs = new Map<string, number>();
-    for (const { servedKey, waiting } of observations.served.countWaiting()) {
-      const key = buckets.getBucket(servedKey);
-      if (!buckets.isUnlisted(servedKey)) pairs.set(key, (pairs.get(key) ?? 0) + waiting);
-    }
-    for (const [key, waiting] of pairs) {
+    for (const [key, waiting] of this.countByPair()) {
       counts.listed += waiting;
       counts.allowed += Math.min(waiting, isWatchKey(key) ? WATCHED_PAIR_QUOTA.requests : bucketLimit);
     }
     return counts;
+  }
+
+  /** The result is cached until the store changes, because the status is polled, and a store can have many names. */
+  private countByPair(): ReadonlyMap<string, number> {
+    const { observations, buckets } = this.tables;
+    const totals = observations.served.countWaiting();
+    const cached = this.pairCounts.get(totals);
+    if (cached && cached.signed === buckets.signed) return cached.pairs;
+    const pairs = new Map<string, number>();
+    for (const { servedKey, waiting } of totals) {
+      if (buckets.isUnlisted(servedKey)) continue;
+      const key = buckets.getBucket(servedKey);
+      pairs.set(key, (pairs.get(key) ?? 0) + waiting);
+    }
+    this.pairCounts.set(totals, { signed: buckets.signed, pairs });
+    return pairs;
   }
 }
