@@ -65,7 +65,7 @@ export class OpenPeriods {
     const arrivals = this.stored.countWaiting(listEnds(spans));
     const current = arrivals[spans.length];
     const rows = this.stored.summarise(current.rows);
-    const signals = this.stored.divide(current.signals);
+    const signals = this.stored.summarise(current.signals);
     const allowed = this.countWithinLimits(rows.listedKeys);
     const countedSinceMs = this.findPreviousClaim(Infinity);
     const omitted = this.divideOmitted(discards.omitted, countedSinceMs, listEnds(spans));
@@ -168,7 +168,7 @@ export class OpenPeriods {
   ): AccountPeriod[] {
     const skipped = spans.map(({ outcome, ...span }, index) => {
       const rows = this.stored.summarise(arrivals[index].rows);
-      const signals = this.stored.divide(arrivals[index].signals);
+      const signals = this.stored.summarise(arrivals[index].signals);
       const counts = this.tables.account.sumCounts(index === 0 ? countedSinceMs : span.sinceMs, span.untilMs);
       const allowed = listedRows[index].limit;
       const outcomes = addOutcomes(

@@ -94,7 +94,8 @@ export class StoredRequests {
   }
 
   listBusiestModels({ rows, signals }: Arrivals): AccountPeriod['models'] {
-    return signals.size === 0 ? this.summarise(rows).models : this.sumByModel([...rows, ...signals]);
+    if (rows.size > 0 && signals.size > 0) return this.sumByModel([...rows, ...signals]);
+    return this.summarise(signals.size > 0 ? signals : rows).models;
   }
 
   /** Returns the busiest models. */
