@@ -265,7 +265,7 @@ const vector: Scenario = {
     route(
       'node PUT /v1/vector',
       'linear',
-      { status: 'queued', clipped: false },
+      { l2_bound: 1, clipped: false },
       {
         body: (f) => list(f.size, () => (f.draw.below(1e6) - 5e5) / 1e9),
       },
