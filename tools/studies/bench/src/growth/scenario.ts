@@ -32,7 +32,7 @@ export interface Case {
 /** Cases that depend on the same size, such as the number of routers. */
 export interface Scenario {
   readonly name: string;
-  /** What the size counts. */
+  /** The unit of the size, for the heading of the table. */
   readonly unit: string;
   readonly usualSize: number;
   /** Whether only the input grows, so that both sizes can use one fleet. */
