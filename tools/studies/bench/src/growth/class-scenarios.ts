@@ -5,6 +5,7 @@ import {
   SecureRewardAggregatorNode,
 } from '@secagg/protocol';
 import { GENERAL_TASK } from '@secagg/schema/internal';
+import { median } from '@secagg/testbed/measure';
 import { checkSum, createSignal } from '../original-classes';
 import { oncePerFleet } from './cases';
 import { createName } from './inputs';
@@ -20,18 +21,18 @@ const REQUESTS = 2000;
 const TOLERANCE = 0.05;
 const RECEIVERS = 5;
 
-/** Returns the CPU time of each step in the last round. The steps of a router count once, and not for every router. */
-function runRounds({ draw }: Fixture, routers: number, pairs: number): Record<Step, number> {
-  const costs = { create: 0, encrypt: 0, collect: 0, aggregate: 0, receive: 0 };
-  const time = <T>(step: Step, calls: number, action: () => T): T => {
+/** Returns the CPU time of each call, by step. */
+function runRounds({ draw }: Fixture, routers: number, pairs: number): Record<Step, number[]> {
+  const costs: Record<Step, number[]> = { create: [], encrypt: [], collect: [], aggregate: [], receive: [] };
+  const time = <T>(step: Step, action: () => T): T => {
     const before = process.cpuUsage();
     const result = action();
     const { user, system } = process.cpuUsage(before);
-    costs[step] = (user + system) / 1000 / calls;
+    costs[step].push((user + system) / 1000);
     return result;
   };
   const catalogue = list(pairs, () => `${createName(draw)}:${GENERAL_TASK}`);
-  const { coordinator, nodes } = time('create', 1, () => {
+  const { coordinator, nodes } = time('create', () => {
     const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'one', committee: COMMITTEE });
     const source = new SecureRewardAggregatorCoordinator(keys);
     return { coordinator: source, nodes: keys.routers.map((router) => new SecureRewardAggregatorNode(router, source)) };
@@ -40,27 +41,28 @@ function runRounds({ draw }: Fixture, routers: number, pairs: number): Record<St
   for (let round = 0; round < ROUNDS; round++) {
     coordinator.openRound();
     const signal = createSignal(catalogue, startMs + round, REQUESTS);
-    const contributions = time('encrypt', routers, () => nodes.map((node) => node.encryptRewardSignal(signal)));
-    time('collect', routers, () => contributions.map((contribution) => coordinator.collectContribution(contribution)));
-    const outcome = time('aggregate', 1, () => coordinator.performSecureAggregation({ minParticipants: routers }));
+    const contributions = nodes.map((node) => time('encrypt', () => node.encryptRewardSignal(signal)));
+    for (const contribution of contributions) time('collect', () => coordinator.collectContribution(contribution));
+    const outcome = time('aggregate', () => coordinator.performSecureAggregation({ minParticipants: routers }));
     checkSum(catalogue, outcome.signal, routers * REQUESTS, TOLERANCE);
     const receivers = nodes.slice(0, RECEIVERS);
-    const results = time('receive', RECEIVERS, () =>
-      receivers.map((node) => node.receiveResult(outcome.published ?? '')),
-    );
+    const results = receivers.map((node) => time('receive', () => node.receiveResult(outcome.published ?? '')));
     for (const result of results) checkSum(catalogue, result?.signal ?? null, routers * REQUESTS, TOLERANCE);
   }
   return costs;
 }
 
-function listCases(run: (fixture: Fixture) => Record<Step, number>, growths: Record<Step, Growth>): Case[] {
+function listCases(run: (fixture: Fixture) => Record<Step, number[]>, growths: Record<Step, Growth>): Case[] {
   const runOnce = oncePerFleet(async (fixture) => run(fixture));
   return Object.entries(growths).map(([name, growth]) => ({
     name,
     growth,
     covers: [],
     runsOnce: true,
-    measure: async (fixture) => (await runOnce(fixture))[name as Step],
+    measure: async (fixture) => {
+      const times = (await runOnce(fixture))[name as Step];
+      return median(times.slice(Math.floor(times.length / ROUNDS)));
+    },
   }));
 }
 
