@@ -33,7 +33,9 @@ const createSchedule = (changes: object = {}) => new SimulatedSchedule(policy, {
 
 function createWithPairs(changes: object, rounds: object = plan): SimulatedSchedule {
   const [cluster] = policy.clusters;
-  const layout = { ...cluster.layout, pairs: { ...cluster.layout?.pairs, ...changes } };
+  // The caps of the measures would exceed a low limit per pair, and do not affect the schedule.
+  const minimum = { ...cluster.layout?.pairs?.minimum, measures: undefined };
+  const layout = { ...cluster.layout, pairs: { ...cluster.layout?.pairs, minimum, ...changes } };
   return new SimulatedSchedule({ ...policy, clusters: [{ ...cluster, layout }] } as FleetPolicy, rounds);
 }
 
