@@ -188,8 +188,9 @@ export function* parseStraceLog(text: string): Generator<SystemCall> {
 }
 
 const fromHex = (text: string): Buffer => Buffer.from(text.replaceAll('\\x', ''), 'hex');
+/** A repeated group in the pattern would overflow the stack on a write of several megabytes. */
 const parseStrings = (args: string): Buffer[] =>
-  [...args.matchAll(/"((?:\\x[0-9a-f]{2})*)"/g)].map(([, text]) => fromHex(text));
+  [...args.matchAll(/"([\\x0-9a-f]*)"/g)].map(([, text]) => fromHex(text));
 /** Returns the path or socket of the file descriptor in a call's first argument. */
 const parseDescriptor = (args: string): string => {
   const found = /^\d+<((?:\\x[0-9a-f]{2})+)(?:<[^>]*>)?>/.exec(args);
