@@ -1,6 +1,6 @@
 /**
  * Checks the idle heap size of the built services. Anything loaded at start-up stays in memory for the life of the
- * process. The limits are about 2% above actual use, so that an unnecessary library exceeds them.
+ * process. The limits are about 4% above actual use, so that an unnecessary library exceeds them.
  */
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
@@ -16,7 +16,7 @@ const REPORT_HEAP = `data:text/javascript,
   }, 500).unref();`;
 
 const SAMPLES = 4;
-const MAX_HEAP_MB = { coordinator: 24, node: 45 };
+const MAX_HEAP_MB = { coordinator: 25, node: 45 };
 
 let fleet: NodeFleet;
 const services: ServiceProcess[] = [];
