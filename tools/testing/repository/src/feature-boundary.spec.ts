@@ -44,7 +44,9 @@ it('rejects exactly the imports of a feature by the core', () => {
 it('has no exception that is no longer needed', () => {
   const sources = trackedFiles('apps', 'libs');
   const importsFeature = (file: string) =>
-    [...readText(file).matchAll(/ from '([^']+)'/g)].some(([, source]) => new RegExp(lint.FEATURE_IMPORT).test(source));
+    [...readText(file).matchAll(/(?: from |import\()'([^']+)'/g)].some(([, source]) =>
+      new RegExp(lint.FEATURE_IMPORT).test(source),
+    );
   const unneeded = lint.patterns.flatMap((pattern) => {
     const files = sources.filter((file) => posix.matchesGlob(file, pattern));
     return files.length === 0 ? [pattern] : files.filter((file) => !importsFeature(file));
