@@ -16,7 +16,8 @@ needsProgram(needsLinux(describe, 'systemd'), 'promtool')('a quiet fleet', () =>
 
   it('raises no alert if the default schedule grows to four days', async () => {
     await month.create('');
-    await month.run([75, 75, 75, 75, 75]);
+    // The noise hides six hours of this traffic, so the coordinator would report that no gateway is connected.
+    await month.run([75, 75, 75, 75, 75], 40);
     expect(month.periodHours).toContain(96);
     await month.fleet.recording.expectAlerts([]);
   });

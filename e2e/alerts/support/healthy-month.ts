@@ -40,10 +40,14 @@ export class HealthyMonth {
     };
   }
 
-  /** @param requestsPerDay the traffic of each node */
-  async run(requestsPerDay: readonly number[]): Promise<void> {
+  /**
+   * @param requestsPerDay the traffic of each node
+   * @param firstRequests the further requests that each node receives when it starts
+   */
+  async run(requestsPerDay: readonly number[], firstRequests = 0): Promise<void> {
     const { fleet } = this;
     await fleet.addNodes();
+    if (firstRequests > 0) for (const id of fleet.ids) await fleet.observe(id, firstRequests);
     await this.catchUp();
     const endMs = fleet.clock.nowMs + DAYS * DAY_MS;
     for (let round = 0; fleet.clock.nowMs < endMs; round++) {
