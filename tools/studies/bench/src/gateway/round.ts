@@ -16,7 +16,7 @@ import { type Gateway } from './gateway';
 import { Probe } from './probe';
 import { GatewayTraffic, SUCCESS_RATE } from './traffic';
 
-/** With this traffic, the simulated routers alone open every pair. */
+/** With this traffic, the simulated routers alone open every pair and its quality. */
 const SIMULATED_REQUESTS_PER_PAIR = 400;
 const SETTLEMENT_POLL_MS = 1000;
 const DEVIATIONS = 6;
@@ -51,7 +51,7 @@ export async function measureRound(gateway: Gateway): Promise<GatewayRound> {
   );
 
   const requests = SIMULATED_REQUESTS_PER_PAIR * config.layout.keys.length;
-  const { bodies, sum } = prepareContributions(fleet.view, open, fleet.routers, { requests });
+  const { bodies, sum } = prepareContributions(fleet.view, open, fleet.routers, { requests, hasScores: true });
   await probe.runDuring(async () => {
     for (const body of bodies) await fleet.api.contribute(fleet.cluster, round, body);
     await fleet.untilPublished(round);

@@ -22,6 +22,8 @@ interface Traffic {
   readonly requests?: number;
   /** The pairs over which the requests are spread. Defaults to all pairs of the round. */
   readonly keys?: readonly string[];
+  /** Whether half of each pair's requests have a score. */
+  readonly hasScores?: boolean;
 }
 
 export function prepareContributions(
@@ -57,7 +59,7 @@ function createVector({ layout, privacy }: RoundConfig, router: number): Float64
 }
 
 function accumulateRequests(layout: RoundConfig['layout'], traffic: Traffic, i: number): Float64Array {
-  const { requests = 20, keys = layout.keys } = traffic;
+  const { requests = 20, keys = layout.keys, hasScores = false } = traffic;
   const observations = Array.from({ length: requests }, (_, k): RewardObservation => {
     const { model, task } = splitSignalKey(keys[(7 * i + 11 * k) % keys.length]);
     return {
@@ -67,6 +69,7 @@ function accumulateRequests(layout: RoundConfig['layout'], traffic: Traffic, i: 
       latency_s: ((i * k) % 50) / 10,
       cost_usd: 0.01,
       tokens: 1000 + i,
+      ...(hasScores && Math.floor(k / keys.length) % 2 === 0 && { quality: 0.5 }),
     };
   });
   return accumulate(layout, observations).vector;
