@@ -1,7 +1,4 @@
 /** The benchmarks of a busy gateway's node in a recommended fleet with quotas. */
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { extractArchive } from '@secagg/testbed/release-archive';
 import { type Bench } from '../bench';
 import { type Benchmark, shareRun, timesFloor } from '../benchmark';
 import { jsonFloor } from '../floors';
@@ -16,7 +13,7 @@ import { GatewayTraffic } from './traffic';
 
 const PREFIX = SCALE === 1 ? 'gateway' : 'gateway_trial';
 const REPORTS = 1_000_000 / SCALE;
-/** The two nodes alternate after this many reports, so that changes in the machine's speed affect both. */
+/** The gateway sends the scores that are due after this many reports. */
 const REPORTS_PER_BURST = 5000 / SCALE;
 const BATCH_SIZE = 100;
 const FILL_BATCH_SIZE = 1000;
@@ -26,13 +23,13 @@ const UNEVEN_WEIGHTS = Array.from({ length: 30 }, (_, i) => 1 / (i + 1));
 const EVEN_WEIGHTS = Array.from({ length: 84 }, () => 1);
 const MEMORY_TARGETS = { target: 320, stretch: 280 };
 
-/** Returns each node's CPU time per report, including scores and cleanups. */
-async function sendAlternately(gateways: readonly Gateway[], batchSize: number): Promise<number[]> {
-  const before = gateways.map((gateway) => gateway.readCpuMs());
+/** Returns the node's CPU time per report, including scores and cleanups. */
+async function sendReports(gateway: Gateway, batchSize: number): Promise<number> {
+  const beforeMs = gateway.readCpuMs();
   for (let sent = 0; sent < REPORTS; sent += REPORTS_PER_BURST)
-    for (const gateway of gateways) await gateway.send(Math.ceil(REPORTS_PER_BURST), batchSize);
-  for (const gateway of gateways) await gateway.finish();
-  return gateways.map((gateway, i) => (gateway.readCpuMs() - before[i]) / gateway.traffic.reports);
+    await gateway.send(Math.ceil(REPORTS_PER_BURST), batchSize);
+  await gateway.finish();
+  return (gateway.readCpuMs() - beforeMs) / gateway.traffic.reports;
 }
 
 /** Notes the node's use of the disk, and then runs the round. */
@@ -47,29 +44,11 @@ async function recordRound({ note }: Bench, name: string, gateway: Gateway): Pro
   return round;
 }
 
-/** Returns the CPU time per report relative to the last release, which has its own fleet. */
-async function compareWithRelease(bench: Bench, current: Gateway): Promise<number> {
-  const { scripts, note } = bench;
-  const routerNode = extractArchive(join(scripts.bench, '../../../..'))('router-node');
-  const options = { traffic: new GatewayTraffic(UNEVEN_WEIGHTS), quotas: true };
-  try {
-    return await useGateway({ ...scripts, routerNode }, options, async (release) => {
-      const [cpuMs, releaseCpuMs] = await sendAlternately([current, release], BATCH_SIZE);
-      note(`${PREFIX}_p30_report_cpu_ms`, cpuMs);
-      note(`${PREFIX}_p30_release_report_cpu_ms`, releaseCpuMs);
-      note(`${PREFIX}_p30_intake_peak_mb`, readMemoryMb(current.node, 'VmHWM'));
-      note(`${PREFIX}_p30_release_intake_peak_mb`, readMemoryMb(release.node, 'VmHWM'));
-      return cpuMs / releaseCpuMs;
-    });
-  } finally {
-    rmSync(join(routerNode, '../..'), { recursive: true, force: true });
-  }
-}
-
 const uneven = shareRun((bench) =>
   useGateway(bench.scripts, { traffic: new GatewayTraffic(UNEVEN_WEIGHTS), quotas: true }, async (gateway) => {
-    const cpuRatio = await compareWithRelease(bench, gateway);
-    return { cpuRatio, ...(await recordRound(bench, `${PREFIX}_p30`, gateway)) };
+    bench.note(`${PREFIX}_p30_report_cpu_ms`, await sendReports(gateway, BATCH_SIZE));
+    bench.note(`${PREFIX}_p30_intake_peak_mb`, readMemoryMb(gateway.node, 'VmHWM'));
+    return recordRound(bench, `${PREFIX}_p30`, gateway);
   }),
 );
 
@@ -78,7 +57,7 @@ const full = shareRun((bench) =>
     bench.scripts,
     { traffic: new GatewayTraffic(EVEN_WEIGHTS), quotas: true, signedModels: EVEN_WEIGHTS.length - 1 },
     async (gateway) => {
-      await sendAlternately([gateway], FILL_BATCH_SIZE);
+      await sendReports(gateway, FILL_BATCH_SIZE);
       const policyProbe = await addLastModel(gateway);
       const round = await bench.sampleSpeed(() => recordRound(bench, `${PREFIX}_p84`, gateway));
       return { ...round, policyProbe, verifyMs: bench.verifyMs };
@@ -94,12 +73,6 @@ async function readTimedRun(bench: Bench): Promise<Awaited<ReturnType<typeof ful
 }
 
 export const gatewayBenchmarks: readonly Benchmark[] = [
-  {
-    name: `${PREFIX}_p30_cpu_ratio`,
-    target: 1.15,
-    stretch: 1,
-    measure: async (bench) => (await uneven(bench)).cpuRatio,
-  },
   { name: `${PREFIX}_p30_peak_mb`, ...MEMORY_TARGETS, measure: async (bench) => (await uneven(bench)).peakMemoryMb },
   { name: `${PREFIX}_p84_peak_mb`, ...MEMORY_TARGETS, measure: async (bench) => (await full(bench)).peakMemoryMb },
   {

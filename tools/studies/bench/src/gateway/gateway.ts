@@ -63,7 +63,9 @@ export class Gateway {
   async startNode(settings?: object): Promise<void> {
     const { fleet, layout, traffic } = this;
     const hasQuotas = layout.pairs?.quota !== undefined;
-    const profiling = fleet.getProfilingOptions(`gateway-p${traffic.models.length}${hasQuotas ? '' : '-release'}`);
+    const profiling = fleet.getProfilingOptions(
+      `gateway-p${traffic.models.length}${hasQuotas ? '' : '-without-quotas'}`,
+    );
     fleet.processOptions.set(GATEWAY_NODE, {
       nodeOptions: [...profiling, '--require', fleet.write('cleanup-preload.cjs', CLEANUP_PRELOAD)],
       onLine: (line) => this.recordLine(line),
