@@ -47,7 +47,7 @@ spec:
             - { name: SECAGG_DATA_DIR, value: /var/lib/secagg/node/data }
             - { name: SECAGG_MONITOR_TOKEN_FILE, value: /etc/secagg/monitor/token }
             - { name: SECAGG_GROUP_ACCESS, value: 'true' }
-          resources: { requests: { cpu: 600m, memory: 320Mi }, limits: { memory: 1Gi } }
+          resources: { requests: { cpu: 600m, memory: 384Mi }, limits: { memory: 1Gi } }
           securityContext:
             runAsNonRoot: true
             readOnlyRootFilesystem: true

@@ -133,7 +133,7 @@ node:
   # This covers the largest quotas that a policy can sign (docs/reference/deploy.md, "Disk and memory of a node").
   storage: { size: 5Gi, className: '' }
   # With less CPU, a full store can make a node miss its send time, which reveals that it is busy.
-  resources: { requests: { cpu: 600m, memory: 320Mi }, limits: { memory: 1Gi } }
+  resources: { requests: { cpu: 600m, memory: 384Mi }, limits: { memory: 1Gi } }
   # Additional volumes and mounts for every node. A node's own entries in `nodes` are appended to these.
   extraVolumes: []
   extraVolumeMounts: []
