@@ -48,7 +48,7 @@ coordinator:
     # The chart allows large bodies and long polls in ingress-nginx (docs/reference/deploy.md, "TLS"). Add the
     # equivalents for another controller here. These annotations override the chart's.
     annotations: {}
-  resources: { requests: { cpu: 250m, memory: 320Mi }, limits: { memory: 1Gi } }
+  resources: { requests: { cpu: 250m, memory: 384Mi }, limits: { memory: 1Gi } }
   # Additional volumes for the pod, and additional mounts for the coordinator's container.
   extraVolumes: []
   extraVolumeMounts: []
