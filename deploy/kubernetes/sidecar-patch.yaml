@@ -7,7 +7,7 @@ spec:
       initContainers:
         - name: router-node
           # Replace registry.example with the registry to which you pushed the image.
-          image: registry.example/secagg/router-node:0.19.0
+          image: registry.example/secagg/router-node:0.20.0
           # Makes this a native sidecar, which starts before the other containers and stops after them.
           restartPolicy: Always
           # Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.
