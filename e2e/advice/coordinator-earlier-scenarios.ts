@@ -2,6 +2,7 @@
 import { rmSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
+import { initFleetWithoutOwners } from '../support/membership';
 import { listDue, type Scenario } from './advice-case';
 import { changePlan, SHORT_POLLS } from './coordinator-scenarios';
 
@@ -76,7 +77,7 @@ export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
     name: 'the coordinator of an unconverted cluster',
     createFleet: () => new Fleet([]),
     start: async (fleet) => {
-      await fleet.initialise({ policy: '--cluster eu --nodes a,b,c,d,e,f --models m --tasks chat', isEarlier: true });
+      await initFleetWithoutOwners(fleet, '--nodes a,b,c,d,e,f');
       await fleet.startCoordinator();
     },
     cases: [{ reason: 'cluster_unconverted', commands: ['fleet upgrade'], isFix: true }],

@@ -21,12 +21,16 @@ const writeToken = (name: string, token: unknown): void =>
 const startCoordinator = (): Promise<string> =>
   fleet.services.start('coordinator', fleet.at('server/coordinator.json'), { SECAGG_LOGINS_FILE: fleet.at('logins') });
 
-async function start(options = '--owners several', init = initFleet): Promise<Record<string, unknown>> {
-  const created = await init(fleet, `--nodes a,b,c,d,e,f ${options}`);
+async function start(): Promise<Record<string, unknown>> {
+  const created = await initFleet(fleet, '--nodes a,b,c,d,e,f --owners several');
+  await deploy();
+  return created;
+}
+
+async function deploy(): Promise<void> {
   writeToken('login.key', (await json('login', 'add', 'reader', '--file', fleet.at('logins'))).token);
   cpSync(fleet.directory.at('parties/coordinator'), fleet.at('server'), { recursive: true });
   await startCoordinator();
-  return created;
 }
 
 /** Returns the coordinator to the state in which it first started. */
@@ -103,7 +107,8 @@ it('maintains a coordinator that was restored from before a hand-over', async ()
 });
 
 it('changes the readers after checking the nodes', async () => {
-  expect((await start('--periods', initFleetWithoutOwners)).readers).toContain('anyone');
+  await initFleetWithoutOwners(fleet, '--nodes a,b,c,d,e,f --periods');
+  await deploy();
   await fleet.operate('fleet upgrade --readers anyone');
   await admit(fleet, 'a');
   expect((await fleet.run('fleet upgrade --readers members')).err).toContain('started: a;');

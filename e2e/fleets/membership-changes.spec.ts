@@ -1,6 +1,5 @@
 /** Tests what replacing and adding nodes costs a running fleet, against a real coordinator. */
 import { cpSync, rmSync } from 'node:fs';
-import { runInThisContext } from 'node:vm';
 import { CoordinatorClient, type PublishedSignal } from '@secagg/client';
 import { unitsToRho } from '@secagg/dp-noise/internal';
 import { eventually } from '@secagg/test-support/wait';
@@ -20,20 +19,18 @@ import {
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
-const readRealClock = Date.now.bind(Date);
 
 let fleet: Fleet;
 let shiftMs: number;
 beforeEach(() => {
-  shiftMs = 0;
-  // The embedded services run outside Jest's context.
-  for (const clock of [Date, runInThisContext('Date') as DateConstructor])
-    jest.spyOn(clock, 'now').mockImplementation(() => readRealClock() + shiftMs);
   fleet = new Fleet();
+  // This also installs the clock, which an embedded service needs before it starts.
+  shiftMs = fleet.clock.offsetMs;
 });
 afterEach(() => fleet.close().finally(() => jest.restoreAllMocks()));
 
 function shiftClock(ms: number): void {
+  fleet.clock.advance(ms - shiftMs);
   shiftMs = ms;
 }
 
@@ -95,7 +92,7 @@ describe('a replaced node', () => {
     await fleet.operate('fleet upgrade');
     expect(await invite()).toBeUndefined();
     shiftClock(20 * DAY);
-    expect((await invite())?.unbounded_until_ms).toBeGreaterThan(readRealClock() + 14 * DAY);
+    expect((await invite())?.unbounded_until_ms).toBeGreaterThan(Date.now() - 6 * DAY);
   });
 
   it('has no bound if the directory has missed a policy', async () => {

@@ -57,8 +57,7 @@ describe.each(['the embedded database', ...(server ? ['PostgreSQL'] : [])])('wit
 
   beforeAll(async () => {
     fleet = new Fleet(IDS);
-    // The released node cannot read a minimum per measure.
-    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d --min-routers-per-pair 1' });
+    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d' });
     // A member that starts slowly must not leave an empty seat.
     fleet.configure({}, { epochSetupTimeoutMs: 600_000 });
     const databaseUrl = database === 'PostgreSQL' ? server?.createDatabase() : undefined;

@@ -36,12 +36,11 @@ import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directo
 import { readJson } from '../../apps/cli/src/base/files';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
-import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { createNodeConsent, listInitOptions, type PolicyChoice } from './policies';
 import { type App, type Environment, type Running, Services } from './services';
 
-/** Finds the script of a service's process. Use `findShippedProgram`, or the result of `extractRelease`. */
+/** Finds the script of a service's process. Use `findShippedProgram`, or the result of `lastRelease`. */
 export type Program = (app: App) => string | Promise<string>;
 
 /** The configuration with which a node starts. The environment overrides the file. */
@@ -156,9 +155,7 @@ export class Fleet {
   async initialise(choice: PolicyChoice & { readonly isScheduled?: true } = {}): Promise<Output> {
     this.url = `http://127.0.0.1:${await freePort()}`;
     const args = [this.name, '--coordinator', this.url, ...listInitOptions(this.ids, choice)];
-    const created = await (choice.isEarlier
-      ? initEarlierFleet(...args, '--dir', this.directory.path)
-      : this.secagg('fleet', 'init', ...args, '--json'));
+    const created = await this.secagg('fleet', 'init', ...args, '--json');
     this.cluster = String(created.cluster);
     this.consent = createNodeConsent(choice);
     this.configure({ durationMs: HELD_ROUND_MS, ...(!choice.isScheduled && { trigger: { kind: 'manual' } }) });

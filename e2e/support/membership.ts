@@ -3,7 +3,7 @@ import { cpSync, existsSync, rmSync } from 'node:fs';
 import { type FleetView, verifyFleet } from '@secagg/protocol/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
-import { initEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
+import { unpackEarlierFleet } from '../../apps/cli/test/support/earlier-fleet';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { type Fleet } from './fleet';
 import { type Running } from './services';
@@ -14,11 +14,19 @@ export async function initFleet(fleet: Fleet, options: string): Promise<Record<s
   return fleet.json(`fleet init ${fleet.name} --models m --tasks chat --coordinator ${fleet.url} ${options}`);
 }
 
-/** Like {@link initFleet}, for a fleet without owners, which release 0.18.0 creates by default. */
-export async function initFleetWithoutOwners(fleet: Fleet, options: string): Promise<Record<string, unknown>> {
+/**
+ * Like {@link initFleet}, but unpacks what release 0.18.0 has written, and sets the fleet's clock to that time. By
+ * default, its fleets have no owners.
+ * @param later the commands that the release has run after `fleet init`
+ */
+export async function initFleetWithoutOwners(fleet: Fleet, options: string, ...later: string[]): Promise<void> {
   fleet.url ||= `http://127.0.0.1:${await freePort()}`;
-  const args = `${fleet.name} --models m --tasks chat --coordinator ${fleet.url} ${options}`.split(' ');
-  return initEarlierFleet(...args, '--dir', fleet.directory.path);
+  await unpackEarlierFleet(
+    fleet.directory.path,
+    [`--models m --tasks chat ${options}`, ...later],
+    fleet.url,
+    fleet.clock,
+  );
 }
 
 /**

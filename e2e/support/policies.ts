@@ -2,10 +2,8 @@
 import { type Environment } from './services';
 
 export interface PolicyChoice {
-  /** Replaces the recommended policy. Use it only if the test is about another policy, or needs an earlier release. */
+  /** Replaces the recommended policy. Use it only if the test is about another policy. */
   readonly policy?: string;
-  /** Lets release 0.18.0 create the fleet, for a `policy` without owners. */
-  readonly isEarlier?: true;
   /** Further options, such as the models. */
   readonly options?: string;
   /** Publishes exact sums, however few requests they cover. */

@@ -1,7 +1,6 @@
 /** Tests `secagg status` and an offline authority's `fleet upgrade`, against the coordinator of a fleet of 0.18.0. */
 import { copyFileSync, rmSync } from 'node:fs';
 import { type Overview } from '@secagg/client';
-import { runEarlierCommand } from '../../apps/cli/test/support/earlier-fleet';
 import { Fleet } from '../support/fleet';
 import { deployCoordinator, fetchPublished, initFleetWithoutOwners, replaceDirectory } from '../support/membership';
 
@@ -22,9 +21,8 @@ async function findProblem(directory = 'fleet'): Promise<Overview['due'][number]
 
 describe('when a cluster with signed pairs lacks protections', () => {
   beforeEach(async () => {
-    await initFleetWithoutOwners(fleet, `${NODES} --owners several --readers anyone`);
     const policy = 'fleet policy --cluster default --max-scores-per-pair off --min-routers-per-pair 1';
-    await runEarlierCommand(...policy.split(' '), '--dir', fleet.directory.path);
+    await initFleetWithoutOwners(fleet, `${NODES} --owners several --readers anyone`, policy);
     await deployCoordinator(fleet);
     await fleet.json('fleet publish');
   });

@@ -4,7 +4,6 @@ import { type Due } from '@secagg/coordinator-api';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { REMOVED_MODES } from '@secagg/testbed/stored-fleets/names';
 import { listDue } from '../advice/advice-case';
 import { StoredFleet } from '../support/stored-fleet';
@@ -137,18 +136,4 @@ describe.each([...REMOVED_MODES, '0.1.0'])('the stored fleet %s', (name) => {
   it('is no longer advised to upgrade', async () => {
     expect((await fleet.run('status --json')).out).not.toContain('fleet upgrade');
   });
-});
-
-it('does not convert sampled rounds while a node would ignore its owner', async () => {
-  const fleet = await StoredFleet.unpack('sampled-rounds');
-  try {
-    await fleet.startCoordinator();
-    await fleet.startNode(fleet.ids[0], {}, extractRelease('0b262025'));
-    await fleet.waitForNodes();
-    const { err } = await fleet.run('fleet upgrade --unit request --force');
-    expect(err).toContain(`without their owners' consent: ${fleet.ids[0]};`);
-    expect(fleet.directory.policy().version).toBe(1);
-  } finally {
-    await fleet.close();
-  }
 });

@@ -1,27 +1,21 @@
-/** Takes a fleet that release 0.18.0 created through both signed layouts, with default privacy. */
+/** Takes a fleet of 0.18.0 through both signed layouts. It has published round 1, and 3,000 requests wait at each node. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type PublishedSignal } from '@secagg/client';
-import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
-import { extractRelease } from '@secagg/testbed/last-release';
-import { Fleet, type Program } from '../support/fleet';
+import { StoredFleet } from '../support/stored-fleet';
 
 const IDS = ['router-0', 'router-1', 'router-2'];
 const PAIR = 'gpt-4:chat';
 /** Quotas would delete the waiting requests, and periods would make each round wait for six hours. */
 const TERMS = '--owners one --quotas off --dev --readers anyone';
-const fleet = new Fleet(IDS);
-const released = extractRelease('0b262025');
-const publishedRounds: number[] = [];
-let joinCommands: string[];
+const publishedRounds: number[] = [1];
+let fleet: StoredFleet;
 
 const exec = async (command: string, ...args: string[]) =>
   (await promisify(execFile)(command, args, { cwd: fleet.at('.') })).stdout;
-const runReleased = async (line: string) =>
-  JSON.parse(await exec(process.execPath, released('cli'), ...line.split(' '), '--json'));
 const run = (line: string) => fleet.operate(line);
 const runEventually = (line: string) => eventually(line, () => run(line).then(Boolean, () => false), 120_000);
 const call = (id: string, path: string, init?: RequestInit) => fetch(`${fleet.node(id).url}${path}`, init);
@@ -34,21 +28,6 @@ const sendSignal = async (id: string) =>
     JSON.stringify({ [PAIR]: [8100, 9000] }),
   );
 
-/** Starts or restarts a service. Without a program, it runs today's code. */
-async function start(id: string, program?: Program): Promise<void> {
-  await (id === 'coordinator' ? fleet.coordinator : fleet.nodes.get(id))?.stop();
-  await (id === 'coordinator' ? fleet.startCoordinator({}, program) : fleet.startNode(id, {}, program));
-}
-
-async function observe(): Promise<void> {
-  const body = JSON.stringify(Array(3000).fill({ model: 'gpt-4', task: 'chat', success: true, latency_s: 400 }));
-  for (const id of IDS)
-    expect(
-      (await call(id, '/v1/observations', { method: 'POST', headers: { 'content-type': 'application/json' }, body }))
-        .ok,
-    ).toBe(true);
-}
-
 async function publishRound(): Promise<PublishedSignal> {
   const round = await fleet.runRound();
   publishedRounds.push(round);
@@ -59,25 +38,11 @@ async function publishRound(): Promise<PublishedSignal> {
 }
 
 beforeAll(async () => {
-  const policy = '--committee 3 --assumed-colluders 0 --min-participants 3';
-  const url = `http://127.0.0.1:${await freePort()}`;
-  const init = `fleet init acme --cluster eu --coordinator ${url} --models gpt-4 --tasks chat ${policy}`;
-  ({ cluster: fleet.cluster } = await runReleased(init));
-  fleet.configure({ durationMs: HELD_ROUND_MS, trigger: { kind: 'manual' } });
-  await start('coordinator', released);
-  const { invitations } = await runReleased(`routers invite ${IDS.join(' ')}`);
-  joinCommands = invitations.map((invitation: { join: string }) => invitation.join.replace(/^.*?secagg /, ''));
-  for (const line of joinCommands) await runReleased(line);
-  await runReleased('routers approve --all');
-  await Promise.all(IDS.map((id) => start(id, released)));
-  await observe();
-  await publishRound();
-  await observe();
+  fleet = await StoredFleet.open('waiting-requests');
 });
-afterAll(() => fleet.close());
+afterAll(() => fleet?.close());
 
 it('publishes the waiting requests as histograms in the next round', async () => {
-  for (const id of ['coordinator', ...IDS]) await start(id);
   await runEventually(`fleet upgrade ${TERMS}`);
   await fleet.acceptPolicy();
   const { signal, details } = await publishRound();
@@ -106,9 +71,10 @@ it('rejects signals while the input is requests', async () => {
 it('publishes all four measures from unmodified GAP-371 signals', async () => {
   await run('fleet upgrade --input signals --max-latency-s 20 --max-usd-per-million-tokens 5000');
   await fleet.acceptPolicy();
-  for (const [i, id] of IDS.entries()) {
-    await run(`${joinCommands[i]} --signal-measures all --signal-cluster-hash production_cluster_EU`);
-    await start(id);
+  for (const id of IDS) {
+    await run(`join ${fleet.url} --dir ${id} --signal-measures all --signal-cluster-hash production_cluster_EU`);
+    await fleet.stopNode(id);
+    await fleet.startNode(id);
     await eventually('the new policy', () => sendSignal(id).then(Boolean, () => false));
   }
   const { signal, details } = await publishRound();

@@ -1,16 +1,17 @@
 /** Resumes a trial that release 0.18.0 created, in which `--local` implied `--owners one`. The tests run in order. */
 import { type ChildProcess, execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
-import { extractRelease } from '@secagg/testbed/last-release';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { readManifest, unpackFleet } from '@secagg/testbed/stored-fleets/archive';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
+import { readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 
 const WAIT_MS = 180_000;
 const CLI = findShippedProgram('cli');
@@ -20,38 +21,31 @@ const children: ChildProcess[] = [];
 let port: number;
 let up: string;
 
-/** Arranges the archived programs as the package does, so that `fleet up` finds the services. */
-function installRelease(): string {
-  const find = extractRelease('0b262025');
-  const dist = join(dirname(find('cli')), '../dist');
-  for (const app of ['coordinator', 'router-node'] as const)
-    cpSync(dirname(find(app)), join(dist, 'apps', app), { recursive: true });
-  cpSync(dirname(find('cli')), join(dist, 'tools/cli'), { recursive: true });
-  return join(dist, 'tools/cli/main.js');
-}
-
-function run(command: string, program = CLI) {
+function run(command: string) {
   const env = { ...process.env, ...clock.environment };
-  const child = execFile(process.execPath, [program, ...command.split(' ')], { cwd, env });
+  const child = execFile(process.execPath, [CLI, ...command.split(' ')], { cwd, env });
   children.push(child);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text: string) => (output += text));
   return { child, closed: once(child, 'close'), readOutput: () => output };
 }
 
-async function start(command: string, program = CLI): Promise<() => Promise<unknown>> {
-  const { child, closed, readOutput } = run(command, program);
+async function start(command: string): Promise<void> {
+  const { child, readOutput } = run(command);
   await eventually('the fleet is up', () => readOutput().includes('is up') || child.exitCode !== null, WAIT_MS);
   expect(readOutput()).toContain('is up');
-  return () => (child.kill(), closed);
 }
 
 jest.setTimeout(2 * WAIT_MS);
 beforeAll(async () => {
   port = await findFreePorts(4);
   up = `fleet up trial --local --nodes a,b,c --models m --coordinator http://127.0.0.1:${port}`;
-  const stop = await start(up, installRelease());
-  await stop();
+  unpackFleet('local-trial', cwd, port);
+  for (const [index, id] of ['a', 'b', 'c'].entries()) {
+    const directory = join(cwd, 'fleet/nodes', id);
+    writeNodeSettings(directory, { ...readNodeSettings(directory), port: port + 1 + index });
+  }
+  clock.advance(readManifest('local-trial').timeMs - clock.nowMs);
 });
 afterAll(async () => {
   const running = children.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);

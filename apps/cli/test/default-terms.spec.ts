@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { needsPosix } from '@secagg/test-support/platform';
 import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
-import { initEarlierFleet } from './support/earlier-fleet';
+import { unpackEarlierFleet, useShiftedClock } from './support/earlier-fleet';
 import { secagg } from './support/secagg';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-defaults-'));
@@ -88,6 +88,7 @@ it('gives a vector fleet no pairs, and private results', async () => {
 
 describe('a cluster that a later policy adds', () => {
   const MEMBERS = '--members a,b,c,d,e,f';
+  useShiftedClock();
 
   it.each(['several', 'one'])('gets the terms of a new fleet with --owners %s', async (owners) => {
     const fleet = await create(`--owners ${owners} --models m --nodes a,b,c,d,e,f ${MEMBERS}`);
@@ -117,7 +118,7 @@ describe('a cluster that a later policy adds', () => {
 
   it('has periods, and leaves the rest of an earlier fleet unchanged', async () => {
     const fleet = prepare();
-    await initEarlierFleet('acme', '--cluster', 'eu', '--dir', fleet.directory.path);
+    await unpackEarlierFleet(fleet.directory.path, ['--cluster eu']);
     expect(await fleet.run(`fleet policy --cluster us --models m ${MEMBERS} --readers members`)).toMatchObject(SUCCESS);
     expect(fleet.readTerms(1)).toMatchObject({ periods: {}, layout: { pairs: { max_scores: 250 } } });
     expect(fleet.directory.record().owners).toBeUndefined();
@@ -131,7 +132,7 @@ describe('a cluster that a later policy adds', () => {
 
   it('is not public by default in a public fleet', async () => {
     const fleet = prepare();
-    await initEarlierFleet('acme', '--cluster', 'eu', '--dir', fleet.directory.path);
+    await unpackEarlierFleet(fleet.directory.path, ['--cluster eu']);
     const command = 'fleet policy --cluster vectors --unit router';
     expect((await fleet.run(command)).err).toMatch(/--readers members.*--readers anyone/);
     expect(await fleet.run(`${command} --readers members`)).toMatchObject(SUCCESS);

@@ -2,23 +2,28 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
-import { initEarlierFleet, runEarlierCommand } from './support/earlier-fleet';
+import { unpackEarlierFleet, useShiftedClock } from './support/earlier-fleet';
 import { json, secagg } from './support/secagg';
 
 jest.setTimeout(120_000);
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-earlier-'));
 afterAll(() => rmSync(root, { recursive: true }));
+useShiftedClock();
 
 describe('when a fleet was created with options that have been removed', () => {
-  const directory = new FleetDirectory(join(root, 'retired-options'));
-  const RETAINED = 'acme --cluster eu --coordinator http://127.0.0.1:8400 --models m --nodes a,b,c,d,e,f';
-  const toArguments = (line: string): string[] => [...line.split(' '), '--dir', directory.path];
-  const restart = async (line: string): Promise<string> => (await secagg('fleet', 'up', ...toArguments(line))).err;
+  const RETAINED = '--cluster eu --models m --nodes a,b,c,d,e,f';
+  let directory: FleetDirectory;
+  let url: string;
+  const restart = async (options: string): Promise<string> =>
+    (await secagg(...`fleet up acme --coordinator ${url} ${options}`.split(' '), '--dir', directory.path)).err;
 
-  beforeAll(async () => {
-    await initEarlierFleet(...toArguments(`${RETAINED} --max-groups 3 --verified-inputs 1000,100`));
+  beforeEach(async () => {
+    directory = new FleetDirectory(mkdtempSync(join(root, 'retired-options-')));
+    url = await claimUnreachableUrl();
+    await unpackEarlierFleet(directory.path, [`${RETAINED} --max-groups 3 --verified-inputs 1000,100`], url);
     // Without this key, `fleet up` stops after it has compared the options, and starts no coordinator.
     rmSync(directory.at('authority.key'));
   });
@@ -41,15 +46,13 @@ describe('when a fleet was created with options that have been removed', () => {
 
 it('merges fleet-extra.json into fleet.json when it next writes the record', async () => {
   const directory = new FleetDirectory(join(root, 'extra'));
-  const dir = ['--dir', directory.path];
   const read = (name: string) => JSON.parse(readFileSync(directory.at(name), 'utf8')) as object;
-  await initEarlierFleet('acme', '--cluster', 'eu', '--coordinator', 'http://127.0.0.1:8400', '--models', 'm', ...dir);
-  await runEarlierCommand('routers', 'invite', 'router-0', ...dir);
+  await unpackEarlierFleet(directory.path, ['--cluster eu --models m', 'routers invite router-0']);
   const extra = read('fleet-extra.json');
   expect(extra).toHaveProperty('invitations');
   expect(directory.record()).toMatchObject(extra);
 
-  await json('fleet', 'issue', 'router-1', '--roles', 'router', ...dir);
+  await json('fleet', 'issue', 'router-1', '--roles', 'router', '--dir', directory.path);
   expect(read('fleet.json')).toMatchObject(extra);
   expect(existsSync(directory.at('fleet-extra.json'))).toBe(false);
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { FleetDirectory } from '../src/fleet-directory/fleet-directory';
-import { initEarlierFleet, runEarlierCommand } from './support/earlier-fleet';
+import { unpackEarlierFleet, useShiftedClock } from './support/earlier-fleet';
 import { secagg } from './support/secagg';
 
 jest.setTimeout(120_000);
@@ -12,15 +12,19 @@ jest.setTimeout(120_000);
 const NODES = '--nodes a,b,c,d,e,f';
 const root = mkdtempSync(join(tmpdir(), 'secagg-upgrade-'));
 afterAll(() => rmSync(root, { recursive: true }));
+useShiftedClock();
 let fleets = 0;
 
-/** Creates a fleet with release 0.18.0, or with today's command. */
-async function createFleet(options: string, { isEarlier = true } = {}) {
+/**
+ * Unpacks a fleet of release 0.18.0, or creates one with today's command.
+ * @param later the commands that 0.18.0 has run after `fleet init`
+ */
+async function createFleet(options: string, { isEarlier = true, later = [] as string[] } = {}) {
   const directory = new FleetDirectory(join(root, `fleet-${fleets++}`));
   const toArguments = (line: string): string[] => [...line.trim().split(' '), '--dir', directory.path];
   const run = (line: string) => secagg(...toArguments(line), '--json');
-  const init = `acme --cluster eu --coordinator ${await claimUnreachableUrl()} ${options}`;
-  await (isEarlier ? initEarlierFleet(...toArguments(init)) : run(`fleet init ${init}`));
+  if (isEarlier) await unpackEarlierFleet(directory.path, [`--cluster eu ${options}`, ...later]);
+  else await run(`fleet init acme --cluster eu --coordinator ${await claimUnreachableUrl()} ${options}`);
 
   /** Returns the protections that the first cluster lacks afterwards. */
   async function upgrade(upgradeOptions = ''): Promise<string[]> {
@@ -31,8 +35,7 @@ async function createFleet(options: string, { isEarlier = true } = {}) {
     return Object.entries(terms).flatMap(([name, value]) => (value ? [] : name));
   }
 
-  const runEarlier = (line: string) => runEarlierCommand(...toArguments(line));
-  return { directory, run, runEarlier, upgrade, readLayout: () => directory.policy().clusters[0].layout };
+  return { directory, run, upgrade, readLayout: () => directory.policy().clusters[0].layout };
 }
 
 describe('a cluster without signed pairs', () => {
@@ -102,8 +105,7 @@ describe('a cluster without signed pairs', () => {
 });
 
 it('requires --unit request for each sampled cluster of a fleet', async () => {
-  const fleet = await createFleet('--models m --sampled --members a,b,c,d,e');
-  await fleet.runEarlier('fleet policy --cluster us');
+  const fleet = await createFleet('--models m --sampled --members a,b,c,d,e', { later: ['fleet policy --cluster us'] });
   await fleet.upgrade('--cluster eu --unit request');
   const second = 'fleet upgrade --cluster us --models m --tasks chat --members f,g,h,i,j';
   expect((await fleet.run(second)).err).toContain('repeat the command with --unit request');
@@ -130,15 +132,17 @@ describe('a cluster with signed pairs', () => {
   });
 
   it("retains its owners after another cluster's conversion", async () => {
-    const fleet = await createFleet(`${NODES} --models m --owners one --members a,b,c,d,e,f`);
-    await fleet.runEarlier('fleet policy --cluster us');
+    const fleet = await createFleet(`${NODES} --models m --owners one --members a,b,c,d,e,f`, {
+      later: ['fleet policy --cluster us'],
+    });
     await fleet.upgrade('--cluster us --models m --tasks chat --members g,h,i,j,k');
     expect(await fleet.upgrade('--cluster eu')).toEqual(['minimum', 'scores']);
   });
 
   it('regains a protection whose removal 0.18.0 has not recorded', async () => {
-    const fleet = await createFleet(`${NODES} --models m --owners several --requests-per-pair 900`);
-    await fleet.runEarlier('fleet policy --cluster eu --max-scores-per-pair off --min-routers-per-pair 1');
+    const fleet = await createFleet(`${NODES} --models m --owners several --requests-per-pair 900`, {
+      later: ['fleet policy --cluster eu --max-scores-per-pair off --min-routers-per-pair 1'],
+    });
     expect(await fleet.upgrade()).toEqual([]);
     expect(fleet.readLayout()?.pairs?.max_requests).toBe(900);
   });

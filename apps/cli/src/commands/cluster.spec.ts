@@ -7,7 +7,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listen, getPort } from '@secagg/test-support/ports';
-import { initEarlierFleet } from '../../test/support/earlier-fleet';
+import { unpackEarlierFleet, useShiftedClock } from '../../test/support/earlier-fleet';
 import { secagg } from '../../test/support/secagg';
 
 let folder: string;
@@ -76,10 +76,14 @@ it.each([
   expect(result).toMatchObject({ status: 1, err: expect.stringContaining(problem) });
 });
 
-it('asks for a conversion before it changes the models of an earlier cluster', async () => {
-  const directory = ['--dir', join(folder, 'earlier')];
-  await initEarlierFleet('demo', '--cluster', 'eu', ...directory);
-  expect((await secagg('cluster', 'add-model', 'a', ...directory)).err).toContain('secagg fleet upgrade');
+describe('in an earlier cluster', () => {
+  useShiftedClock();
+
+  it('asks for a conversion before it changes the models', async () => {
+    const directory = join(folder, 'earlier');
+    await unpackEarlierFleet(directory, ['--cluster eu']);
+    expect((await secagg('cluster', 'add-model', 'a', '--dir', directory)).err).toContain('secagg fleet upgrade');
+  });
 });
 
 describe('tasks', () => {

@@ -1,6 +1,6 @@
-/** Switches a fleet of real processes that an earlier release created to the recommended policy. */
+/** Switches a fleet of real processes that the last release created without periods to the recommended policy. */
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { extractRelease } from '@secagg/testbed/last-release';
+import { lastRelease } from '@secagg/testbed/last-release';
 import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { PeriodProcesses } from './period-processes';
 
@@ -10,15 +10,14 @@ let processes: PeriodProcesses;
 afterAll(() => processes.close());
 
 it('starts the first period at the last round before the upgrade', async () => {
-  processes = await PeriodProcesses.create('basic', extractRelease('0b262025'));
+  processes = await PeriodProcesses.create('without-periods', lastRelease());
   const { fleet } = processes;
   await fleet.start();
   const before = await processes.publishRound();
   await fleet.report();
   await fleet.kill();
   processes.findProgram = findShippedProgram;
-  // An upgrade does not add quotas, because that switch discards the current period.
-  fleet.signPolicy('recommended', { quotas: false });
+  fleet.signPolicy('recommended');
   await fleet.start();
   const { config, requests } = await processes.publishRound();
   expect(config.start_ms).toBe(before.config.round_time_ms);

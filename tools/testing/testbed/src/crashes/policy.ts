@@ -16,8 +16,6 @@ interface AttributionOptions {
   readonly maxRequests?: number;
   /** Closes each router's own pairs, so that only their presence shows its requests, and adds quality. Defaults to none. */
   readonly minimum?: PairMinimum | undefined;
-  /** Defaults to true. */
-  readonly quotas?: boolean;
 }
 
 /**

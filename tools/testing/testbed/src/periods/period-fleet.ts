@@ -26,9 +26,8 @@ const ONCE = { attempts: 1, timeoutMs: 10_000 };
  * - `recommended` has signed pairs, proofs, quotas and periods, and only members can read results.
  * - `without-periods` differs from it only in the periods.
  * - `signals` has periods and signed pairs with the input `signals`, but neither proofs nor quotas.
- * - `basic` has no signed pairs, so only an earlier release runs its rounds.
  */
-export type PeriodPolicy = 'recommended' | 'without-periods' | 'signals' | 'basic';
+export type PeriodPolicy = 'recommended' | 'without-periods' | 'signals';
 
 export interface PeriodFleetOptions {
   readonly policy: PeriodPolicy;
@@ -46,13 +45,12 @@ export interface PublishedCounts {
   readonly latencies?: readonly number[];
 }
 
-function createPeriodTerms(policy: PeriodPolicy, periodMs: number, quotas: boolean): Partial<ClusterPolicy> {
-  if (policy === 'basic') return {};
+function createPeriodTerms(policy: PeriodPolicy, periodMs: number): Partial<ClusterPolicy> {
   if (policy === 'signals') {
     const pairs = { routers: ROUTERS, tasks: [], maxRequests: 1000, proofs: false };
     return { periods: { min_ms: periodMs }, layout: createBasicLayout({ ...pairs, input: 'signals' }) };
   }
-  const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs, quotas });
+  const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs });
   return policy === 'without-periods' ? terms : { ...terms, periods };
 }
 
@@ -83,10 +81,10 @@ export class PeriodFleet extends FleetFiles {
     this.signPolicy(policy);
   }
 
-  signPolicy(policy: PeriodPolicy, { quotas = true }: { readonly quotas?: boolean } = {}): void {
-    const terms = createPeriodTerms(policy, this.periodMs, quotas);
+  signPolicy(policy: PeriodPolicy): void {
+    const terms = createPeriodTerms(policy, this.periodMs);
     this.signDocuments({
-      ...(terms.layout && RECOMMENDED_FLEET_TERMS),
+      ...RECOMMENDED_FLEET_TERMS,
       clusters: [
         clusterTerms(this.cluster, { ...terms, min_participants_per_group: 3, ...createPrivacyTerms(this.kind) }),
       ],

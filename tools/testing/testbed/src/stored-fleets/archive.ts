@@ -65,17 +65,29 @@ function readArchive(name: string): Header & { readonly contents: Buffer } {
 /** @param name the name of a file in `tools/testing/testbed/stored-fleets`, without its extension */
 export const readManifest = (name: string): Manifest => readArchive(name).manifest;
 
-/** Writes the files of a stored fleet to `root`. Its JSON files then name `port` as the coordinator's port. */
-export function unpackFleet(name: string, root: string, port: number): void {
+/**
+ * Writes the files of a stored fleet to `root`. Its JSON files then name `port` as the coordinator's port.
+ * @param directory selects one directory of the archive, whose contents are written to `root`
+ * @throws Error if the archive lacks that directory
+ */
+export function unpackFleet(name: string, root: string, port: number, directory?: string): void {
   const { manifest, files, contents } = readArchive(name);
+  const prefix = directory === undefined ? '' : `${directory}/`;
+  if (!files.some(({ path }) => path.startsWith(prefix))) {
+    const directories = new Set(files.map(({ path }) => path.split('/')[0]));
+    throw new Error(`${name} has no directory "${directory}"; use one of these:\n${[...directories].join('\n')}`);
+  }
   const relocate = (text: string): string =>
     text
       .replaceAll(ROOT_PLACEHOLDER, () => escapeJson(root))
       .replace(new RegExp(`(?<=127\\.0\\.0\\.1:|"port": ?)${manifest.port}\\b`, 'g'), String(port));
   let offset = 0;
   for (const { path, mode, size } of files) {
-    mkdirSync(dirname(join(root, path)), { recursive: true, mode: 0o700 });
-    writeFileSync(join(root, path), rewriteJson(path, contents.subarray(offset, offset + size), relocate), { mode });
+    const content = contents.subarray(offset, offset + size);
     offset += size;
+    if (!path.startsWith(prefix)) continue;
+    const target = join(root, path.slice(prefix.length));
+    mkdirSync(dirname(target), { recursive: true, mode: 0o700 });
+    writeFileSync(target, rewriteJson(path, content, relocate), { mode });
   }
 }
