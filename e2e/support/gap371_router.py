@@ -3,23 +3,27 @@
 Usage: gap371_router.py NODE_URLS AGGREGATION_ROUND COUNTS [DECIMALS]
 NODE_URLS lists the nodes that receive the signal, separated by commas.
 The variable NODE_TOKENS lists their tokens in the same way, if they have any.
+The variable CLOCK_SHIFT_FILE makes the signal's timestamp follow a test's clock.
 COUNTS is a JSON object with the successes and requests of each model-task pair.
 """
 
 import json
 import os
 import sys
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from itertools import zip_longest
+from pathlib import Path
 from urllib.request import Request, urlopen
 
 urls, aggregation_round, counts, *decimals = sys.argv[1:]
+clock_file = os.environ.get("CLOCK_SHIFT_FILE")
+shift = timedelta(milliseconds=float(Path(clock_file).read_text()) if clock_file else 0)
 signal = {
     "schema_version": 1,
     "aggregation_round": int(aggregation_round),
     "cluster_hash": "production_cluster_EU",
     "participant_count": 1,
-    "timestamp": datetime.now(timezone.utc).isoformat(),
+    "timestamp": (datetime.now(timezone.utc) + shift).isoformat(),
     "privacy_budget_used": 0.1,
     "region": "eu",
     "reward_signals": {

@@ -15,7 +15,7 @@ const publishedRounds: number[] = [1];
 let fleet: StoredFleet;
 
 const exec = async (command: string, ...args: string[]) =>
-  (await promisify(execFile)(command, args, { cwd: fleet.at('.') })).stdout;
+  (await promisify(execFile)(command, args, { env: { ...process.env, ...fleet.clock.environment } })).stdout;
 const run = (line: string) => fleet.operate(line);
 const runEventually = (line: string) => eventually(line, () => run(line).then(Boolean, () => false), 120_000);
 const call = (id: string, path: string, init?: RequestInit) => fetch(`${fleet.node(id).url}${path}`, init);
@@ -72,7 +72,9 @@ it('publishes all four measures from unmodified GAP-371 signals', async () => {
   await run('fleet upgrade --input signals --max-latency-s 20 --max-usd-per-million-tokens 5000');
   await fleet.acceptPolicy();
   for (const id of IDS) {
-    await run(`join ${fleet.url} --dir ${id} --signal-measures all --signal-cluster-hash production_cluster_EU`);
+    await run(
+      `join ${fleet.url} @${id}.txt --dir ${id} --signal-measures all --signal-cluster-hash production_cluster_EU`,
+    );
     await fleet.stopNode(id);
     await fleet.startNode(id);
     await eventually('the new policy', () => sendSignal(id).then(Boolean, () => false));
