@@ -353,11 +353,16 @@ export class Fleet {
    * and a period that the coordinator chooses without a node's mark can start too early for that node.
    */
   async skipTo(timeMs: number): Promise<void> {
-    this.clock.advanceTo(timeMs);
-    await withCoordinator(this.url, { directory: this.directory }, (client) => {
+    await withCoordinator(this.url, { directory: this.directory }, async (client) => {
+      // Count the nodes beforehand. Afterwards, a node that is between two polls is neither active nor waiting.
+      const { contacts = [] } = await client.overview({ timeoutMs: WAIT_LIMIT_MS });
+      const connected = contacts.filter(
+        ({ party, version, in_contact: isInContact }) => isInContact && version && this.nodes.has(party),
+      );
+      this.clock.advanceTo(timeMs);
       const haveAllPolled = async (): Promise<boolean> => {
         const { clusters } = await client.overview({ timeoutMs: WAIT_LIMIT_MS });
-        return (await this.countActiveNodes()) >= Number(clusters[0].waiting);
+        return (await this.countActiveNodes()) >= Math.max(connected.length, Number(clusters[0].waiting));
       };
       return eventually('every node to poll again', haveAllPolled, WAIT_LIMIT_MS);
     });
