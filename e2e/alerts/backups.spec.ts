@@ -9,6 +9,7 @@ import { parseBackupName } from '@secagg/host';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { needsLinux, needsProgram } from '@secagg/test-support/platform';
 import { freePort } from '@secagg/test-support/ports';
+import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
 import { type Environment } from '../support/services';
@@ -52,7 +53,11 @@ for (const store of ['SQLite', 'PostgreSQL'])
       await fleet.coordinator?.stop();
       machine.clearRuntimeDirectory();
       database = next;
-      const monitor = { SECAGG_MONITOR_HOST: '127.0.0.1', SECAGG_MONITOR_PORT: String(monitorPort) };
+      const monitor = {
+        SECAGG_MONITOR_HOST: '127.0.0.1',
+        SECAGG_MONITOR_PORT: String(monitorPort),
+        SECAGG_MONITOR_TOKEN_FILE: writeMonitorToken(fleet.root),
+      };
       await fleet.startCoordinator({ ...database, ...machine.environment, ...monitor }, findShippedProgram);
     }
 

@@ -5,6 +5,7 @@ import { needsProgram } from '@secagg/test-support/platform';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { Prometheus } from '@secagg/testbed/prometheus';
+import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { MonitoredFleet } from './support/monitored-fleet';
 import { MINUTE_MS, panels, rules } from './support/recording';
 
@@ -62,7 +63,8 @@ needsProgram(describe, 'prometheus')('the dashboard of a recommended fleet', () 
     writeFileSync(fleet.at(viewer, 'rules.yml'), rules);
     const jobs = SCRAPED[viewer].map((id) => [`secagg-${id === MEMBER ? 'router-node' : id}`, [fleet.getTarget(id)]]);
     const targets = Object.fromEntries(jobs) as Record<string, string[]>;
-    servers.set(viewer, await Prometheus.start('prometheus', fleet.at(viewer), await freePort(), targets));
+    const tokenFiles = Object.fromEntries(Object.keys(targets).map((job) => [job, writeMonitorToken(fleet.root)]));
+    servers.set(viewer, await Prometheus.start('prometheus', fleet.at(viewer), await freePort(), targets, tokenFiles));
     const count = async (): Promise<number> => (await query(viewer, 'secure_agg_build_info')).length;
     await expectEventually(count, jobs.length);
   }

@@ -5,6 +5,7 @@
 import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
+import { scrapeMetrics, writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { NodeFleet } from '../../apps/router-node/test/support/fleet';
 
 /** Makes every thread print its heap size after garbage collection, which does not depend on the machine's speed. */
@@ -57,13 +58,14 @@ it('stays within the idle heap limits', async () => {
   fleet.writeDocuments();
   const settings = {
     identityKeyFile: fleet.write('coordinator.key', fleet.coordinator.secretKey, 0o600),
+    monitorTokenFile: writeMonitorToken(fleet.folder),
     clusters: [],
   };
   const coordinator = await start('coordinator', { SECAGG_CONFIG: fleet.configureCoordinator(settings) }, 1);
   const node = await start('router-node', fleet.environment('router-0', Number(new URL(coordinator.url).port)), 2);
   // Both services load about 1 MB of code for their first request.
   await eventually('the node to reach the coordinator', async () => {
-    const metrics = await (await fetch(`${coordinator.url}/metrics`)).text();
+    const metrics = await scrapeMetrics(coordinator.url);
     return /^http_request_duration_seconds_count\{operation="(?!get-metrics).* [1-9]/m.test(metrics);
   });
   const [coordinatorMb, nodeMb] = await Promise.all([coordinator.measure(), node.measure()]);

@@ -31,7 +31,8 @@ let round = 0;
 
 const get = async <T>(url: string) => (await (await fleet.fetch(url)).json()) as T;
 const getReport = (url: string) => get<FleetRegressions>(url + (url === origin ? reportPath : '/v1/regressions'));
-const hasMetric = async (url: string) => METRIC.test(await (await fleet.fetch(`${url}/metrics`)).text());
+const hasMetric = async (url: string) =>
+  METRIC.test(await (url === origin ? fleet.scrapeCoordinator() : (await fleet.fetch(`${url}/metrics`)).text()));
 const listNodes = () => [...fleet.nodes.values()].map(({ url }) => url);
 const listServices = () => [origin, ...listNodes()];
 const select = (url: string): string[] =>

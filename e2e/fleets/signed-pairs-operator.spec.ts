@@ -132,7 +132,7 @@ describe('when a router sends invalid proofs from the second round', () => {
   });
 
   it('reports it in the overview and the metrics until its revocation', async () => {
-    const fetchMetrics = async (): Promise<string> => (await fetch(`${running.origin}/metrics`)).text();
+    const fetchMetrics = (): Promise<string> => running.client.readMetrics();
     const series = `federation_routers_invalid_input{cluster="${cluster}"}`;
     expect((await findDue('invalid_inputs'))?.command).toBe(REMEDY);
     expect(await fetchMetrics()).toContain(`${series} 1\n`);

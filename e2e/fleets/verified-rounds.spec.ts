@@ -145,7 +145,7 @@ it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
     await eventually('the second evidence', async () => (await listConvictions(coordinators[0])).length > 1);
     for (const coordinator of coordinators)
       expect(await listConvictions(coordinator)).toEqual(['invalid-input router-4', 'invalid-input router-5']);
-    const metrics = await (await fetch(`${coordinators[0].origin}/metrics`)).text();
+    const metrics = await coordinators[0].client.readMetrics();
     for (const name of ['invalid_input', 'quarantined'])
       expect(metrics).toContain(`federation_routers_${name}{cluster="${cluster}"} 2\n`);
     expect((await coordinators[0].client.overview()).due).toContainEqual(

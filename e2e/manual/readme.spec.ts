@@ -151,12 +151,6 @@ describe(`"${TRIAL}"`, () => {
     expect(await run(String(command))).toMatch(/^secure_agg_failures_total\{/m);
   });
 
-  it('directs a scrape of the main port to the port of that command', async () => {
-    const response = await fetch(`${getUrl(8400)}/metrics`);
-    expect(response.status).toBe(401);
-    expect(await response.text()).toContain(`from port ${/:(\d+)\/metrics/.exec(fleet.text)?.[1]} `);
-  });
-
   it.each([
     ['coordinator', 8400, '/v1/observations'],
     ['router-node', 8500, '/v1/enrolments'],

@@ -32,6 +32,7 @@ import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
 import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { readJson } from '../../apps/cli/src/base/files';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
@@ -368,12 +369,15 @@ export class Fleet {
     });
   }
 
-  private async countActiveNodes(): Promise<number> {
+  /** Reads the coordinator's metrics with the keys in the fleet directory. */
+  scrapeCoordinator(): Promise<string> {
     const { keys } = findReaderKeys({ directory: this.directory });
-    const headers = keys && { [READ_HEADER]: signRead(keys, '/metrics', Date.now()) };
-    const response = await fetch(`${this.url}/metrics`, { headers });
-    const [, count] = /^federation_nodes_active (\d+)$/m.exec(await response.text()) ?? [];
-    if (count === undefined) throw new Error(`cannot count the active nodes: /metrics has status ${response.status}`);
+    return scrapeMetrics(this.url, keys && { [READ_HEADER]: signRead(keys, '/metrics', Date.now()) });
+  }
+
+  private async countActiveNodes(): Promise<number> {
+    const [, count] = /^federation_nodes_active (\d+)$/m.exec(await this.scrapeCoordinator()) ?? [];
+    if (count === undefined) throw new Error('cannot count the active nodes: /metrics lacks federation_nodes_active');
     return Number(count);
   }
 

@@ -1,5 +1,6 @@
 /** Calls every operation in the OpenAPI document with every kind of credential. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
@@ -12,8 +13,15 @@ interface Described {
 
 const MEMBERS = ['member', 'operator', 'authority', 'login'];
 const APPLICANTS = ['invitee', 'pending', 'expired', ...MEMBERS];
-const EVERYONE = ['stranger', 'revoked', ...APPLICANTS];
-const OPEN = { anyone: EVERYONE, signers: EVERYONE, applicants: EVERYONE, members: EVERYONE, logins: ['login'] };
+const EVERYONE = ['stranger', 'scraper', 'revoked', ...APPLICANTS];
+const OPEN = {
+  anyone: EVERYONE,
+  signers: EVERYONE,
+  applicants: EVERYONE,
+  members: EVERYONE,
+  monitors: ['scraper', ...MEMBERS],
+  logins: ['login'],
+};
 const RESTRICTED = { ...OPEN, applicants: APPLICANTS, members: MEMBERS };
 
 const server = TestPostgres.start();
@@ -43,6 +51,7 @@ describe.each([
     await running[0].client.enrol(enrolment);
     callers = {
       stranger,
+      scraper: () => SCRAPE_HEADERS,
       revoked: signWith(getKeys(fleet, revoked)),
       invitee: inviteRouter(fleet, 'invitee').invitee,
       pending,

@@ -4,7 +4,6 @@
  */
 import { type VerifiedRound } from '@secagg/protocol/internal';
 import { roundConfigMessage } from '@secagg/schema/internal';
-import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest, buildVector } from './support/parties';
@@ -32,7 +31,7 @@ async function runRounds(fleet: CoordinatorFleet, plan: object, rounds: readonly
     }
     await running.waitForFinishedRounds(rounds.length);
     const signal = await client.signal(fleet.cluster);
-    const metrics = await (await request(`${running.origin}/metrics`)).body.text();
+    const metrics = await client.readMetrics();
     return { phases, signal, metrics };
   } finally {
     await running.stop();

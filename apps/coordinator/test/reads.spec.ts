@@ -2,6 +2,7 @@
 import { findSchemaProblems } from '@secagg/fixtures/api/schema-problems';
 import { documentedOperations, listOperations } from '@secagg/fixtures/operations';
 import { freePort } from '@secagg/test-support/ports';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
@@ -79,7 +80,7 @@ describe('read requests', () => {
   it('serves only monitoring endpoints on the monitor port', async () => {
     const fetchStatus = async (path: string) => {
       const url = `http://127.0.0.1:${monitorPort}${path}`;
-      const { statusCode, body } = await request(url, { headers: { host: 'pod-7.example' } });
+      const { statusCode, body } = await request(url, { headers: { host: 'pod-7.example', ...SCRAPE_HEADERS } });
       await body.dump();
       return statusCode;
     };

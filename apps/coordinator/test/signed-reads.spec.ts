@@ -7,6 +7,7 @@ import { type ReaderKeys, signRead } from '@secagg/protocol/internal';
 import { createClusterHash } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { WaitingRouters } from '../src/fleet/waiting-routers';
 import { CoordinatorFleet, type CoordinatorFleetOptions } from './support/fleet';
@@ -173,12 +174,14 @@ describe('if only members can read', () => {
     expect(await check(() => ({ cookie: String(headers['set-cookie']).split(';')[0] }))).toBe('admitted');
   });
 
-  it('serves metrics without credentials on the monitor port', async () => {
-    expect(await checkAccess(`http://127.0.0.1:${monitorPort}`, '/metrics', stranger)).toBe('admitted');
+  it('serves metrics on the monitor port only with the monitor token', async () => {
+    const scrape = (caller: Caller) => checkAccess(`http://127.0.0.1:${monitorPort}`, '/metrics', caller);
+    for (const caller of [stranger, login, signWith(keys)]) expect(await scrape(caller)).toBe('bad_token');
+    expect(await scrape(() => SCRAPE_HEADERS)).toBe('admitted');
   });
 
   it.each([
-    ['/metrics', /SECAGG_MONITOR_PORT.*restart/],
+    ['/metrics', /SECAGG_MONITOR_TOKEN_FILE.*credentials_file/],
     ['/v1/fleet', /login add NAME --file FILE.*loginsFile.*restart/],
   ])('names every step that gives access to %s', async (path, advice) => {
     const { statusCode, body } = await get(path, stranger);

@@ -189,9 +189,9 @@ it('reports all problems together, or confirms a valid configuration', async () 
     expect(output.trimEnd().split('\n')).toHaveLength(3);
     expect(output).toMatch(new RegExp(`^exit 78: coordinator: ${FIELD}: .*\n${FIELD}: .*\n${FIELD}: .*\n$`));
   }
-  expect(checkConfig(fleet, fleet.config())).toBe('exit 0: the configuration is ok\n');
+  expect(checkConfig(fleet, fleet.config())).toMatch(/^exit 0: \/metrics requires .*\nthe configuration is ok\n$/);
   expect(checkConfig(fleet, fleet.config(), { SECAGG_PORT: 'tcp://10.0.0.1:80' })).toMatch(
-    /^exit 0: ignoring SECAGG_PORT, which holds the address of a Kubernetes service.*\nthe configuration is ok\n$/,
+    /^exit 0: ignoring SECAGG_PORT, which holds the address of a Kubernetes service.*\n\/metrics .*\nthe configuration is ok\n$/,
   );
 });
 

@@ -50,7 +50,6 @@ describe('when two cohorts have problems', () => {
 
   it.each([
     ['with the token', required, { headers: { authorization: `Bearer ${TOKEN}` } }],
-    ['on the monitor port', required, { isFromMonitor: true }],
     ['if the parent has no token', undefined, {}],
   ])('shows the details %s', async (_, logins, call) => {
     expect(await fetchReadiness(logins, call)).toContain('acme: router-7');

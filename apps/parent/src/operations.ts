@@ -97,7 +97,7 @@ export function createOperations(
     getHealth('alive'),
     getReadiness('Check that all cohorts are reachable and that their rounds verify', {}, async (call) => {
       const problems = listProblems(store, cohorts);
-      if (!logins || call.isFromMonitor || logins.known(call.headers)) return { reasons: problems, also: {} };
+      if (!logins || logins.known(call.headers)) return { reasons: problems, also: {} };
       return { reasons: hideDetails(problems, "to see the details, send the parent's token"), also: {} };
     }),
     getStoreReadiness('Check that rounds can be stored', 'The store is not writable', () => storeProblems(store)),

@@ -6,6 +6,7 @@ import { ParentClient } from '@secagg/coordinator-api';
 import { speedUpFailures } from '@secagg/fixtures/tasks';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { scrapeMetrics, writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { pino } from 'pino';
 import { startParent } from '../src/start';
 import { ParentStore } from '../src/store';
@@ -26,7 +27,14 @@ it.each([
   writeFileSync(identityKeyFile, '07'.repeat(32), { mode: 0o600 });
   const authorityKey = Buffer.from(cohort.config.authorityKey).toString('hex');
   const cohorts = [{ ...cohort.config, authorityKey, coordinatorUrl: await listen(server) }];
-  const settings = { port: 0, dataDir: join(directory, name), identityKeyFile, totalEveryMs: 200, cohorts };
+  const settings = {
+    port: 0,
+    dataDir: join(directory, name),
+    identityKeyFile,
+    monitorTokenFile: writeMonitorToken(directory),
+    totalEveryMs: 200,
+    cohorts,
+  };
   speedUpFailures(name);
   const broken = jest.spyOn(ParentStore.prototype, method).mockImplementation(() => {
     throw new Error('planted fault');
@@ -38,7 +46,7 @@ it.each([
   try {
     await eventually('the condition', async () => (await listFailing())?.length === 1);
     expect((await listFailing())?.[0].detail).toMatch(new RegExp(`task ${name} .*planted fault`));
-    expect(await (await read('/metrics')).text()).toMatch(/failures_total\{reason="internal"\} [1-9]/);
+    expect(await scrapeMetrics(parent.url)).toMatch(/failures_total\{reason="internal"\} [1-9]/);
     await eventually('readiness', async () => (await read('/readyz')).ok);
     broken.mockRestore();
     await eventually('the end of the condition', async () => (await listFailing())?.length === 0);

@@ -1,6 +1,7 @@
 /** The recommended fleet with its default schedule, whose scrapes are recorded while the test advances its clock. */
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { Fleet } from '../../support/fleet';
 import { type Environment } from '../../support/services';
 import { MINUTE_MS, Recording, type Scrape, scrape } from './recording';
@@ -120,6 +121,10 @@ export class MonitoredFleet extends Fleet {
   async addTarget(instance: string): Promise<Environment> {
     const port = await freePort();
     this.targets.set(instance, `http://127.0.0.1:${port}`);
-    return { SECAGG_MONITOR_HOST: '127.0.0.1', SECAGG_MONITOR_PORT: String(port) };
+    return {
+      SECAGG_MONITOR_HOST: '127.0.0.1',
+      SECAGG_MONITOR_PORT: String(port),
+      SECAGG_MONITOR_TOKEN_FILE: writeMonitorToken(this.root),
+    };
   }
 }

@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 
 export const MINUTE_MS = 60_000;
 
@@ -24,7 +25,7 @@ export const getMetricName = (series: string): string => series.split('{')[0];
 
 /** Scrapes a service. As in Prometheus, the result includes `up`, which is 0 if the scrape has failed. */
 export async function scrape(url: string): Promise<Scrape> {
-  const response = await fetch(`${url}/metrics`).catch(() => undefined);
+  const response = await fetch(`${url}/metrics`, { headers: SCRAPE_HEADERS }).catch(() => undefined);
   if (!response?.ok) return new Map([['up', 0]]);
   const samples = [...(await response.text()).matchAll(/^(\w.*) (\S+)$/gm)];
   return new Map(samples.map(([, series, value]) => [series, Number(value.replace('Inf', 'Infinity'))])).set('up', 1);

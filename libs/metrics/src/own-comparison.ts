@@ -6,7 +6,7 @@ export interface Differences {
   readonly slower_than_fleet?: readonly { readonly model: string; readonly task: string }[];
 }
 
-/** Returns a function that replaces all series. Each has a `model` label, so that a monitor token protects it. */
+/** Returns a function that replaces all series. */
 export function differenceMetrics(instruments: Instruments): (differences: Differences) => void {
   const below = instruments.gauge(
     'router_below_fleet',

@@ -1,5 +1,5 @@
 /** A temporary fleet for one demo run: its documents, keys and configuration files, and one process per party. */
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { atRest } from '@secagg/crypto';
 import { sealIdentityKey } from '@secagg/crypto/internal';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
@@ -132,6 +132,13 @@ export class DemoFleet extends ProcessFleet {
     await Promise.all(this.proxies.map(({ process }) => process.stop()));
     await super.stop();
     this.removeExitHandlers();
+  }
+
+  /** Gives each role a monitor token, so that Prometheus can scrape a fleet that is left running. */
+  protected override configure(id: string, settings: object): string {
+    const name = `${id === 'coordinator' ? id : 'node'}-monitor.key`;
+    if (!existsSync(this.at(name))) this.write(name, Buffer.from(random(32)).toString('hex'), 0o600);
+    return super.configure(id, { monitorTokenFile: this.at(name), ...settings });
   }
 
   protected getProcessOptions(name: string) {

@@ -27,15 +27,15 @@ export async function contributeAsOutsider({ fleet, logProgress }: Demo, open: O
     await fleet.api.contribute(fleet.cluster, round.config.round, bytes);
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
-    const metric = await fetchMetricLine(await fleet.coordinator.url);
+    const metric = await fetchMetricLine(await fleet.coordinator.url, fleet.token);
     logProgress(`an outsider's contribution was rejected (${error.code}): ${metric}`);
     return;
   }
   throw new Error("the coordinator accepted an outsider's contribution");
 }
 
-async function fetchMetricLine(coordinatorUrl: string): Promise<string> {
-  const response = await fetch(`${coordinatorUrl}/metrics`);
+async function fetchMetricLine(coordinatorUrl: string, token: string): Promise<string> {
+  const response = await fetch(`${coordinatorUrl}/metrics`, { headers: { authorization: `Bearer ${token}` } });
   const line = (await response.text()).split('\n').find((text) => text.startsWith(METRIC));
   if (line === undefined) throw new Error(`the coordinator's metrics (status ${response.status}) lack ${METRIC}`);
   return line;

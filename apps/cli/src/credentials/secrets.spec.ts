@@ -15,7 +15,7 @@ import { lend, renewStatement } from '../authority/signing/online-key';
 import { signRequest } from '../authority/signing/operator';
 import { readSecret, writeSecret } from '../base/files';
 import { locateOwnInvitation, readInvitationFile } from '../invitation-format/invitation-file';
-import { createMonitorToken } from '../joining/monitor-token';
+import { createMonitorToken } from '../node/monitor-token';
 import { partyKey } from '../node/party-key';
 import { withCoordinator } from '../requests/clients';
 import { createIdentity, createNextIdentity, rotateStoreKey, sealIdentity, showIdentity } from './identity-keys';

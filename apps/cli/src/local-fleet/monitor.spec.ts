@@ -27,3 +27,10 @@ it.each([
     variables: {},
   }),
 );
+
+it.each([
+  ['the configured token', { dataDir: 'data', monitorTokenFile: 'own.key' }, 'own.key'],
+  ['the generated token of an earlier fleet', { dataDir: 'data' }, 'data/monitor.key'],
+])('finds %s', async (_, configuration, file) =>
+  expect((await choose(configuration)).tokenFile).toBe(join(directory, file)),
+);

@@ -1,5 +1,7 @@
-/** Chooses where a local fleet's coordinator serves its metrics, because its main port requires a login for them. */
+/** Chooses where a local fleet's coordinator serves its metrics, and finds the token that they require. */
 import { isIPv6 } from 'node:net';
+import { dirname, resolve } from 'node:path';
+import { locateMonitorToken } from '@secagg/host';
 import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { type CoordinatorConfiguration } from '../base/configuration-types';
 import { readJson } from '../base/files';
@@ -12,6 +14,8 @@ const LOOPBACK = '127.0.0.1';
 
 export interface Monitor {
   readonly metricsUrl: string;
+  /** Undefined if the configuration has neither a token nor a data directory in which to generate one. */
+  readonly tokenFile: string | undefined;
   /** The variables that make the coordinator listen there. */
   readonly variables: Readonly<Record<string, string>>;
 }
@@ -21,15 +25,23 @@ export interface Monitor {
  * free, and the operating system chooses the port in every other case.
  */
 export async function chooseMonitor(configFile: string, coordinator: LocalParty): Promise<Monitor> {
-  const { monitorPort, monitorHost = '::' } = readJson(configFile) as CoordinatorConfiguration;
+  const configuration = readJson(configFile) as CoordinatorConfiguration;
+  const { monitorPort, monitorHost = '::' } = configuration;
+  const file = locateMonitorToken({ ...configuration, monitorPort: monitorPort ?? DEFAULT_PORT });
+  const tokenFile = file && resolve(dirname(configFile), file);
   if (monitorPort) {
     const host = ['::', '0.0.0.0'].includes(monitorHost) ? LOOPBACK : monitorHost;
-    return { metricsUrl: `http://${isIPv6(host) ? `[${host}]` : host}:${monitorPort}/metrics`, variables: {} };
+    return {
+      metricsUrl: `http://${isIPv6(host) ? `[${host}]` : host}:${monitorPort}/metrics`,
+      tokenFile,
+      variables: {},
+    };
   }
   const hasDefaultPorts = formatLocalUrl(coordinator) === LOCAL_DEFAULTS.coordinator;
   const port = (hasDefaultPorts ? await probePort(DEFAULT_PORT) : undefined) ?? (await probePort(0));
   return {
     metricsUrl: `http://${LOOPBACK}:${port}/metrics`,
+    tokenFile,
     variables: { SECAGG_MONITOR_HOST: LOOPBACK, SECAGG_MONITOR_PORT: String(port) },
   };
 }

@@ -17,7 +17,7 @@ import { getConfigPath, readNodeSettings } from '../node/node-directory';
 import { ignoreHangup, stopsOnHangup } from '../base/hangup';
 import { CommandError, type Output } from '../base/output';
 import { withCoordinator } from '../requests/clients';
-import { chooseMonitor } from './monitor';
+import { chooseMonitor, type Monitor } from './monitor';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout, type LocalParty } from './options';
 import { describeRunningFleet } from './preflight';
 import { hasDeclarations } from './signal-options';
@@ -36,7 +36,7 @@ export async function runLocalFleet(
   directory: FleetDirectory,
   layout: LocalLayout,
   output: Output,
-  onStarted: (metricsUrl: string) => Promise<void>,
+  onStarted: (monitor: Monitor) => Promise<void>,
 ): Promise<void> {
   for (const name of ['nodes', 'logs']) makeDirectory(directory.at(name));
   const run = async (): Promise<void> => {
@@ -66,14 +66,17 @@ export async function runLocalFleet(
   });
 }
 
-/** @returns the URL of the coordinator's metrics */
-async function startServices(directory: FleetDirectory, layout: LocalLayout, supervisor: Supervisor): Promise<string> {
+/** @returns where the coordinator serves its metrics */
+async function startServices(directory: FleetDirectory, layout: LocalLayout, supervisor: Supervisor): Promise<Monitor> {
   const { coordinator, nodes, declarations } = layout;
   const url = formatLocalUrl(coordinator);
   const config = resolvePath(directory.at('parties', 'coordinator', 'coordinator.json'));
-  const { metricsUrl, variables } = await chooseMonitor(config, coordinator);
+  const monitor = await chooseMonitor(config, coordinator);
   const commands = { executable: formatExecutable(directory), traffic: listTrafficCommands(directory, layout) };
-  await supervisor.start(coordinator.id, 'coordinator', config, { ...variables, ...encodeFleetCommands(commands) });
+  await supervisor.start(coordinator.id, 'coordinator', config, {
+    ...monitor.variables,
+    ...encodeFleetCommands(commands),
+  });
   for (const node of nodes) await joinIfNeeded(directory, url, node, declarations);
   // Admit the nodes first, so that they need not poll for their certificates. The next pass repeats any warning.
   await withCoordinator(url, { directory }, (client) =>
@@ -82,7 +85,7 @@ async function startServices(directory: FleetDirectory, layout: LocalLayout, sup
   await Promise.all(
     nodes.map(({ id }) => supervisor.start(id, 'router-node', getConfigPath(directory.at('nodes', id)))),
   );
-  return metricsUrl;
+  return monitor;
 }
 
 /** Joins a new node, and repeats `join` for a node whose declarations change. */

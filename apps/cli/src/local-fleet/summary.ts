@@ -1,5 +1,5 @@
 /** Describes a running local fleet, and the commands to try next. */
-import { detectShell, formatWithVariable, shellQuote } from '@secagg/host';
+import { detectShell, formatPrintFile, formatWithVariable, shellQuote } from '@secagg/host';
 import { findPairQuota } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
 import { findOperatorDirectory } from '../fleet-directory/fleet-lookup';
@@ -9,6 +9,7 @@ import { getExecutable } from '../base/own-command';
 import { alignColumns } from '../base/output';
 import { locateExample } from '../base/executables';
 import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
+import { type Monitor } from './monitor';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout } from './options';
 
 /** The defaults of examples/traffic.mjs. */
@@ -18,7 +19,7 @@ const EXAMPLE = { models: 'large,reasoning,small', nodes: 6 };
 export async function formatLocalFleet(
   directory: FleetDirectory,
   layout: LocalLayout,
-  metrics: string,
+  monitor: Monitor,
   { json, isReadable }: { readonly json?: true; readonly isReadable: boolean },
 ): Promise<string> {
   const coordinator = formatLocalUrl(layout.coordinator);
@@ -30,7 +31,7 @@ export async function formatLocalFleet(
   const dashboard = isReadable
     ? await createLoginLink(coordinator, findOperatorDirectory('operator', directory))
     : `${coordinator}/dashboard/`;
-  if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, metrics, logs, next });
+  if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, metrics: monitor.metricsUrl, logs, next });
   const indent = (line: string): string => `  ${line}`;
   const steps = layout.declarations?.signalClusterHash
     ? [
@@ -48,7 +49,7 @@ export async function formatLocalFleet(
     indent(dashboard),
     '',
     "The coordinator's metrics, such as its count of failures:",
-    indent(formatScrape(metrics)),
+    indent(formatScrape(monitor)),
     '',
     ...steps,
     '',
@@ -56,10 +57,15 @@ export async function formatLocalFleet(
   ].join('\n');
 }
 
-function formatScrape(url: string): string {
+/** The command reads the token from its file, because the output may lead to a log. */
+function formatScrape({ metricsUrl, tokenFile = 'TOKEN_FILE' }: Monitor): string {
   // In Windows PowerShell, `curl` is an alias of another command.
   const [curl, grep] = process.platform === 'win32' ? ['curl.exe', 'findstr'] : ['curl', 'grep'];
-  return `${curl} -sS ${shellQuote(url)} | ${grep} secure_agg_failures_total`;
+  const scrape = (token: string): string =>
+    `${curl} -sS -H "Authorization: Bearer ${token}" ${shellQuote(metricsUrl)} | ${grep} secure_agg_failures_total`;
+  return detectShell() === 'cmd'
+    ? `for /f "usebackq" %t in ("${tokenFile}") do @${scrape('%t')}`
+    : scrape(`$(${formatPrintFile(tokenFile)})`);
 }
 
 function describeLimit(directory: FleetDirectory): string {

@@ -5,6 +5,7 @@ import { sealIdentityKey } from '@secagg/crypto/internal';
 import {
   type Environment,
   HostFault,
+  MONITOR_TOKEN_FILE,
   readIdentityFile,
   readStoreKey,
   replaceKeyFile,
@@ -18,6 +19,7 @@ import { CommandError } from '../base/output';
 import { isConfigured, isNode, readServiceSetUp, type SetUp } from './local-set-up';
 import { type NodeChanges, type NodeSettingName } from '../base/configuration-types';
 import { DirectoryConflict } from './directory-conflict';
+import { createMonitorToken } from './monitor-token';
 import { createToken, TOKEN_FILE } from './node-token';
 
 /** The default directory of `secagg start`. */
@@ -33,6 +35,7 @@ export const NEW_NODE_SETTINGS = {
   identityKeyFile: 'identity.key',
   storeKeyFile: 'store.key',
   tokenFile: TOKEN_FILE,
+  monitorTokenFile: MONITOR_TOKEN_FILE,
 } satisfies NodeChanges;
 
 /** The limit of a node of `fleet up --local`. Its send time depends on it, so a lower limit shortens every round. */
@@ -73,6 +76,7 @@ export function writeNodeSettings(directory: string, settings: NodeSettings): vo
     // A node rejects a relative path that exists only in its working directory, and many projects have a `data` there.
     makeDirectory(join(directory, NEW_NODE_SETTINGS.dataDir), 0o700);
     if (settings.tokenFile === TOKEN_FILE) createToken(directory);
+    createMonitorToken(directory, settings);
   }
   replaceSecret(path, jsonText(settings));
 }

@@ -57,8 +57,8 @@ const OPERATION_IDS: Readonly<Record<Exclude<Audience, 'logins'>, readonly strin
     'list-enrolments',
     'list-evidence',
     'get-evidence',
-    'get-metrics',
   ],
+  monitors: ['get-metrics'],
 };
 
 export function getAudience({ id, role }: Operation): Audience {

@@ -3,6 +3,7 @@ import { type Condition } from '@secagg/conditions';
 import { type ClusterBudget, type Overview } from '@secagg/coordinator-api';
 import { type FleetCommands } from '@secagg/host';
 import { type CoordinatorState, documentsReport, listAbsent, pastRounds } from '@secagg/protocol/internal';
+import { type RejectedScrapes } from '@secagg/host';
 import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster, listDue } from '../conditions/render';
@@ -34,6 +35,7 @@ const iso = (ms: number): string => new Date(ms).toISOString();
 
 export interface OverviewSources extends HealthSources, ClusterOverviewSources {
   readonly listStorageConditions: () => Condition[];
+  readonly rejectedScrapes: RejectedScrapes;
   readonly siteCertificate: SiteCertificate;
 }
 
@@ -59,6 +61,7 @@ export async function buildOverview(
     ...sources.listStorageConditions(),
     ...tasks.listConditions('operator', withParties),
     ...sources.siteCertificate.listConditions(nowMs, withParties),
+    ...(withParties ? sources.rejectedScrapes.listConditions('operator') : []),
     ...checkEvidence(state, withParties, nowMs),
     ...clusters.flatMap((cluster) => cluster.conditions),
   ];

@@ -1,5 +1,5 @@
 /** Creates the coordinator's HTTP servers, with their logins and operations. */
-import { createLoginReader, readFleetCommands } from '@secagg/host';
+import { createLoginReader, readFleetCommands, RejectedScrapes } from '@secagg/host';
 import { type HttpServers, httpServers, Logins } from '@secagg/http';
 import { type PartyId } from '@secagg/schema';
 import { AuthenticationLog } from '../access/authentication-log';
@@ -43,6 +43,7 @@ export function createServers(
     triggers: schedule.triggers,
     readiness: monitoring.readiness,
     siteCertificate: monitoring.siteCertificate,
+    rejectedScrapes: new RejectedScrapes(config, runtime.now),
     listStorageConditions: () => [
       ...(shared.backend.listConditions?.() ?? []),
       ...(shared.backups.check()?.conditions ?? []),
@@ -56,7 +57,7 @@ export function createServers(
     },
     reload: configuration.reread,
     logins,
-    access: new ReadAccess(runtime, logins, presence.contacts.clocks, config),
+    access: new ReadAccess(runtime, logins, presence.contacts.clocks),
     replayCutoff: createReplayCutoff(shared),
     page: new URL('./dashboard/', import.meta.url),
   };
@@ -70,6 +71,8 @@ export function createServers(
     // Nodes compare their clocks with the `Date` header, so it must show the clock that dates the rounds.
     now: runtime.now,
     logins,
+    canReadMetrics: (call) => parts.access.canReadMetrics(call),
+    rejectedScrapes: parts.rejectedScrapes,
     closing,
     graceMs: config.shutdownGraceMs,
     log: logger,

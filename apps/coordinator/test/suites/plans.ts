@@ -97,11 +97,9 @@ export function testPlans(store: Store): void {
       return { code: reply.status, body: (await reply.json()) as { reasons?: { reason: string; detail: string }[] } };
     };
     const metric = async () =>
-      [
-        ...(await (await fetch(`${running.origin}/metrics`)).text()).matchAll(
-          /^secure_agg_not_ready\{reason="(\w+)"\} 1$/gm,
-        ),
-      ].map(([, reason]) => reason);
+      [...(await running.client.readMetrics()).matchAll(/^secure_agg_not_ready\{reason="(\w+)"\} 1$/gm)].map(
+        ([, reason]) => reason,
+      );
     const startRound = () =>
       running.client
         .startRound(
@@ -166,7 +164,7 @@ export function testPlans(store: Store): void {
           cluster,
           operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster }),
         );
-        const metrics = await (await fetch(`${running.origin}/metrics`)).text();
+        const metrics = await running.client.readMetrics();
         expect(
           metrics
             .split('\n')

@@ -3,6 +3,7 @@ import { type CallOptions, CoordinatorClient } from '@secagg/coordinator-api';
 import { type OpenRound, type Signed } from '@secagg/schema';
 import { READ_HEADER } from '@secagg/schema/internal';
 import { type Identity } from '@secagg/protocol/internal';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { type CoordinatorFleet } from './fleet';
 
 const LONG_POLL_MS = 50_000;
@@ -28,8 +29,8 @@ export class FleetClient extends CoordinatorClient {
     return fetch(this.origin + target, { headers: { ...this.getReadHeaders(target), ...headers } });
   }
 
-  async readMetrics(): Promise<string> {
-    return (await this.read('/metrics')).text();
+  readMetrics(): Promise<string> {
+    return scrapeMetrics(this.origin);
   }
 
   /** Polls once as each of these routers, so that the coordinator counts them as connected. */

@@ -17,6 +17,7 @@ import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
 import { listSignedKeys } from '@secagg/schema/internal';
+import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 
 /** A coordinator's store: a SQLite file, or a new database on this PostgreSQL server. */
 export type Store = 'sqlite' | { createDatabase(): string };
@@ -149,6 +150,7 @@ export class CoordinatorFleet extends FleetFiles {
       authorityKeyFile: 'authority.pub',
       policyFile: 'policy.cbor',
       rosterFile: 'roster.cbor',
+      monitorTokenFile: writeMonitorToken(this.folder),
       ...(this.databaseUrl === undefined ? {} : { databaseUrl: this.databaseUrl }),
       logLevel: 'warn',
       timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },

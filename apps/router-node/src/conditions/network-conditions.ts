@@ -31,22 +31,6 @@ export const reportsUnauthorized = defineCondition({
   ],
 });
 
-export const monitorShowsResults = defineCondition({
-  reason: 'monitor_shows_results',
-  summary:
-    "Any client of `monitorPort` can read the members' results. [Set " +
-    '`monitorTokenFile`](monitoring.md#protect-the-results).',
-  severity: 'note',
-  detail: () =>
-    "only members may read this fleet's results, but any client that reaches the monitor port can read them",
-  remedies: () => [
-    {
-      actor: 'node_owner',
-      text: `set ${named('monitorTokenFile')}, and give that token to Prometheus if it runs on another machine`,
-    },
-  ],
-});
-
 /** Returns the party that can fix a proxy's error. A server error usually comes from the coordinator's reverse proxy. */
 export const getProxyOwner = (status: number): Actor => (status >= 500 ? 'operator' : 'node_owner');
 

@@ -2,7 +2,7 @@
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
-import { checkExpiries } from '@secagg/host';
+import { checkExpiries, type RejectedScrapes } from '@secagg/host';
 import { type Feature } from '@secagg/node-feature/main';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type Committee } from '../committee/committee';
@@ -24,7 +24,6 @@ import { getRouterState } from '../rounds/router-state';
 import { type StoreStatus } from '../worker/messages';
 import { checkBudgetMode } from '../conditions/budget-mode';
 import { clockOff, writesFailing } from '../conditions/machine-conditions';
-import { checkMonitorExposure } from '../conditions/monitor-exposure';
 import { describeGaps, seatRejected } from '../conditions/number-conditions';
 import { checkPeriods } from '../conditions/period-problems';
 import {
@@ -55,6 +54,7 @@ export interface DetectorParts extends ScheduleSources, Pick<Node, 'certificates
   readonly consent: ConversionConsent;
   readonly exposure: Exposure;
   readonly rejectedBatches: RejectedBatches;
+  readonly rejectedScrapes: RejectedScrapes;
   readonly reports: Reports;
   readonly schedule: ResultSchedule;
   readonly terms: TermsConsent;
@@ -121,7 +121,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     ...router.exposure.listProblems(),
     ...held.notes,
     ...(missingPeriods ? [noPeriods(missingPeriods)] : []),
-    ...checkMonitorExposure(config, state?.view),
+    ...router.rejectedScrapes.listConditions('node_owner'),
     ...checkCandidates(state?.view, config, { nowMs: router.now(), createdAtMs: router.periods.findCreationTime() }),
     ...features.flatMap((feature) => feature.listConditions?.(status) ?? []),
   ];

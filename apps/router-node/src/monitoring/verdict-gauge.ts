@@ -1,7 +1,7 @@
 /**
  * Exports the verdict of the node's status and its differences from the fleet. The verdict comes from the whole status,
- * because a cheaper list of conditions would eventually disagree with it. A scrape needs no token, so the rest of the
- * status stays private. The differences name models, so `monitorTokenFile` protects them like the node's estimates.
+ * because a cheaper list of conditions would eventually disagree with it. The monitor token must not reveal
+ * the rest of the status.
  */
 import { type RouterNodeStatus } from '@secagg/client';
 import { getVerdict } from '@secagg/conditions';

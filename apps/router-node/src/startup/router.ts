@@ -2,6 +2,7 @@
 import { type Condition } from '@secagg/conditions';
 import { createNames, type Names } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
+import { RejectedScrapes } from '@secagg/host';
 import { authorityKeysOf } from '@secagg/protocol/internal';
 import { MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type IngestParts } from '../ingest/ingest-body';
@@ -40,6 +41,7 @@ export interface RouterParts extends Node, IngestParts {
   readonly misbehaviour: MisbehaviourTracker;
   readonly names: Names;
   readonly reports: Reports;
+  readonly rejectedScrapes: RejectedScrapes;
   readonly roundFeed: RoundFeed;
   readonly roundMembers: RoundMembers;
   /** The waits for an attested outcome that have a long poll in progress. */
@@ -85,6 +87,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     observations,
     reports,
     rejectedBatches: new RejectedBatches(node.now),
+    rejectedScrapes: new RejectedScrapes(config, node.now),
     consent: trackConsent(node, stores),
     terms: trackTerms(node, stores),
     periods,

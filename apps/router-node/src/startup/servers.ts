@@ -30,6 +30,7 @@ export function createServers(router: RouterParts, monitoring: Monitoring, { lis
     service: 'router-node',
     logins,
     isPrivate: logins !== undefined,
+    rejectedScrapes: router.rejectedScrapes,
     closing: new AbortController(),
     graceMs: STOP_GRACE_MS,
     log,

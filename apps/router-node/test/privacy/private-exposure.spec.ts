@@ -1,5 +1,6 @@
 /** Tests that only its owner learns that a node supplies all the scores of a pair, has a lower success rate, or is slower. */
 import { eventually } from '@secagg/test-support/wait';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
@@ -59,7 +60,7 @@ it('names the slower pair, without a note', async () => {
 
 it('exports both differences as gauges that name the model', async () => {
   const listSamples = async ({ url }: TestNode) =>
-    (await (await fetch(`${url}/metrics`)).text()).split('\n').filter((line) => line[0] !== '#' && FINDING.test(line));
+    (await scrapeMetrics(url)).split('\n').filter((line) => line[0] !== '#' && FINDING.test(line));
   expect(await Promise.all(nodes.map(listSamples))).toEqual([
     ['router_below_fleet{model="m1",measure="success_rate"} 1'],
     ['router_slower_than_fleet{model="m1",task="t1"} 1'],

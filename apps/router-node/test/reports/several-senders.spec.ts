@@ -1,6 +1,7 @@
 /** Sends the signals of several workers to a node whose coordinator is unreachable. */
 import { freePort } from '@secagg/test-support/ports';
 import { type RequestSignal } from '@secagg/schema';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { startRouterNode } from '../../src/service';
 import { NodeFleet } from '../support/fleet';
 import { findWorkerScript, TestNode } from '../support/test-node';
@@ -28,7 +29,7 @@ const createSignal = (second: number, avg_latency = 1): RequestSignal => ({
   request_bounds: { latency_s: 60 },
   reward_signals: { 'm:t': { success_rate: 0.5, avg_latency, total_samples: 100 } },
 });
-const scrape = async () => (await fetch(`http://127.0.0.1:${node?.port}/metrics`)).text();
+const scrape = () => scrapeMetrics(`http://127.0.0.1:${node?.port}`);
 const listSamples = (text: string, name: string) => text.split('\n').filter((line) => line.startsWith(`${name}{`));
 
 it('recognises rebuilt retries and retains its warnings after a kill', async () => {

@@ -7,6 +7,7 @@ import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
 import { freePort } from '@secagg/test-support/ports';
 import { describeWithPreviousSdks, PREVIOUS_SDKS } from '@secagg/testbed/sources/previous-sdks';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { NodeFleet } from '../support/fleet';
 import { answerType } from '../support/otlp-responses';
 import { ownSums } from '../support/own-sums';
@@ -51,7 +52,7 @@ function testExporters(directory?: string): void {
     });
     expect(stderr).toBe('');
     expect(await waiting()).toEqual({ 'gpt-4o:writing': 30, 'claude:v1:0:code': 30 });
-    const metrics = await (await request(url('/metrics'))).body.text();
+    const metrics = await scrapeMetrics(url(''));
     expect(metrics).toContain('router_ingest_rows_total{source="traces",outcome="accepted",reason=""} 60');
     expect(metrics).toContain('router_ingest_rows_total{source="traces",outcome="skipped",reason="no_model_call"} 180');
     expect(metrics).toContain('router_observations_waiting{catalogue="unknown"} 60');

@@ -10,6 +10,7 @@ import { freshnessProofMessage, signedMessage } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { freePort } from '@secagg/test-support/ports';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
@@ -47,7 +48,7 @@ const isIn = async (target: TestNode, ...states: string[]): Promise<boolean> =>
 const readiness = async (target: TestNode): Promise<Record<string, unknown>> =>
   (await (await fetch(`http://127.0.0.1:${target.port}/readyz`)).json()) as Record<string, unknown>;
 const readMetric = async (target: TestNode): Promise<number> => {
-  const text = await (await fetch(`http://127.0.0.1:${target.port}/metrics`)).text();
+  const text = await scrapeMetrics(target.url);
   return Number(/^secure_agg_expires_in_seconds\{document="freshness"\} (\S+)$/m.exec(text)?.[1]);
 };
 const findLogLines = (target: TestNode, text: string) => target.log.filter(({ msg }) => msg.includes(text));

@@ -13,6 +13,7 @@ import {
 import { openRoundMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
@@ -71,9 +72,7 @@ it("retains the last usable result and names the implausible round's routers", a
       round: 3,
       groups: [{ group: 0, routers: ['router-0', 'router-1'], reason: 'out_of_range', field: 'samples' }],
     });
-    expect(await (await get('/metrics')).body.text()).toMatch(
-      /^secure_agg_rounds_implausible_total\{cluster="[0-9a-f]+"\} 2$/m,
-    );
+    expect(await scrapeMetrics(node.url)).toMatch(/^secure_agg_rounds_implausible_total\{cluster="[0-9a-f]+"\} 2$/m);
   } finally {
     await node.stop();
     await coordinator.close();

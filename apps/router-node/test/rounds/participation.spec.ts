@@ -2,7 +2,7 @@
 import { type RewardObservation, transcriptMessage } from '@secagg/schema';
 import { defaultFields, roundConfigMessage, roundStatusMessage } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
-import { request } from 'undici';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { announceGroups } from '../../../../libs/protocol/test/stored-rounds/announce-groups';
 import { convict } from '../../../../libs/protocol/test/support/conviction';
 import { CoordinatorDouble } from '../support/coordinator-double';
@@ -83,9 +83,9 @@ it('charges its ledger and skips unaffordable rounds, but verifies their results
   expect(privacy?.spent_rho).toBeGreaterThan(0.02);
   expect(privacy?.spent_rho).toBeLessThan(0.026);
   expect(privacy?.open_rho).toBe(0);
-  const { body } = await request(`http://127.0.0.1:${node.port}/metrics`);
+  const metrics = await scrapeMetrics(node.url);
   expect(
-    Number(/^secure_agg_privacy_budget_spent_epsilon\{cluster="[0-9a-f]+"\} (.*)$/m.exec(await body.text())?.[1]),
+    Number(/^secure_agg_privacy_budget_spent_epsilon\{cluster="[0-9a-f]+"\} (.*)$/m.exec(metrics)?.[1]),
   ).toBeCloseTo(privacy?.spent_epsilon as number, 9);
 
   await node.client.postObservations([row]);
@@ -120,7 +120,7 @@ it('exceeds the window budget if policy and node protect single events', async (
   expect(privacy?.remaining_rho).toBe(privacy?.budget_rho);
   expect((await node.client.signal())?.privacy.ledger).toEqual(privacy);
   expect(await node.client.budgetHistory()).toMatchObject({ protects: 'event', protected: privacy?.protected });
-  const metrics = await (await request(`http://127.0.0.1:${node.port}/metrics`)).body.text();
+  const metrics = await scrapeMetrics(node.url);
   expect(metrics).toMatch(/^secure_agg_privacy_protects\{cluster="[0-9a-f]+",protection="event"\} 1$/m);
 });
 

@@ -22,6 +22,7 @@ import {
   signedMessage,
 } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
@@ -90,9 +91,8 @@ const participation = async (node: TestNode) => (await node.client.status()).par
 const inState = (node: TestNode, state: string) =>
   eventually(state, async () => (await participation(node))?.state === state);
 const metric = async (node: TestNode, series: string): Promise<number> => {
-  const { body } = await request(`http://127.0.0.1:${node.port}/metrics`);
   return Number(
-    (await body.text())
+    (await scrapeMetrics(node.url))
       .split('\n')
       .find((line) => line.startsWith(`${series} `))
       ?.split(' ')[1],

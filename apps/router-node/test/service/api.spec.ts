@@ -10,6 +10,7 @@ import { startRouterNode } from '../../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';
 import { NodeFleet } from '../support/fleet';
 import { lockedBy } from '@secagg/test-support/lock';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { findWorkerScript } from '../support/test-node';
 
 let fleet: NodeFleet;
@@ -45,7 +46,7 @@ async function call(
 ) {
   const answer = await request(`http://127.0.0.1:${node?.port}${path}`, {
     method,
-    headers: body === undefined ? {} : headers,
+    headers: { ...(path === '/metrics' && SCRAPE_HEADERS), ...(body !== undefined && headers) },
     ...(body === undefined ? {} : { body }),
   });
   const text = await answer.body.text();
@@ -401,7 +402,8 @@ it('serves only metrics and probes on the monitor port', async () => {
   const port = await freePort();
   await start({ SECAGG_MONITOR_PORT: String(port), SECAGG_TOKEN_FILE: fleet.write('token', 'x'.repeat(32), 0o600) });
   const fetchStatus = async (on: number | undefined, path: string) => {
-    const { statusCode, body } = await request(`http://127.0.0.1:${on}${path}`, { headers: { host: 'pod-7.example' } });
+    const headers = { host: 'pod-7.example', ...SCRAPE_HEADERS };
+    const { statusCode, body } = await request(`http://127.0.0.1:${on}${path}`, { headers });
     await body.dump();
     return statusCode;
   };

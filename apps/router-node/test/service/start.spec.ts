@@ -130,7 +130,9 @@ it('reports all errors together, and accepts a valid configuration', async () =>
     expect(output).toMatch(/^exit 78: router-node: (\w+ \(SECAGG_[A-Z_]+\): [^\n]*ENOENT\n){3}$/);
   // Some editors write a byte order mark.
   const aliases = write('aliases.json', '\uFEFF{"models":{"gpt-4o-*":"gpt-4o"}}');
-  expect(checkConfig(environment({ SECAGG_ALIASES_FILE: aliases }))).toBe('exit 0: the configuration is ok\n');
+  expect(checkConfig(environment({ SECAGG_ALIASES_FILE: aliases }))).toMatch(
+    /^exit 0: \/metrics requires .*\nthe configuration is ok\n$/,
+  );
   // The check must not create any files.
   expect(readdirSync(at('router-0-data'))).toEqual([]);
 });

@@ -2,6 +2,7 @@
 import { LocalPriors, type PriorsPack } from '@secagg/client';
 import { type OwnComparison, type OwnValues } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
@@ -73,7 +74,7 @@ describe('after a round', () => {
   });
 
   it('exports the own latency, and names it', async () => {
-    const metrics = await read('/metrics');
+    const metrics = await scrapeMetrics(nodes[0].url);
     const mean = /^router_model_latency_seconds{model="m1",task="t1",estimate="mean"} (.+)$/m.exec(metrics)?.[1];
     expect(Number(mean)).toBeCloseTo(2, 1);
     expect(metrics.match(/^router_model_own_estimate{.*/gm)).toEqual([

@@ -9,6 +9,7 @@ import { createClusterHash } from '@secagg/schema';
 import { decodeCanonical, encodeCanonical, fleetDocumentsMessage } from '@secagg/schema/internal';
 import { freePort, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { makeCertificate } from '../support/certificates';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from '../support/fleet';
@@ -71,7 +72,7 @@ async function readiness(node: TestNode, path = '/readyz'): Promise<ReadinessRep
   };
 }
 async function metric(node: TestNode): Promise<string[]> {
-  const text = await (await fetch(`http://127.0.0.1:${node.port}/metrics`)).text();
+  const text = await scrapeMetrics(node.url);
   return [...text.matchAll(/^secure_agg_not_ready\{reason="(\w+)"\} 1$/gm)].map(([, reason]) => reason);
 }
 const lines = (node: TestNode, msg: string) => node.log.filter((line) => line.msg === msg);

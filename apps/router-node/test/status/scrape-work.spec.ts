@@ -4,6 +4,7 @@ import { type ObservationStore, openObservationStore } from '../../src/worker/ob
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 
 let store: jest.Mocked<ObservationStore>;
 
@@ -39,7 +40,7 @@ afterAll(async () => {
 it('computes the verdict from the account, without the forecast', async () => {
   const { forecast, describeAccount, status: storeStatus } = store;
   jest.clearAllMocks();
-  expect(await (await fetch(`${node.url}/metrics`)).text()).toMatch(/^router_node_well [01]$/m);
+  expect(await scrapeMetrics(node.url)).toMatch(/^router_node_well [01]$/m);
   expect(storeStatus).toHaveBeenCalledTimes(1);
   expect(describeAccount).toHaveBeenCalledTimes(1);
   expect(forecast).not.toHaveBeenCalled();

@@ -10,6 +10,7 @@ import { type SpawnOptions } from '@secagg/fixtures/logged-process';
 import { type RewardObservation } from '@secagg/schema';
 import { freePort, listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
@@ -161,8 +162,8 @@ describe('when writes fail', () => {
     expect(problem?.detail).toMatch(
       /failed to store reports \d+ times \((cannot write to the disk|the disk is full)\)/,
     );
-    for (const path of ['/readyz', '/metrics'])
-      expect(await (await request(node.url + path)).body.text()).not.toContain('writes_failing');
+    expect(await (await request(`${node.url}/readyz`)).body.text()).not.toContain('writes_failing');
+    expect(await scrapeMetrics(node.url)).not.toContain('writes_failing');
     expect(JSON.stringify(node.log)).not.toContain('writes_failing');
   });
 });

@@ -13,6 +13,7 @@ import { createClusterHash, type FreshnessProof } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { HELD_SLOT } from '@secagg/testbed/held-round';
 import { type ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 
 export interface NodeFleetOptions extends PresetOptions {
   readonly routers: number;
@@ -110,6 +111,7 @@ export class NodeFleet extends FleetFiles {
       SECAGG_IDENTITY_KEY_FILE: this.keyFile(id),
       SECAGG_AUTHORITY_KEY_FILE: this.at('authority.pub'),
       SECAGG_STORE_KEY_FILE: this.storeKeyFile(id),
+      SECAGG_MONITOR_TOKEN_FILE: writeMonitorToken(this.folder),
       SECAGG_UNSAFE_NO_NOISE: 'true',
       SECAGG_MIN_HONEST_PER_GROUP: '1',
       SECAGG_POLL_WAIT_MS: '2000',

@@ -1,5 +1,6 @@
 /** Gives each test of a spec its own `TestNode`, for tests of routes that need no coordinator. */
 import { freePort } from '@secagg/test-support/ports';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { type RouterNode } from '../../src/handle';
 import { NodeFleet } from './fleet';
@@ -53,6 +54,7 @@ export function useTestNode(): NodeHandle {
   const call: NodeHandle['call'] = async (method, path, body, headers = { 'content-type': 'application/json' }) => {
     const answer = await request(`http://127.0.0.1:${node?.port}${path}`, {
       method,
+      ...(path === '/metrics' && { headers: SCRAPE_HEADERS }),
       ...(body === undefined ? {} : { body, headers }),
     });
     const text = await answer.body.text();

@@ -114,6 +114,14 @@ export {
   fileVersion,
 } from './public-files';
 export { isLoopbackHost } from './loopback';
+export {
+  generateMonitorToken,
+  locateMonitorToken,
+  MONITOR_TOKEN_FILE,
+  type MonitorSettings,
+  readMonitorToken,
+} from './monitor/monitor-token';
+export { RejectedScrapes } from './monitor/rejected-scrapes';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';
 export {
   commonVariables,

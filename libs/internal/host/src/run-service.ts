@@ -9,6 +9,7 @@ import { version } from '../package.json';
 import { tolerateClosedOutput } from './closed-output';
 import { enableFailpoints } from './failpoint';
 import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
+import { describeMonitorToken, type MonitorSettings } from './monitor/monitor-token';
 import {
   commonVariables,
   type OtherVariable,
@@ -37,13 +38,18 @@ export interface Program<Config> extends Service {
   graceMs(config: Config): number;
 }
 
+interface CommonConfig extends MonitorSettings {
+  readonly id: string;
+  readonly logLevel: string;
+}
+
 /** Registers the handler for the first termination signal. */
 export type OnSignal = (stop: (signal: NodeJS.Signals) => void) => void;
 
 /** A shutdown that exceeds its grace period by more than this is treated as a bug. */
 const STOP_LIMIT_MS = 10_000;
 
-export async function runService<Config extends { id: string; logLevel: string }>(
+export async function runService<Config extends CommonConfig>(
   program: Program<Config>,
   onSignal: OnSignal,
 ): Promise<void> {
@@ -56,10 +62,7 @@ export async function runService<Config extends { id: string; logLevel: string }
   }
 }
 
-async function start<Config extends { id: string; logLevel: string }>(
-  program: Program<Config>,
-  onSignal: OnSignal,
-): Promise<void> {
+async function start<Config extends CommonConfig>(program: Program<Config>, onSignal: OnSignal): Promise<void> {
   tolerateClosedOutput();
   const action = parseServiceArgs(program, process.argv.slice(2), (text) => process.stdout.write(`${text}\n`));
   if (!action) return;
@@ -68,7 +71,8 @@ async function start<Config extends { id: string; logLevel: string }>(
   if (action === 'check-config') {
     await runConfigCheck(() => program.check(config, process.env));
     const warnings = program.listWarnings?.(config) ?? [];
-    process.stdout.write([...notices, ...warnings, 'the configuration is ok'].map((text) => `${text}\n`).join(''));
+    const lines = [...notices, ...warnings, describeMonitorToken(config), 'the configuration is ok'];
+    process.stdout.write(lines.map((text) => `${text}\n`).join(''));
     return;
   }
   const isReadable = process.stdout.isTTY && action !== 'start-with-json';

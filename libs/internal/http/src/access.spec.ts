@@ -105,14 +105,6 @@ describe('bearer tokens', () => {
     expect(getErrorCode(() => requireLogin({}, {}, {}))).toBeUndefined();
   });
 
-  it('directs a scrape without a valid token to the monitor port', () => {
-    const scrape = (authorization?: string) => () =>
-      requireLogin({ id: 'get-metrics' }, { authorization }, { logins, isPrivate: true });
-    expect(scrape()).toThrow('SECAGG_MONITOR_PORT');
-    expect(scrape('Bearer x')).toThrow('SECAGG_MONITOR_PORT');
-    expect(scrape(`Bearer ${token}`)).not.toThrow();
-  });
-
   it.each([
     undefined,
     '',

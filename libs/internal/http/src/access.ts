@@ -4,7 +4,6 @@
  */
 import { type IncomingMessage, type RequestListener } from 'node:http';
 import { isIP } from 'node:net';
-import { settingName } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type Logins } from './logins';
 import { type Operation } from './operation';
@@ -18,8 +17,6 @@ export interface Access {
   readonly logins?: Logins | undefined;
   /** Whether every operation requires a login, even without a `role`. Operations with `withoutLogin` are exempt. */
   readonly isPrivate?: boolean | undefined;
-  /** Whether this is the server on the monitor port. */
-  readonly isMonitor?: boolean;
 }
 
 /** Builds the access rules for a service. The host that it listens on is always allowed. */
@@ -48,20 +45,14 @@ export function rejectForeign({ method, headers }: Pick<IncomingMessage, 'method
   if (!isOwnSite(method, headers)) throw new SecaggError('foreign_request', 'cross-site requests are not allowed');
 }
 
-/** Explains a rejected scrape of the main port. */
-export const SCRAPE_ADVICE =
-  `/metrics requires a valid token on this port; to scrape without one, set ${settingName('monitorPort')} to a free ` +
-  'port, restart the service, and scrape that port from its machine';
-
 /** Throws `bad_token` if a required login is missing, or `wrong_role` if a viewer calls an operator's operation. */
 export function requireLogin(
-  { id, withoutLogin, role }: Partial<Pick<Operation, 'id' | 'withoutLogin' | 'role'>>,
+  { withoutLogin, role }: Partial<Pick<Operation, 'withoutLogin' | 'role'>>,
   headers: Headers,
   { logins, isPrivate }: Pick<Access, 'logins' | 'isPrivate'>,
 ): void {
   if (withoutLogin === true || (role === undefined && isPrivate !== true)) return;
   if (!logins) throw new SecaggError('bad_token', 'this operation requires a login, but no logins are configured');
-  if (id === 'get-metrics' && !logins.known(headers)) throw new SecaggError('bad_token', SCRAPE_ADVICE);
   const login = logins.of(headers);
   if (role === 'operator' && login.role !== 'operator')
     throw new SecaggError(
@@ -71,8 +62,7 @@ export function requireLogin(
 }
 
 /** Strips the port, any IPv6 brackets and a trailing dot from a Host header. */
-export const parseHostname = (host: string): string =>
-  withoutDot(host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'));
+const parseHostname = (host: string): string => withoutDot(host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'));
 
 /** Strips the trailing dot of a fully qualified name. */
 const withoutDot = (name: string): string => name.replace(/\.$/, '');

@@ -1,4 +1,3 @@
-export { SCRAPE_ADVICE } from './access';
 export { Changes, poll } from './changes';
 export {
   cbor,
@@ -19,7 +18,6 @@ export { type DirectCaller } from './direct-caller';
 export { type HttpServers, httpServers } from './servers';
 export { limitsSchema } from './limits';
 export { type EndedSessions, Logins, readBearerToken, type Session, sessionOperations } from './logins';
-export { restrictResults } from './monitor-access';
 export { getOpenApi } from './openapi';
 export {
   type Audience,

@@ -1,75 +1,86 @@
 /**
- * Restricts the results and estimates on the monitor port (docs/reference/monitoring.md, "Protect the results").
+ * Makes `/metrics` require the monitor token (docs/reference/monitoring.md, "Protect the results").
  *
- * Every node has the whole fleet's results, so one open monitor port would defeat `--readers members`. The port has its
- * own token, because the gateway's token can also write. A caller without a token still receives the operational
- * series, so existing alerts continue to work.
+ * Even the series that name no model count a gateway's requests, and any process of the machine can connect over
+ * loopback, so no caller and no series is exempt. The token is separate, because the gateway's token can also write.
  */
 import { timingSafeEqual } from 'node:crypto';
-import { getErrorMessage, hashToken, readTokenFile, settingName, cacheUntilChanged } from '@secagg/host';
+import {
+  cacheUntilChanged,
+  getErrorMessage,
+  hashToken,
+  locateMonitorToken,
+  MONITOR_TOKEN_FILE,
+  type MonitorSettings,
+  readMonitorToken,
+  settingName,
+} from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { parseHostname } from './access';
+import { readBearerToken } from './logins';
 import { type Call, type Operation } from './operation';
+import { METRICS_OPERATION } from './probes';
 
-/** Matches the samples that name a model or a task, or that contain an estimate, including those of new metrics. */
-const RESULT_SAMPLE = /^\w+\{(?:.*,)?(?:model|task|key|estimate|choice)="/;
-const LOOPBACK_ADDRESS = /^(?:(?:::ffff:)?127(?:\.\d{1,3}){3}|::1)$/;
-const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip', 'via'];
 const SETTING = settingName('monitorTokenFile');
-const WITHHELD = `results and estimates are withheld from /metrics; send the token in ${SETTING} to read them`;
 
-/**
- * Returns true for a direct request from this machine. The Host header excludes web pages that use DNS rebinding, and
- * service meshes, which forward other machines' requests over loopback.
- */
-export function isLocalCall({ peerAddress = '', headers }: Pick<Call, 'peerAddress' | 'headers'>): boolean {
-  const hostname = parseHostname(String(headers.host).toLowerCase());
-  return (
-    LOOPBACK_ADDRESS.test(peerAddress) &&
-    (hostname === 'localhost' || LOOPBACK_ADDRESS.test(hostname)) &&
-    PROXY_HEADERS.every((name) => headers[name] === undefined)
-  );
+/** Any client can read this text, so it names no path. */
+function explainRejection(settings: MonitorSettings): string {
+  const send = 'send it as "Authorization: Bearer TOKEN" (in Prometheus, set authorization.credentials_file)';
+  if (locateMonitorToken(settings) === undefined)
+    return (
+      '/metrics requires the monitor token, but this service has none; write a token to a file with mode 0600, set ' +
+      `${SETTING} to that file, restart the service, and ${send}`
+    );
+  const file =
+    settings.monitorTokenFile === undefined
+      ? `${MONITOR_TOKEN_FILE} in the service's data directory`
+      : `the file that ${SETTING} names`;
+  return `/metrics requires the monitor token, which is in ${file}; ${send}`;
 }
 
-const removeResults = (exposition: string): string =>
-  [`# ${WITHHELD}`, ...exposition.split('\n').filter((line) => !RESULT_SAMPLE.test(line))].join('\n');
+/** Returns true for an error with which {@link MonitorAccess} has rejected a request. */
+export const isRejectedScrape = (problem: SecaggError, operation: string): boolean =>
+  operation === METRICS_OPERATION && problem.code === 'bad_token';
 
-/**
- * Wraps `GET /metrics` so that only local callers and holders of the token read results. The file is read on demand,
- * so it may be missing if Prometheus runs on the same machine, and a rotation needs no restart.
- */
-export function restrictResults(
-  metrics: Operation,
-  tokenFile: string,
-  groupAccess: boolean | undefined,
-  log: Pick<Logger, 'warn'>,
-): Operation {
-  const readHash = cacheUntilChanged(tokenFile, () => hashToken(readTokenFile(SETTING, tokenFile, groupAccess)));
-  const reported = new Set<string>();
-  const warnOnce = (problem: string): void => {
-    if (!reported.has(problem)) log.warn(problem);
-    reported.add(problem);
-  };
-  const isValid = (token: string): boolean => {
+export class MonitorAccess {
+  /** The file is read on demand, so it may appear after the start, and a rotation needs no restart. */
+  private readonly readHash: (() => Uint8Array) | undefined;
+  private readonly reported = new Set<string>();
+
+  constructor(
+    private readonly settings: MonitorSettings,
+    private readonly log: Pick<Logger, 'warn'>,
+  ) {
+    const file = locateMonitorToken(settings);
+    if (file !== undefined)
+      this.readHash = cacheUntilChanged(file, () => hashToken(readMonitorToken(file, settings.groupAccess)));
+  }
+
+  /**
+   * Returns the operations, of which `GET /metrics` now requires the token.
+   * @param isReader admits other callers, who can read the same data through other operations
+   */
+  guard(operations: readonly Operation[], isReader?: (call: Call) => boolean): Operation[] {
+    return operations.map((operation) => {
+      if (operation.id !== METRICS_OPERATION) return operation;
+      const handle: Operation['handle'] = async (call) => {
+        if (this.hasToken(call) || isReader?.(call) === true) return operation.handle(call);
+        throw new SecaggError('bad_token', explainRejection(this.settings));
+      };
+      return { ...operation, withoutLogin: true, handle };
+    });
+  }
+
+  private hasToken({ headers }: Call): boolean {
+    const token = readBearerToken(headers);
+    if (token === undefined || !this.readHash) return false;
     try {
-      return timingSafeEqual(hashToken(token), readHash());
+      return timingSafeEqual(hashToken(token), this.readHash());
     } catch (error) {
-      warnOnce(`${getErrorMessage(error)}; the monitor port rejects every token until the file is fixed`);
+      const problem = `${getErrorMessage(error)}; /metrics rejects the monitor token until the file is fixed`;
+      if (!this.reported.has(problem)) this.log.warn(problem);
+      this.reported.add(problem);
       return false;
     }
-  };
-  return {
-    ...metrics,
-    async handle(call) {
-      if (isLocalCall(call)) return metrics.handle(call);
-      const token = /^bearer +(\S+) *$/i.exec(String(call.headers.authorization))?.[1];
-      // Fail the scrape, because Prometheus would not notice that some series are missing.
-      if (token !== undefined && !isValid(token)) throw new SecaggError('bad_token', 'the token is not valid');
-      const reply = await metrics.handle(call);
-      if (token !== undefined) return reply;
-      warnOnce(WITHHELD);
-      return { ...reply, body: removeResults(String(reply.body)) };
-    },
-  };
+  }
 }

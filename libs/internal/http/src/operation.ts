@@ -18,10 +18,6 @@ export interface Call<Path = Readonly<Record<string, unknown>>, Query = Readonly
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   /** The path and query as received. Absent for a call from within the process. */
   readonly target?: string;
-  /** Whether the request arrived on the monitor port, which requires no credentials. */
-  readonly isFromMonitor?: boolean;
-  /** The address at the other end of the TCP connection, whatever any proxy reports. */
-  readonly peerAddress?: string | undefined;
   /** The body's media type, which is one of those that the operation declares. */
   readonly contentType: string;
   /** Aborts when the client disconnects or the service shuts down. Every wait should observe it. */
@@ -74,7 +70,7 @@ export interface Reply {
 type Method = 'get' | 'post' | 'put' | 'delete';
 
 /** Who may call an operation of the coordinator (docs/design/protocol.md, "Signed reads"). */
-export type Audience = 'anyone' | 'signers' | 'applicants' | 'members' | 'logins';
+export type Audience = 'anyone' | 'signers' | 'applicants' | 'members' | 'monitors' | 'logins';
 
 export interface OperationOf<Path extends Parameters, Query extends Parameters> {
   /** Identifies the operation in crash points, logs and the OpenAPI document. */

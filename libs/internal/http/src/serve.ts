@@ -272,7 +272,7 @@ class WithSignal {
  */
 function createCall(
   operation: Operation,
-  { access, admission, queue, limits }: Shared,
+  { admission, queue, limits }: Shared,
   request: Request,
   { response, address, query, gone, deadline, held, holding }: CallParts,
 ): Call {
@@ -286,8 +286,6 @@ function createCall(
     query: operation.ignoresQuery ? {} : parseQuery(operation.query ?? {}, query),
     headers: request.headers,
     target: `${request.url.split('?', 1)[0]}?${query.toString()}`,
-    isFromMonitor: access.isMonitor === true,
-    peerAddress: request.socket.remoteAddress,
     contentType: type,
     address,
     countRouter: (id) => admission.countRouter(id, address),

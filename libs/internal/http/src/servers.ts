@@ -5,7 +5,19 @@ import { chmodSync, lstatSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type ListenOptions, type Socket } from 'node:net';
 import { type Duplex } from 'node:stream';
-import { type ExitCode, exitCodes, toHostFault, HostFault, logRejection, settingName, type Part } from '@secagg/host';
+import {
+  type ExitCode,
+  exitCodes,
+  generateMonitorToken,
+  getErrorMessage,
+  toHostFault,
+  HostFault,
+  logRejection,
+  type MonitorSettings,
+  settingName,
+  type Part,
+  type RejectedScrapes,
+} from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Access, createAccess, withEarlyRejection } from './access';
@@ -13,18 +25,16 @@ import { Admission, WorkQueue } from './admission';
 import { NO_STORE } from './cache-control';
 import { DirectCaller } from './direct-caller';
 import { type Limits } from './limits';
-import { restrictResults } from './monitor-access';
-import { type Operation } from './operation';
+import { isRejectedScrape, MonitorAccess } from './monitor-access';
+import { type Call, type Operation } from './operation';
+import { METRICS_OPERATION } from './probes';
 import { problemReply, sendProblem } from './problem';
 import { rejectBody } from './request-body';
 import { createListener, type ServeOptions } from './serve';
 
 /** The HTTP settings that all services share. */
-interface Settings extends Where {
+interface Settings extends Where, MonitorSettings {
   readonly monitorHost?: string | undefined;
-  readonly monitorPort?: number | undefined;
-  readonly monitorTokenFile?: string | undefined;
-  readonly groupAccess?: boolean;
   readonly allowedHosts: readonly string[];
   readonly limits: Limits;
 }
@@ -45,6 +55,9 @@ interface ServerSetOptions
     operationsKnown(operations: readonly string[]): void;
     requestAnswered(operation: string, status: number, seconds: number): void;
   };
+  /** Returns whether a caller of the main port may read the metrics without the monitor token. Defaults to any login. */
+  canReadMetrics?(call: Call): boolean;
+  readonly rejectedScrapes?: Pick<RejectedScrapes, 'record'>;
   /** Called with the original error for every rejection, in addition to the log and metrics. */
   onRejected?(cause: unknown, operation: string, headers: IncomingHttpHeaders | undefined): void;
 }
@@ -67,8 +80,14 @@ export interface HttpServers {
 export function httpServers(
   operations: readonly Operation[],
   config: Settings,
-  { service, logins, isPrivate, closing, graceMs, log, metrics, onRejected, ...rest }: ServerSetOptions,
+  { service, logins, isPrivate, closing, graceMs, log, metrics, ...others }: ServerSetOptions,
 ): HttpServers {
+  const {
+    onRejected,
+    canReadMetrics = ({ headers }) => logins?.known(headers) !== undefined,
+    rejectedScrapes,
+    ...rest
+  } = others;
   metrics.operationsKnown(operations.filter(({ waits }) => waits === undefined).map(({ id }) => id));
   const options = {
     ...rest,
@@ -83,14 +102,15 @@ export function httpServers(
       headers?: IncomingHttpHeaders,
     ) => {
       onRejected?.(cause, operation, headers);
-      if (counts) metrics.messageRefused(problem.code);
+      // A scraper without the token would otherwise fire the alert about failed authentications within minutes.
+      if (isRejectedScrape(problem, operation)) rejectedScrapes?.record();
+      else if (counts) metrics.messageRefused(problem.code);
       logRejection(log, problem, cause, operation);
     },
   };
   // Every request in progress may add a listener to this signal.
   setMaxListeners(0, closing.signal);
-  const serving = (served: readonly Operation[], access: Access, where: Where): ServerPart => {
-    const name = `this Secagg ${service}${access.isMonitor ? "'s monitor port" : ''}`;
+  const serving = (served: readonly Operation[], access: Access, where: Where, name: string): ServerPart => {
     const server = createHttpServer(served, { ...options, name, access });
     let address: Address | undefined;
     return {
@@ -109,30 +129,37 @@ export function httpServers(
   };
   const { monitorHost: host = config.monitorTokenFile ? '::' : '127.0.0.1', monitorPort: port } = config;
   const settings = { host: settingName('monitorHost'), port: settingName('monitorPort') };
+  const name = `this Secagg ${service}`;
+  const monitorAccess = new MonitorAccess(config, log);
+  const createMonitorServer = (where: Where): ServerPart => {
+    const served = monitorAccess.guard(operations.filter(({ id }) => MONITOR_OPERATIONS.includes(id)));
+    // Accept any host, because monitors reach pods by address or by generated names.
+    const server = serving(served, { allowedHosts: ['*'] }, where, `${name}'s monitor port`);
+    return {
+      ...server,
+      start: (fail) => {
+        provideMonitorToken(config, log);
+        return server.start?.(fail);
+      },
+    };
+  };
+  const access = createAccess(config, { logins, isPrivate });
   return {
     direct: new DirectCaller(operations, options),
-    api: serving(operations, createAccess(config, { logins, isPrivate }), config),
-    monitors:
-      port === undefined
-        ? undefined
-        : // Accept any host, because monitors reach pods by address or by generated names.
-          serving(
-            forMonitors(operations, config, log),
-            { allowedHosts: ['*'], isMonitor: true },
-            { host, port, settings },
-          ),
+    api: serving(monitorAccess.guard(operations, canReadMetrics), access, config, name),
+    monitors: port === undefined ? undefined : createMonitorServer({ host, port, settings }),
   };
 }
 
-/** Selects the probes and metrics, and exempts them from login. */
-function forMonitors(operations: readonly Operation[], config: Settings, log: Logger): Operation[] {
-  const { monitorTokenFile: file, groupAccess } = config;
-  return operations
-    .filter(({ id }) => ['get-health', 'get-readiness', 'get-store-readiness', 'get-metrics'].includes(id))
-    .map((operation) => ({ ...operation, withoutLogin: true }))
-    .map((operation) =>
-      operation.id === 'get-metrics' && file ? restrictResults(operation, file, groupAccess, log) : operation,
-    );
+const MONITOR_OPERATIONS = ['get-health', 'get-readiness', 'get-store-readiness', METRICS_OPERATION];
+
+/** A failure does not prevent the start, because a service with PostgreSQL needs no writable directory. */
+function provideMonitorToken(config: MonitorSettings, log: Logger): void {
+  try {
+    generateMonitorToken(config);
+  } catch (error) {
+    log.warn(`cannot generate the monitor token: ${getErrorMessage(error)}; set ${settingName('monitorTokenFile')}`);
+  }
 }
 
 interface HttpServerOptions extends ServeOptions {

@@ -16,6 +16,7 @@ import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '@secagg/testbed/hel
 import { canRunNginx, getCertificatePath, startNginx } from '@secagg/testbed/nginx';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { usePackedProject } from './packed-project';
 
 const WAIT_MS = 300_000;
@@ -152,7 +153,8 @@ async function startNode(member: string): Promise<void> {
 }
 
 async function waitForActiveNodes(): Promise<void> {
-  const scrape = async (): Promise<string> => (await fetch(`${toUrl(ports.monitor)}/metrics`)).text();
+  const token = readFileSync(resolveOn('server', `${COORDINATOR}/monitor.key`), 'utf8').trim();
+  const scrape = (): Promise<string> => scrapeMetrics(toUrl(ports.monitor), { authorization: `Bearer ${token}` });
   const sample = `\nfederation_nodes_active ${MEMBERS.length}\n`;
   await eventually('every node to poll', async () => (await scrape()).includes(sample), WAIT_MS);
 }

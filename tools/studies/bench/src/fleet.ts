@@ -8,6 +8,7 @@ import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { ProcessFleet, type Scripts as FleetScripts } from '@secagg/sandbox/process-fleet';
 import { type PartyId } from '@secagg/schema';
 import { type Role } from '@secagg/schema/internal';
+import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { getProfilingOptions } from './profile';
 
 export interface Scripts extends FleetScripts {
@@ -95,6 +96,10 @@ export class BenchFleet extends ProcessFleet {
     const storage = databaseUrl === undefined ? {} : { databaseUrl, dataDir: undefined };
     const identity = { id: 'coordinator', identityKeyFile: this.keyFile('coordinator') };
     return super.startCoordinator({ ...identity, ...storage, ...settings }, name);
+  }
+
+  protected override configure(id: string, settings: object): string {
+    return super.configure(id, { monitorTokenFile: writeMonitorToken(this.folder), ...settings });
   }
 
   async startNodes(ids: readonly string[], settings?: object): Promise<void> {

@@ -10,7 +10,7 @@ import { fetchEpoch } from '@secagg/testbed/crashes/operator';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
-import { request } from 'undici';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { type CrashFixture } from './create-fixture';
 import { type RunPlan } from './run-fleet';
 
@@ -65,10 +65,7 @@ async function measure({ fleet, subjects }: CrashFixture): Promise<Counts[]> {
   const sample: Counts = {};
   for (const [name, { url }] of subjects) {
     if (url === undefined) return [];
-    const text = await request(`${url}/metrics`).then(
-      ({ body }) => body.text(),
-      () => undefined,
-    );
+    const text = await scrapeMetrics(url).catch(() => undefined);
     if (text === undefined) return [];
     const readMetric = (metric: string) => Number(new RegExp(`^${metric} (\\S+)$`, 'm').exec(text)?.[1]);
     const role = name === 'coordinator' ? name : 'node';

@@ -38,6 +38,7 @@ const WATCHED = [
 
 let directory: string;
 let services: Service[];
+let demoDirectory: string;
 let prometheus: Prometheus;
 
 /** Runs the demo, which leaves a fleet running after its first round. */
@@ -47,6 +48,7 @@ async function startFleet(): Promise<Service[]> {
   writeFileSync(input, `model,task,success,latency_s,cost_usd,tokens\n${rows}`);
   const args = ['--keep', '--routers', '5', '--min-participants', '3', '--input', input];
   const { stdout } = await promisify(execFile)(process.execPath, [findShippedProgram('demo'), ...args]);
+  demoDirectory = String(/keys and logs are in (.+)$/m.exec(stdout)?.[1]);
   return [...stdout.matchAll(/^ {2}(\S+) +(http:\S+) +pid (\d+)$/gm)].map(([, id, url, pid]) => ({
     role: id === 'coordinator' ? id : 'router-node',
     url,
@@ -71,9 +73,10 @@ const killService = ({ pid }: Service): void => {
     const rules = readDeployText('prometheus/rules.yml').replace(/^( +)for: .*$/gm, '$1for: 0s');
     writeFileSync(join(directory, 'rules.yml'), rules);
     const targets = (role: string) => findServices(role).map(({ url }) => new URL(url).host);
-    prometheus = await Prometheus.start(program as string, directory, await freePort(), {
-      'secagg-coordinator': targets('coordinator'),
-      'secagg-router-node': targets('router-node'),
+    const jobs = { 'secagg-coordinator': targets('coordinator'), 'secagg-router-node': targets('router-node') };
+    prometheus = await Prometheus.start(program as string, directory, await freePort(), jobs, {
+      'secagg-coordinator': join(demoDirectory, 'coordinator-monitor.key'),
+      'secagg-router-node': join(demoDirectory, 'node-monitor.key'),
     });
   });
   afterAll(async () => {
@@ -172,9 +175,8 @@ const killService = ({ pid }: Service): void => {
     const client = new RouterNodeClient({ url: await node.url });
     await client.rank({ task: 'chat', candidates: ['m'] });
     await client.close();
-    // A connection to 0.0.0.0 uses loopback, but its Host header makes the node treat the caller as remote.
-    const remote = [`0.0.0.0:${port}`];
-    const jobs = { local: [`127.0.0.1:${port}`], anonymous: remote, first: remote, second: remote };
+    const targets = [`127.0.0.1:${port}`];
+    const jobs = { anonymous: targets, first: targets, second: targets };
     const tokenFiles = { first: at('first.key'), second: at('second.key') };
     writeFileSync(tokenFiles.first, 'the-first-monitor-token\n');
     prometheus = await Prometheus.start(program as string, directory, await freePort(), jobs, tokenFiles);
@@ -185,18 +187,18 @@ const killService = ({ pid }: Service): void => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it('shows models only to a local job and the token', async () => {
-    await waitForJobs('up == 1', ['anonymous', 'first', 'local']);
-    await waitForJobs('max by (job) (router_routed_requests_total)', ['first', 'local']);
+  it('fails every job that lacks the token', async () => {
+    await waitForJobs('up == 0', ['anonymous', 'second']);
+    await waitForJobs('max by (job) (router_routed_requests_total)', ['first']);
   });
 
   it('accepts only the new token after a rotation', async () => {
     writeFileSync(at('monitor.key'), 'the-second-monitor-token\n');
-    await waitForJobs('up == 1', ['anonymous', 'local', 'second']);
+    await waitForJobs('up == 1', ['second']);
   });
 
   it('rejects every token while its file is empty', async () => {
     writeFileSync(at('monitor.key'), '');
-    await waitForJobs('up == 1', ['anonymous', 'local']);
+    await waitForJobs('up == 0', ['anonymous', 'first', 'second']);
   });
 });

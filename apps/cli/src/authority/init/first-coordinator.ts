@@ -2,11 +2,13 @@
 import { copyFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { MONITOR_TOKEN_FILE } from '@secagg/host';
 import { DAY_MS } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../signing/documents';
 import { jsonText, writeSecret } from '../../base/files';
 import { getHost, isLoopbackUrl } from '../../fleet-directory/coordinator-url';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
+import { createMonitorToken } from '../../node/monitor-token';
 import { chooseRetentionDays } from '../policy/capacity';
 import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
 import { type FleetDraft } from './fleet-draft';
@@ -42,6 +44,7 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
     policyFile: 'policy.cbor',
     rosterFile: 'roster.cbor',
     freshnessFile: documents.length === DOCUMENTS.length ? 'freshness.cbor' : undefined,
+    monitorTokenFile: MONITOR_TOKEN_FILE,
     transcriptRetentionMs: 'vector' in content ? undefined : retentionDays * DAY_MS,
     clusters: [
       {
@@ -53,6 +56,7 @@ export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url
       },
     ],
   };
+  createMonitorToken(own, configuration);
   const path = join(own, 'coordinator.json');
   writeSecret(path, jsonText(configuration));
   return path;

@@ -9,7 +9,6 @@ import { type DueItem, DueList } from './verdict';
 const PRIVACY_LINES: Readonly<Partial<Record<string, string>>> = {
   dominates_measure: 'others may read your averages',
   dominates_sum: 'others may read your averages',
-  monitor_shows_results: 'the monitor port shows results',
   no_login: 'this page has no login',
   no_noise: 'a round had no noise',
   no_periods: 'a round can expose one router',

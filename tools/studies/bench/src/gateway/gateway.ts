@@ -2,6 +2,7 @@
 import { getCpuSeconds, type ServiceProcess } from '@secagg/fixtures/processes';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { ROWS_PER_NODE, SCORES_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { BenchFleet, type Scripts } from '../fleet';
 import { DEFAULT_LIMITS, SCALE } from '../ingestion/busy-node';
@@ -119,6 +120,7 @@ export class Gateway {
   /** Sends one request without retries: a POST if there is a body, and otherwise a GET. Throws unless it succeeds. */
   async call(path: string, body?: readonly object[]): Promise<void> {
     const response = await request(`${await this.node.url}${path}`, {
+      ...(path === '/metrics' && { headers: SCRAPE_HEADERS }),
       ...(body && { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });

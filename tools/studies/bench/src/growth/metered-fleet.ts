@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ProcessSpec } from '@secagg/fixtures/processes';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { request } from 'undici';
 import { BenchFleet, type FleetOptions, type Scripts } from '../fleet';
 
@@ -50,6 +51,7 @@ export class MeteredFleet extends BenchFleet {
   /** Returns the response's body. Throws unless the request succeeds. */
   async send(name: string, method: string, path: string, body?: string | Uint8Array): Promise<string> {
     const headers = {
+      ...(path === '/metrics' && SCRAPE_HEADERS),
       ...(name === 'coordinator' && { authorization: `Bearer ${this.token}` }),
       ...(body !== undefined && { 'content-type': `application/${typeof body === 'string' ? 'json' : 'cbor'}` }),
     };

@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type RouterNodeClient } from '@secagg/client';
 import { median } from '@secagg/testbed/measure';
 import { eventually } from '@secagg/test-support/wait';
-import { request } from 'undici';
+import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { type BenchFleet } from '../fleet';
 import { prepareContributions } from './contributions';
 import { models, startRouter, tasks } from './node-fleet';
@@ -115,8 +115,7 @@ function buildCalls(round: number): LitellmCall[] {
 
 /** Returns the longest event-loop delay since the previous scrape. */
 async function lagMs(url: string): Promise<number> {
-  const { body } = await request(`${url}/metrics`);
-  const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await body.text());
+  const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await scrapeMetrics(url));
   if (!found) throw new Error('the node does not export nodejs_eventloop_lag_max_seconds');
   return 1000 * Number(found[1]);
 }

@@ -1,4 +1,5 @@
 /** Writes the configuration files of the processes under test. */
+import { writeMonitorToken } from '@secagg/test-support/monitor-token';
 import { type CrashFleet } from './crash-fleet';
 import { acceptsSignals, fleetTerms, hasProofs, isRecommended, SEND_DELAY_MS } from './terms';
 
@@ -7,6 +8,7 @@ export function writeCoordinatorConfig(fleet: CrashFleet, settings: object = {})
   const { noise, minParticipants, rho, durationMs, undecidedTimeoutMs } = fleetTerms(fleet.kind);
   return fleet.configureCoordinator({
     logLevel: 'debug',
+    monitorTokenFile: writeMonitorToken(fleet.folder),
     freshnessFile: fleet.at('freshness.cbor'),
     ...(fleet.token !== undefined && { loginsFile: fleet.at('logins') }),
     epochSetupTimeoutMs: 8000,
@@ -35,6 +37,7 @@ export function writeNodeConfig(fleet: CrashFleet, id: string, coordinatorUrl: s
   const isLast = id === fleet.routers[fleet.routers.length - 1];
   return fleet.configureRouter(id, coordinatorUrl, {
     logLevel: 'debug',
+    monitorTokenFile: writeMonitorToken(fleet.folder),
     // Only committee members need a store key. Omit it for other nodes to test that they work without one.
     ...(fleet.members.some((member) => member === id) ? {} : { storeKeyFile: undefined }),
     // A gateway that repeats a signal after a crash then receives a receipt, instead of an error.

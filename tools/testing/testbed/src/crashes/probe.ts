@@ -9,6 +9,7 @@ import { generateIdentityKey } from '@secagg/crypto';
 import { type OpenApiDocument, listRoutes } from '@secagg/fixtures/operations';
 import { type Fixture } from './fixture';
 import { random } from '@secagg/test-support/random';
+import { SCRAPE_HEADERS } from '@secagg/test-support/monitor-token';
 import { type CrashFleet } from './crash-fleet';
 
 const TIMEOUT_MS = 2000;
@@ -29,7 +30,7 @@ const NODE_PATHS = [
 
 export async function probe(fixture: Fixture): Promise<void> {
   const probeNode = async (id: string) => {
-    for (const path of NODE_PATHS) await send(fixture, id, path);
+    for (const path of NODE_PATHS) await send(fixture, id, path, { headers: SCRAPE_HEADERS });
   };
   await Promise.all([probeCoordinator(fixture), ...fixture.fleet.routers.map(probeNode)]);
 }
