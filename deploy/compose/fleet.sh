@@ -27,15 +27,17 @@ fi
 
 create_token() { [ -s "$1" ] || od -An -N32 -tx1 /dev/urandom | tr -d ' \n' > "$1"; }
 
-# Prometheus reads results from the monitor ports with this token.
-token=$directory/monitor.key
-create_token "$token"
+# Prometheus scrapes the coordinator with the first token, and the nodes with the second.
+create_token "$coordinator/monitor.key"
+create_token "$directory/monitor.key"
 
 if [ $# -ge 3 ]; then
   mkdir -p "$3/coordinator" "$3/invitations" "$3/prometheus"
-  for service in coordinator invitations prometheus; do cp "$token" "$3/$service"; done
+  cp "$directory/monitor.key" "$3/invitations"
+  cp "$directory/monitor.key" "$3/prometheus"
+  cp "$coordinator/monitor.key" "$3/prometheus/coordinator-monitor.key"
   # Prometheus runs as another user. No other running service mounts its volume.
-  chmod 644 "$3/prometheus/monitor.key"
+  chmod 644 "$3"/prometheus/*.key
   # The nodes share a token, because the traffic generator cannot read their volumes.
   create_token "$directory/token.key"
   cp "$directory/token.key" "$3/invitations"

@@ -6,7 +6,7 @@ rule_files: [rules.yml]
 
 scrape_configs:
   - job_name: secagg-coordinator
-    authorization: { credentials_file: /etc/secagg/monitor.key }
+    authorization: { credentials_file: /etc/secagg/coordinator-monitor.key }
     static_configs: [{ targets: ['coordinator:9400'] }]
 
   - job_name: secagg-router-node

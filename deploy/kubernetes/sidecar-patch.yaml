@@ -65,5 +65,5 @@ spec:
         - { name: secagg-invitations, secret: { secretName: secagg-invitations, optional: true } }
         # The key `token` has the token that the gateway sends.
         - { name: secagg-token, secret: { secretName: gateway-token, defaultMode: 0400, optional: true } }
-        # The key `token` lets Prometheus read results and estimates.
+        # The key `token` has the monitor token, which Prometheus sends.
         - { name: secagg-monitor, secret: { secretName: secagg-monitor, defaultMode: 0400, optional: true } }

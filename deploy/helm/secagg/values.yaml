@@ -155,9 +155,10 @@ networkPolicy:
   gateways: [{ podSelector: {} }]
 
 monitoring:
-  # Creates a ServiceMonitor and a PrometheusRule for the Prometheus Operator.
+  # Creates a ServiceMonitor for each role, and a PrometheusRule, for the Prometheus Operator.
   enabled: false
   labels: {}
-  # Name of the Secret whose key `token` lets Prometheus read results and estimates. The default is RELEASE-monitor,
-  # which the chart generates if `enabled` is true. Set it if you use `helm template`, which cannot retain a token.
+  # Name of your own Secret whose key `token` has the monitor token, which /metrics requires. By default, the chart
+  # generates RELEASE-monitor, and RELEASE-node-monitor for nodes next to a coordinator. Set it if you use
+  # `helm template`, which cannot retain a token.
   tokenSecret: ''

@@ -29,6 +29,12 @@ securityContext:
 {{ .Values.monitoring.tokenSecret | default (printf "%s-monitor" .Release.Name) }}
 {{- end }}
 
+{{/* Next to a coordinator, the nodes have their own token, so that an intruder there cannot read their traffic. */}}
+{{- define "secagg.nodeMonitorSecret" -}}
+{{- if and .Values.coordinator.enabled (not .Values.monitoring.tokenSecret) }}{{ .Release.Name }}-node-monitor
+{{- else }}{{ include "secagg.monitorSecret" . }}{{ end }}
+{{- end }}
+
 {{/* A Secret with a random token, which an upgrade retains. */}}
 {{- define "secagg.tokenSecret" -}}
 apiVersion: v1
@@ -40,9 +46,9 @@ data:
   token: {{ dig "data" "token" (randAlphaNum 43 | b64enc) (lookup "v1" "Secret" .root.Release.Namespace .name) | quote }}
 {{- end }}
 
-{{/* The Secret is optional. Without it, the monitor port shows results only inside the pod. */}}
+{{/* The argument is the Secret's name. Without that Secret, the pod starts, but rejects every scrape. */}}
 {{- define "secagg.monitorVolume" -}}
-{ name: secagg-monitor, secret: { secretName: {{ include "secagg.monitorSecret" . }}, defaultMode: 0400, optional: true } }
+{ name: secagg-monitor, secret: { secretName: {{ . }}, defaultMode: 0400, optional: true } }
 {{- end }}
 
 {{- define "secagg.restrictions" -}}

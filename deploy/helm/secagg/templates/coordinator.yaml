@@ -67,7 +67,7 @@ spec:
         - { name: identity, secret: { secretName: {{ .identity }}, defaultMode: 0400 } }
         - { name: documents, configMap: { name: {{ $.Values.documents }} } }
         {{- end }}
-        - {{ include "secagg.monitorVolume" $ }}
+        - {{ include "secagg.monitorVolume" (include "secagg.monitorSecret" $) }}
         {{- with .extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -77,7 +77,7 @@ spec:
         {{- with $tokenSecret }}
         - { name: secagg-token, secret: { secretName: {{ . }}, defaultMode: 0400 } }
         {{- end }}
-        - {{ include "secagg.monitorVolume" $ }}
+        - {{ include "secagg.monitorVolume" (include "secagg.nodeMonitorSecret" $) }}
         {{- with concat ($.Values.node.extraVolumes | default list) ($node.extraVolumes | default list) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -1,6 +1,15 @@
-/** Checks that every recipe restricts its monitor ports, and gives the same token to Prometheus. */
+/** Checks that every recipe gives each role a monitor token, and the same token to Prometheus. */
 import { dirname } from 'node:path';
-import { helm, listPods, renderChart, type Resource, values } from './chart';
+import {
+  helm,
+  listPods,
+  memberValues,
+  operatorValues,
+  releasedValues,
+  renderChart,
+  type Resource,
+  values,
+} from './chart';
 import { compose } from './compose';
 import { readDeployText, readDeployYaml } from './files';
 
@@ -27,26 +36,44 @@ it('restricts every target of Prometheus in Compose', () => {
     const file = authorization.credentials_file;
     expect(compose.services.prometheus.volumes).toContain(`prometheus-files:${dirname(file)}:ro`);
     for (const target of groups[0].targets)
-      expect(compose.services[target.split(':')[0]].environment).toHaveProperty(VARIABLE, file);
+      expect(compose.services[target.split(':')[0]].environment).toHaveProperty(VARIABLE, '/etc/secagg/monitor.key');
   }
+  expect(new Set(jobs.map(({ authorization }) => authorization.credentials_file)).size).toBe(jobs.length);
 });
 
 it('restricts the sidecar of the patch', () => {
   expect(listTokenSecrets([readDeployYaml('kubernetes/sidecar-patch.yaml') as Resource])).toEqual(['secagg-monitor']);
 });
 
-(helm === undefined ? it.skip : it).each([
-  ['', 'fleet-monitor', ['fleet-monitor']],
-  ['own', 'own', []],
-])('shares one token in the chart with tokenSecret "%s"', (choice, name, generated) => {
-  const resources = renderChart(...values, '--set', `monitoring.tokenSecret=${choice}`);
-  const findAll = (wanted: string) => resources.filter(({ kind }) => kind === wanted);
-  expect(new Set(listTokenSecrets(resources))).toEqual(new Set([name]));
-  expect(findAll('Secret').map(({ metadata }) => metadata.name)).toEqual([
-    ...generated,
-    'fleet-router-0-sidecar-token',
-  ]);
-  expect(findAll('ServiceMonitor')).toMatchObject([
-    { spec: { endpoints: [{ authorization: { credentials: { name, key: 'token' } } }] } },
-  ]);
+(helm === undefined ? describe.skip : describe)('the chart', () => {
+  const BOTH = ['fleet-monitor', 'fleet-node-monitor'];
+  const listGenerated = (resources: readonly Resource[]): string[] =>
+    resources.flatMap(({ kind, metadata: { name } }) => (kind === 'Secret' && name.endsWith('-monitor') ? name : []));
+
+  it.each([
+    ['', BOTH, BOTH],
+    ['own', ['own', 'own'], []],
+  ])('scrapes each role with its token if tokenSecret is "%s"', (choice, names, generated) => {
+    const resources = renderChart(...values, '--set', `monitoring.tokenSecret=${choice}`);
+    expect(new Set(listTokenSecrets(resources))).toEqual(new Set(names));
+    expect(listGenerated(resources)).toEqual(generated);
+    expect(resources.filter(({ kind }) => kind === 'ServiceMonitor')).toMatchObject(
+      ['secagg-coordinator', 'secagg-router-node'].map((component, i) => ({
+        spec: {
+          selector: { matchLabels: { 'app.kubernetes.io/component': component } },
+          endpoints: [{ authorization: { credentials: { name: names[i], key: 'token' } } }],
+        },
+      })),
+    );
+  });
+
+  it.each([
+    ['an operator', operatorValues, ['fleet-monitor']],
+    ['a member', memberValues, ['fleet-monitor']],
+    ['an earlier release', releasedValues, BOTH],
+  ])('generates the tokens for %s without monitoring.enabled', (_, given, names) => {
+    const resources = renderChart(...given, '--set', 'monitoring.enabled=false');
+    expect(listGenerated(resources)).toEqual(names);
+    expect(listTokenSecrets(resources)).toEqual(expect.arrayContaining(names));
+  });
 });

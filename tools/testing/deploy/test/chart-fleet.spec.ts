@@ -82,7 +82,7 @@ function renderNodes(member: readonly Resource[]): Record<string, Pod> {
     runner = new PodRunner(directory, port, ingress);
     const [coordinator, maintainer] = listPods([...operator, ...renderChart(...maintainerValues)]);
     pods = { coordinator, maintainer, ...renderNodes(member) };
-    const token = atob(member.find(({ kind }) => kind === 'Secret')?.data?.token ?? '');
+    const token = atob(member.find(({ metadata }) => metadata.name === 'secagg-token')?.data?.token ?? '');
     headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
     const url = (postgres as TestPostgres).createDatabase();
     secrets = { coordinator: { 'secagg-coordinator': createFleet(), 'secagg-database': { url } } };

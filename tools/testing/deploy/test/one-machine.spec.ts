@@ -42,9 +42,9 @@ const [[start], checks] = page
     change('deploy/one-machine.sh', (text) =>
       remapPorts(text)
         .replace(/^prepare_ms=.*/m, `prepare_ms=${HELD_SLOT.SECAGG_PREPARE_MS}`)
+        .replaceAll('_interval: 30s', '_interval: 1s')
         .replace('> fleet.log', `$&\n${editPlan}`),
     );
-    change('deploy/prometheus/prometheus.yml', (text) => remapPorts(text.replace(/_interval: 30s/g, '_interval: 1s')));
     const [result, query, status, end] = checks.map(remapPorts);
     const doctor = 'SECAGG_CONFIG=data/router-0/node/router-node.json secagg doctor --json';
     const script = [
