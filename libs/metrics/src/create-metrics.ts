@@ -1,5 +1,6 @@
 import { type EvidenceKind, type ProblemCode, SecaggError } from '@secagg/schema';
 import {
+  checkFunction,
   checkOptions,
   coordinatorReasons,
   EVIDENCE_KINDS,
@@ -266,7 +267,15 @@ function serviceMetrics(
   return {
     contentType: instruments.registry.contentType as string,
     /** Returns all metrics of the process in the Prometheus text format. */
-    exposition: () => instruments.registry.metrics(),
+    exposition: () => {
+      instruments.updateGauges();
+      return instruments.registry.metrics();
+    },
+    /** Runs `update` before each scrape, instead of any earlier function. The aggregator classes set their gauges in it. */
+    beforeScrape: (update: () => void) => {
+      checkFunction('update', update);
+      instruments.updateGauges = update;
+    },
     /**
      * Adds the metrics to an application's registry, like the `registry` option. Returns a function that removes them.
      * @param refresh Runs before each scrape of the registry.

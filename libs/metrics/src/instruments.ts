@@ -22,6 +22,8 @@ export class Instruments {
   private readonly registers = [this.registry];
   private readonly clusterInitialisers: ((cluster: string) => void)[] = [];
   private readonly clusters = new Set<string>();
+  /** Runs before each scrape, of this registry or of one that shares its metrics. */
+  updateGauges: () => void = () => undefined;
 
   gauge<Label extends string>(name: string, help: string, labelNames: Label[] = []): Gauge<Label> {
     return new Gauge({ name, help, labelNames, registers: this.registers });
@@ -70,7 +72,10 @@ export class Instruments {
   share(registry: ApplicationRegistry, refresh?: () => unknown): () => void {
     const names = this.describe().flatMap(({ name }) => (/^(process|nodejs)_/.test(name) ? [] : [name]));
     const metrics = new Map(names.map((name) => [name, this.registry.getSingleMetric(name) as Metric]));
-    return shareMetrics(metrics, registry, refresh);
+    return shareMetrics(metrics, registry, () => {
+      this.updateGauges();
+      return refresh?.();
+    });
   }
 
   describe(): MetricDescription[] {

@@ -81,6 +81,8 @@ export function ingestMetrics(instruments: Instruments) {
     'router_names_mismatched',
     '1 while no request matches the catalogue or a name nearly matches, unless names_stopped_matching explains it, and 0 otherwise',
   );
+  // The node class never measures these, so they are absent until they are set.
+  for (const gauge of [taken, excluded, mismatched]) gauge.remove();
   return {
     resultOverdue: (cluster: string, isOverdue: boolean) => overdue.set({ cluster }, Number(isOverdue)),
     resultMaxAge: (cluster: string, seconds: number) => maxAge.set({ cluster }, seconds),

@@ -48,6 +48,7 @@ export class Exposure {
 
   constructor(private readonly node: Pick<Node, 'log' | 'metrics' | 'now'>) {
     this.startedAtMs = node.now();
+    node.metrics.roundsExcluded(0);
   }
 
   recordContribution(round: number, counts: readonly RequestCounts[]): void {
