@@ -30,7 +30,8 @@ function measureFleet(pairs) {
   const catalogue = Array.from({ length: pairs }, (_, i) => `model-${i}:code`);
   const entry = { success_rate: 0.9, avg_latency: 1.5, total_samples: 5000 };
   const reward_signals = Object.fromEntries(catalogue.map((pair) => [pair, entry]));
-  const keys = createSecureAggregationKeys(ROUTERS, { catalogue });
+  // Without a period, the rounds can follow each other immediately. Do that only with invented data.
+  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, periodMs: 0 });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
 

@@ -19,9 +19,9 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 const readPolicy = (fleet: string): FleetPolicy =>
   policyMessage.decode(signedMessage.decode(readFileSync(join(fleet, 'policy.cbor'))).body);
 
-function selectSharedTerms({ clusters, committee, protocol_versions }: FleetPolicy): object {
-  const { cluster: _cluster, periods: _periods, ...terms } = clusters[0];
-  return { terms, committee, protocol_versions };
+function selectSharedTerms({ clusters, committee, protocol_versions, readers }: FleetPolicy): object {
+  const { cluster: _cluster, periods, ...terms } = clusters[0];
+  return { terms, periodMs: periods?.min_ms, committee, protocol_versions, readers };
 }
 
 it.each([

@@ -6,8 +6,10 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '@secagg/protocol';
+import { Registry } from 'prom-client';
 
 const signal = { reward_signals: { 'gpt-4:code': { success_rate: 0.9, avg_latency: 1.5, total_samples: 500 } } };
+const DAY_MS = 86_400_000;
 const save = (): void => undefined;
 
 function createFleet(options: Partial<SecureAggregationOptions> = {}) {
@@ -81,7 +83,7 @@ describe('with all parties in one process', () => {
   });
 
   it("counts a node's errors and aborted rounds", async () => {
-    const { nodeMetrics, coordinator, nodes } = createFleet({ privacy: { rounds: 1 } });
+    const { nodeMetrics, coordinator, nodes } = createFleet({ privacy: { rounds: 1 }, periodMs: 0 });
     const [node] = nodes;
     node.encryptRewardSignal(signal);
     const { published = '' } = coordinator.abortRound();
@@ -130,5 +132,67 @@ describe('with separate parties', () => {
     await expect(node.participate(signal, { abortSignal: AbortSignal.abort('cancelled') })).rejects.toBe('cancelled');
     await expect(node.participate(signal)).rejects.toThrow('offline');
     expect(await readFailures(metrics)).toEqual({ unavailable: 1 });
+  });
+});
+
+describe('the gauges', () => {
+  let nowMs: number;
+  beforeEach(() => void (nowMs = Date.UTC(2026, 0, 1)));
+  const clock = (): number => nowMs;
+
+  function readGauges(text: string): Record<string, number> {
+    const series = text.matchAll(/^federation_(nodes_\w+|committee_\w+|certificates_due) (\d+)$/gm);
+    return Object.fromEntries([...series].map(([, name, value]) => [name, Number(value)]));
+  }
+  const SEATED = { committee_seats: 1, committee_quorum: 1, certificates_due: 0 };
+
+  it('count the nodes that have polled in the last two minutes', async () => {
+    const { keys, metrics } = createFleet({ clock });
+    const coordinator = new SecureRewardAggregatorCoordinator(keys.coordinator, { save, metrics });
+    await coordinator.handle({ type: 'poll', party: 'router-0' });
+    expect(readGauges(await metrics.exposition())).toMatchObject({ nodes_active: 0, nodes_missing: 2 });
+
+    const connection = { send: (message: string) => coordinator.handle(message), save };
+    const nodes = keys.routers.map(
+      (router) => new SecureRewardAggregatorNode(router, connection, { signalMeasures: ['latency'] }),
+    );
+    const running = coordinator.runRound({ collectMs: 200_000, committeeMs: 200_000 });
+    await Promise.all([running, ...nodes.map((node) => node.participate(signal))]);
+    const read = async () => readGauges(await metrics.exposition());
+    expect(await read()).toEqual({ ...SEATED, nodes_active: 2, nodes_missing: 0, committee_answering: 1 });
+    nowMs += 121_000;
+    expect(await read()).toEqual({ ...SEATED, nodes_active: 0, nodes_missing: 2, committee_answering: 0 });
+  });
+
+  it("count contributors and a local committee in the application's registry", async () => {
+    const { metrics, coordinator, nodes } = createFleet({ clock });
+    const registry = new Registry();
+    metrics.addTo(registry);
+    coordinator.collectContribution(nodes[1].encryptRewardSignal(signal));
+    const expected = { ...SEATED, nodes_active: 1, nodes_missing: 1, committee_answering: 1 };
+    expect(readGauges(await registry.metrics())).toEqual(expected);
+    coordinator.abortRound();
+    expect(await registry.metrics()).toMatch(/^federation_rounds_failed_total\S+ 1$/m);
+  });
+
+  it('show that the keys expire soon', async () => {
+    const { metrics } = createFleet({ clock });
+    nowMs += 360 * DAY_MS;
+    expect(readGauges(await metrics.exposition())).toMatchObject({ certificates_due: 3 });
+  });
+
+  it("show that a node's budget has refilled", async () => {
+    const { nodeMetrics, coordinator, nodes } = createFleet({ clock });
+    for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal));
+    const { published = '' } = coordinator.performSecureAggregation({ minParticipants: 2 });
+    for (const node of nodes) node.receiveResult(published);
+    nowMs += 40 * DAY_MS;
+    expect(await nodeMetrics.exposition()).toMatch(/^secure_agg_privacy_budget_used_ratio\S+ 0$/m);
+  });
+
+  it('omit what the node class does not measure', async () => {
+    const text = await createFleet().nodeMetrics.exposition();
+    const names = [...text.matchAll(/^# TYPE (\w+) gauge\n\1 /gm)].map(([, name]) => name);
+    expect(names).toEqual([]);
   });
 });

@@ -1,7 +1,6 @@
 // The coordinator holds only its own signing key, so it cannot decrypt any contribution.
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { parseCoordinatorKeys, SecureRewardAggregatorCoordinator } from '@secagg/protocol';
 import { saveTo } from './save-file.mjs';
 
@@ -9,9 +8,7 @@ const [file] = process.argv.slice(2);
 const keys = parseCoordinatorKeys(readFileSync(file));
 const coordinator = new SecureRewardAggregatorCoordinator(keys, { save: saveTo(file) });
 
-const server = createServer(async (request, response) => {
-  response.end(await coordinator.handle(await text(request).catch(() => '')));
-});
+const server = createServer(coordinator.listener);
 server.listen(0, '127.0.0.1', () => process.send(`http://127.0.0.1:${server.address().port}`));
 
 // The time limits are generous for a slow machine. The round finishes as soon as every router has responded.

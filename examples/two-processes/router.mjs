@@ -5,10 +5,7 @@ import { SignalAccumulator } from '@secagg/schema';
 import { saveTo } from './save-file.mjs';
 
 const [file, url, successRate] = process.argv.slice(2);
-const node = new SecureRewardAggregatorNode(parseRouterKeys(readFileSync(file)), {
-  send: async (body) => (await fetch(url, { method: 'POST', body })).text(),
-  save: saveTo(file),
-});
+const node = new SecureRewardAggregatorNode(parseRouterKeys(readFileSync(file)), { url, save: saveTo(file) });
 
 // Replace these invented requests with your router's. The accumulator bounds the effect of each one.
 const accumulator = new SignalAccumulator();

@@ -18,6 +18,7 @@ export { type AggregationOutcome, type CollectOutcome } from './local/outcomes';
 export { type EncryptedRewardContribution } from './local/contribution-json';
 export { type AggregatorNodeOptions } from './local/node-options';
 export { type CoordinatorConnection } from './local/coordinator-link';
+export { type CoordinatorListener, type ListenerRequest, type ListenerResponse } from './local/http-listener';
 export { type AggregationMetrics, type BudgetGauges, type FailureMetrics, type NodeMetrics } from './local/metrics';
 export { type SaveKeys } from './local/json';
 export { type PublishedResult } from './core/result/published-result';

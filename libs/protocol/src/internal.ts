@@ -102,7 +102,7 @@ export {
 export { isAsLong, type PairTraffic, type Traffic, wouldOpen } from './core/coordinator/pair-traffic';
 export { listAbsent, pastRounds } from './core/coordinator/past-rounds';
 export { receiveProgressProof } from './core/coordinator/progress-proofs';
-export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
+export { MAX_READ_SKEW_MS, type VerifiedReader, verifyReader } from './core/coordinator/readers';
 export {
   type AcceptedElsewhere,
   checkContribution,
@@ -376,6 +376,7 @@ export {
 
 export { LocalCoordinator } from './local/local-coordinator';
 export { toEncryptedContribution } from './local/contribution-json';
+export { signRequest } from './local/signed-requests';
 export { LocalFleet, type LocalFleetOptions } from './local/local-fleet';
 export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-member';
 export { LocalRouter } from './local/local-router';

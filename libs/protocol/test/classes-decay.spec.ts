@@ -29,7 +29,7 @@ const readRho = (published?: Uint8Array): number =>
 
 /** Returns a function that runs a round of three routers, and returns its worst-case rho. */
 function start(options: object, isSettled = false): () => number {
-  const keys = createSecureAggregationKeys(3, { catalogue, clock: stoppedClock, ...options });
+  const keys = createSecureAggregationKeys(3, { catalogue, clock: stoppedClock, periodMs: 0, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map(
     (router) => new SecureRewardAggregatorNode(router, coordinator, { signalPeriodsDisjoint: true }),
@@ -71,7 +71,12 @@ it.each([{}, { owners: 'one' }])('reports an exhausted budget if the noise outgr
 });
 
 it("continues to decay after the coordinator's restarts", async () => {
-  const keys = createSecureAggregationKeys(1, { catalogue, ...TINY_FLEET, privacy: { rounds: 2, decay: 0.4 } });
+  const keys = createSecureAggregationKeys(1, {
+    catalogue,
+    ...TINY_FLEET,
+    periodMs: 0,
+    privacy: { rounds: 2, decay: 0.4 },
+  });
   let saved = JSON.stringify(keys.coordinator);
   const costs: number[] = [];
   for (let round = 0; round < 3; round++) {
@@ -92,6 +97,7 @@ describe('with six routers', () => {
     const { runRound } = createOwnersFleet('direct', {
       catalogue,
       privacy: { rounds: 2, decay: 0.4 },
+      periodMs: 0,
       clock: () => nowMs,
     });
     const run = async () => readRho((await runRound(() => signal)).outcome.published);

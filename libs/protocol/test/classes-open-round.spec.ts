@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Forgery } from '@secagg/crypto/internal';
 import { ledgerBalance } from '@secagg/dp-noise/internal';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { createSecureAggregationKeys, SecureRewardAggregatorCoordinator, SecureRewardAggregatorNode } from '../src';
 import { buildContribution } from '../src/internal';
 import { toEncryptedContribution } from '../src/local/contribution-json';
@@ -69,11 +69,11 @@ describe('after an early performSecureAggregation', () => {
     expect(() => contribute(0)).toThrow(expect.objectContaining({ code: 'stale_round', message }));
   });
 
-  it('lets routers join for a day, and then names abortRound', () => {
+  it('lets routers join for half a period, and then names abortRound', () => {
     const { time, contribute, aggregate } = start();
     contribute(0);
     aggregate(2);
-    time.nowMs += DAY_MS;
+    time.nowMs += 3 * HOUR_MS;
     contribute(1);
     time.nowMs++;
     const message = expect.stringContaining('abortRound');

@@ -114,7 +114,7 @@ it('leaves the round open if minParticipants is missing', () => {
 });
 
 it('charges a round in which every pair is closed', async () => {
-  const { runRound } = createOwnersFleet('direct', { catalogue: [PAIR], privacy: { rounds: 1 } });
+  const { runRound } = createOwnersFleet('direct', { catalogue: [PAIR], privacy: { rounds: 1 }, periodMs: 0 });
   const getSignal = () => createSignal({ [PAIR]: 10 });
   expect((await runRound(getSignal)).outcome).toMatchObject({ reason: 'all_withheld' });
   await expect(runRound(getSignal)).rejects.toMatchObject({ code: 'budget_exhausted' });

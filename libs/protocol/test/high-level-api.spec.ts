@@ -16,6 +16,7 @@ const options: SecureAggregationOptions = {
   owners: 'one',
   minParticipants: 2,
   unsafeNoNoise: true,
+  periodMs: 0,
 };
 const signal = (success_rate: number, total_samples: number): RequestSignal => ({
   schema_version: 1,

@@ -10,7 +10,7 @@ import { createOwnersFleet, createSignal, TRANSPORTS } from './support/owners-fl
 
 const signal = createSignal({ 'm:t': 1000 });
 const createKeys = (options: object = {}, routers = 3): SecureAggregationKeys =>
-  createSecureAggregationKeys(routers, { catalogue: ['m:t'], ...options });
+  createSecureAggregationKeys(routers, { catalogue: ['m:t'], periodMs: 0, ...options });
 
 function start(keys: SecureAggregationKeys, options: object = {}) {
   const coordinator = new SecureRewardAggregatorCoordinator(keys, options);

@@ -20,7 +20,7 @@ const restore = (keys: RouterKeys): RouterKeys => parseRouterKeys(JSON.stringify
 
 /** Creates keys with a budget for four rounds, and a node for each router. */
 function start(options: object = {}, previous: readonly RouterKeys[] = [], size = 3) {
-  const defaults = { catalogue: ['m:t'], minParticipants: size, privacy: { rounds: 4 } } as const;
+  const defaults = { catalogue: ['m:t'], minParticipants: size, periodMs: 0, privacy: { rounds: 4 } } as const;
   const keys = createSecureAggregationKeys(size, { ...defaults, clock, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const createNode = (router: RouterKeys, previousKeys?: RouterKeys) =>

@@ -17,7 +17,14 @@ const clock = () => nowMs;
 
 function start(routers: number, options: Partial<SecureAggregationOptions> = {}, declarations = {}) {
   const random = unsafeSeededRandom('request signals');
-  const keys = createSecureAggregationKeys(routers, { catalogue: [KEY], owners: 'one', clock, random, ...options });
+  const keys = createSecureAggregationKeys(routers, {
+    catalogue: [KEY],
+    owners: 'one',
+    periodMs: 0,
+    clock,
+    random,
+    ...options,
+  });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator, declarations));
   const run = (signal: Parameters<SecureRewardAggregatorNode['encryptRewardSignal']>[0], contributors = routers) => {

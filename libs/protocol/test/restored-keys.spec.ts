@@ -25,7 +25,7 @@ const createNode = (keys: RouterKeys, source: RoundSource, previousKeys?: Router
   new SecureRewardAggregatorNode(keys, source, { signalPeriodsDisjoint: true, previousKeys });
 
 function start() {
-  const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], privacy: { rounds: 2 }, clock });
+  const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], privacy: { rounds: 2 }, periodMs: 0, clock });
   return { routers: keys.routers, router: keys.routers[0], coordinator: new SecureRewardAggregatorCoordinator(keys) };
 }
 
@@ -227,7 +227,7 @@ describe('keys that 0.18.0 saved', () => {
 
   it('pass on the round number of the unit router, and report that its costs are omitted', () => {
     const emitWarning = jest.spyOn(process, 'emitWarning').mockImplementation();
-    const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], clock });
+    const keys = createSecureAggregationKeys(3, { catalogue: ['m:t'], periodMs: 0, clock });
     const previousKeys = parseCoordinatorKeys(saved['router'].coordinator, { clock });
     const coordinator = new SecureRewardAggregatorCoordinator(keys, { previousKeys });
     const previous = parse(saved['router'].routers[0]);
@@ -236,5 +236,44 @@ describe('keys that 0.18.0 saved', () => {
     expect(node.encryptRewardSignal(signal).aggregation_round).toBe(2);
     expect(emitWarning).toHaveBeenCalledWith(expect.any(String), { code: 'secagg_costs_not_inherited' });
     emitWarning.mockRestore();
+  });
+});
+
+/** Release 0.19.0 saved this fleet after the first of two affordable rounds. */
+describe('keys that 0.19.0 saved', () => {
+  const saved = JSON.parse(readFileSync(join(__dirname, 'fixtures/keys-0.19.0.json'), 'utf8'));
+  const save = (): void => undefined;
+
+  it('retain their budget and their terms, which have no period', async () => {
+    const keys = parseCoordinatorKeys(saved.coordinator, { clock });
+    const coordinator = new SecureRewardAggregatorCoordinator(keys, { save });
+    const connection = { send: (message: string) => coordinator.handle(message), save };
+    const routers: RouterKeys[] = saved.routers.map(parse).map(restore);
+    const [outcome] = await Promise.all([
+      coordinator.runRound({ collectMs: 200_000, committeeMs: 200_000 }),
+      ...routers.map((router) =>
+        new SecureRewardAggregatorNode(router, connection, { signalPeriodsDisjoint: true }).participate(signal),
+      ),
+    ]);
+    expect(outcome.signal).toMatchObject({ aggregation_round: 2, participant_count: 3 });
+    expect(getSpent(routers[0]) / routers[0].party.limits.budget.units).toBeCloseTo(1);
+  });
+
+  it('show no result to a stranger', async () => {
+    const coordinator = new SecureRewardAggregatorCoordinator(parseCoordinatorKeys(saved.coordinator), { save });
+    const response = await coordinator.handle({ type: 'poll', party: 'router-0' });
+    expect(JSON.parse(response).error.message).toContain('0.20.0 or later');
+  });
+
+  it('start the first period of their successors', () => {
+    const createKeys = () => createSecureAggregationKeys(3, { catalogue: ['m:t'], clock });
+    const previousKeys = parseCoordinatorKeys(saved.coordinator, { clock });
+    expect(() => new SecureRewardAggregatorCoordinator(createKeys(), { previousKeys }).openRound()).toThrow(
+      'one round per period',
+    );
+    const keys = createKeys();
+    const source = withSave(new SecureRewardAggregatorCoordinator(keys));
+    const node = createNode(keys.routers[0], source, parse(saved.routers[0]));
+    expect(() => node.encryptRewardSignal(signal)).toThrow('once per period');
   });
 });

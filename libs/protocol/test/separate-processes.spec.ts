@@ -17,6 +17,8 @@ import {
   type RunRoundOptions,
   SecureRewardAggregatorCoordinator,
 } from '../src';
+import { signRequest } from '../src/local/signed-requests';
+import { type TransportRequest } from '../src/local/transport-messages';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-processes-'));
 const script = join(directory, 'router.cjs');
@@ -96,6 +98,7 @@ beforeAll(async () => {
     owners: 'one',
     minParticipants: 3,
     unsafeNoNoise: true,
+    periodMs: 0,
   });
   savedCoordinator = JSON.stringify(fleet.coordinator);
   fleet.routers.forEach((router, i) => writeFileSync(getKeyFile(i), JSON.stringify(router)));
@@ -135,14 +138,17 @@ it("never gives the coordinator a member's secret keys", () => {
 
 it('ignores replayed, altered and malformed messages during a round', async () => {
   const recorded = requests.map((request) => JSON.parse(request)).filter(({ type }) => type !== 'poll');
+  // A router of the fleet sends them, because a stranger's messages would not reach the protocol.
+  const sender = parseRouterKeys(readFileSync(getKeyFile(0)));
+  const sign = (request: TransportRequest) => signRequest(sender, request, Date.now());
   const running = coordinator.runRound(PATIENT);
-  const { open } = JSON.parse(await coordinator.handle({ type: 'poll', party: 'router-0' }));
+  const { open } = JSON.parse(await coordinator.handle(sign({ type: 'poll', party: sender.id })));
   if (!open) while (keys.party.state.rounds.size < 2) await new Promise((resolve) => setTimeout(resolve, 5));
   const round = [...keys.party.state.rounds.keys()].at(-1);
   const { steps } = keys.party;
 
-  for (const request of recorded) await coordinator.handle(request);
-  const redirected = recorded.filter((request) => request.round).map((request) => ({ ...request, round }));
+  for (const request of recorded) await coordinator.handle(sign(request));
+  const redirected = recorded.filter((request) => request.round).map((request) => sign({ ...request, round }));
   const altered = await fc.sample(fc.tuple(fc.constantFrom(...recorded), fc.nat(), fc.nat(7)), {
     seed: 1,
     numRuns: 200,
@@ -150,7 +156,7 @@ it('ignores replayed, altered and malformed messages during a round', async () =
   for (const [request, position, bit] of altered) {
     const body = Buffer.from(request.body, 'base64');
     body[position % body.length] ^= 1 << bit;
-    await coordinator.handle({ ...request, body: body.toString('base64') });
+    await coordinator.handle(sign({ ...request, body: body.toString('base64') }));
   }
   const malformed = [
     undefined,

@@ -9,6 +9,7 @@ import {
   SecureRewardAggregatorCoordinator,
   SecureRewardAggregatorNode,
 } from '../src';
+import { signRequest } from '../src/local/signed-requests';
 import { TINY_FLEET } from './support/owners-fleet';
 
 const reward_signals = { 'm:t': { success_rate: 0.5, avg_latency: 1, total_samples: 900 } };
@@ -77,7 +78,13 @@ describe('a node with a connection', () => {
         },
         DECLARED,
       );
-    return { coordinator, send, restart, readState: () => parseRouterKeys(saved[0]).party.state };
+    return {
+      coordinator,
+      send,
+      restart,
+      router: keys.routers[0],
+      readState: () => parseRouterKeys(saved[0]).party.state,
+    };
   }
 
   it('resends the same contribution after a crash and pays once', async () => {
@@ -118,7 +125,7 @@ describe('a node with a connection', () => {
   });
 
   it('serves on the committee without contributing', async () => {
-    const { coordinator, send, restart } = createFleet(2);
+    const { coordinator, send, restart, router } = createFleet(2);
     const stop = new AbortController();
     const member = restart();
     const serving = member.serveCommittee({ abortSignal: stop.signal });
@@ -126,7 +133,8 @@ describe('a node with a connection', () => {
     expect(await running).toMatchObject({ reason: 'insufficient_participants' });
     stop.abort();
     await serving;
-    expect(JSON.parse(await send('{"type":"poll","party":"router-0"}')).work).toBeUndefined();
+    const poll = signRequest(router, { type: 'poll', party: router.id }, Date.now());
+    expect(JSON.parse(await send(JSON.stringify(poll)))).toEqual({ revision: expect.any(Number) });
   });
 
   it('sends nothing that it could not save', async () => {

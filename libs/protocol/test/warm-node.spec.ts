@@ -31,6 +31,7 @@ describe('when a node has already contributed', () => {
       ...TINY_FLEET,
       measures: ['success'],
       unsafeNoNoise: true,
+      periodMs: 0,
       clock: () => nowMs,
     });
     coordinator = new SecureRewardAggregatorCoordinator(keys);

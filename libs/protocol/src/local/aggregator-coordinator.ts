@@ -6,12 +6,13 @@
 import {
   type AbortReason,
   type Bytes,
+  type PartyId,
   type RoundConfig,
   type ScreenedResult,
   SecaggError,
   transcriptMessage,
 } from '@secagg/schema';
-import { checkOptions, DAY_MS, isFinalPhase } from '@secagg/schema/internal';
+import { checkOptions, DAY_MS, formatDuration, isFinalPhase } from '@secagg/schema/internal';
 import { auditTranscript } from '../auditor/audit-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
 import { roundOf } from '../core/coordinator/state';
@@ -20,6 +21,8 @@ import { roundKey } from '../core/round/verified-round';
 import { type RoundSource } from './aggregator-node';
 import { CoordinatorEndpoint } from './coordinator-endpoint';
 import { announceNextRound } from './decay';
+import { FleetGauges } from './fleet-gauges';
+import { type CoordinatorListener, createListener } from './http-listener';
 import { createSaver, type SaveKeys, withBase64Json } from './json';
 import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
@@ -27,7 +30,9 @@ import { type AggregationMetrics, checkMetrics, getAbortCode, getErrorCode } fro
 import { explainMissedMinimum, isBelowMinimum, type Participation } from './minimum-advice';
 import { type AggregationOutcome, type CollectOutcome } from './outcomes';
 import { checkExpiry, type CoordinatorKeys, requireSignedPairs } from './party-keys';
-import { inheritRoundNumber } from './previous-keys';
+import { getMaxDistanceMs } from './period-length';
+import { inheritLastRound } from './previous-keys';
+import { planPeriod, releasePeriod } from './round-period';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
 import { screenResult } from './screen-result';
@@ -54,28 +59,34 @@ const RESTORED_USE =
  *
  * If you pass the keys of the whole fleet, the committee runs in this process, and you call `collectContribution` and
  * `performSecureAggregation`. If you pass only the coordinator's keys, the nodes run the committee, and this process
- * cannot decrypt any contribution. Then pass each node's messages to `handle`, and call `runRound`.
+ * cannot decrypt any contribution. Then serve `listener`, and call `runRound` once per period.
  * @example
  * ```ts
- * import { readFileSync, writeFileSync } from 'node:fs';
+ * import { readFileSync, renameSync, writeFileSync } from 'node:fs';
  * import { createServer } from 'node:http';
- * import { text } from 'node:stream/consumers';
  * import { parseCoordinatorKeys, SecureRewardAggregatorCoordinator } from '@secagg/protocol';
  *
  * const keys = parseCoordinatorKeys(readFileSync('coordinator.json'));
- * const save = (json: string) => writeFileSync('coordinator.json', json, { flush: true });
+ * function save(json: string): void {
+ *   writeFileSync('coordinator.new', json, { mode: 0o600, flush: true });
+ *   renameSync('coordinator.new', 'coordinator.json');
+ * }
  * const coordinator = new SecureRewardAggregatorCoordinator(keys, { save });
- * createServer(async (request, response) => {
- *   response.end(await coordinator.handle(await text(request).catch(() => '')));
- * }).listen(8080, '127.0.0.1');
+ * createServer(coordinator.listener).listen(8080, '127.0.0.1');
  * console.log((await coordinator.runRound()).signal);
  * ```
  */
 export class SecureRewardAggregatorCoordinator implements RoundSource {
+  /**
+   * Responds to the nodes that connect with a `url`. Pass it to `createServer` of `node:http`, or to `app.post` of
+   * Express, before or after any body parser. It accepts messages of up to 32 MiB, which fits the largest catalogue.
+   */
+  readonly listener: CoordinatorListener;
   private readonly keys: CoordinatorKeys;
   /** Present if the committee runs in this process. */
   private readonly fleet: LocalFleet | undefined;
   private readonly endpoint: CoordinatorEndpoint;
+  private readonly gauges: FleetGauges;
   private readonly saveKeys: () => Promise<void>;
   private readonly metrics: AggregationMetrics | undefined;
   private current: string | undefined;
@@ -86,7 +97,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * Creates a coordinator whose committee runs in this process.
    * @param options `metrics` is the result of `createMetrics({ app: 'coordinator' })` from `@secagg/metrics`. It
    * records failures, contributions and completed rounds. `previousKeys` are the coordinator's latest keys from before a
-   * rotation, whose round numbers the new keys continue.
+   * rotation, whose round numbers and period the new keys continue.
    */
   constructor(
     keys: SecureAggregationKeys,
@@ -96,7 +107,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * Creates a coordinator whose committee runs in the nodes.
    * @param options `save` stores the coordinator's keys, so that it never reuses a round number after a restart.
    * `metrics` records failures, contributions and completed rounds. `previousKeys` are the coordinator's latest saved keys
-   * from before a rotation, whose round numbers the new keys continue.
+   * from before a rotation, whose round numbers and period the new keys continue.
    */
   constructor(
     keys: CoordinatorKeys,
@@ -138,26 +149,31 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     });
     this.metrics = options?.metrics;
     checkMetrics(this.metrics, 'coordinator');
-    if (options?.previousKeys !== undefined) inheritRoundNumber(this.keys, options.previousKeys);
-    this.endpoint = new CoordinatorEndpoint(this.keys, this.metrics);
+    if (options?.previousKeys !== undefined) inheritLastRound(this.keys, options.previousKeys);
+    this.gauges = new FleetGauges(this.keys, this.fleet !== undefined);
+    const { metrics } = this;
+    metrics?.beforeScrape?.(() => this.gauges.update(metrics));
+    this.endpoint = new CoordinatorEndpoint(this.keys, this.gauges, metrics);
+    this.listener = createListener(this.endpoint);
     this.saveKeys = createSaver(this.keys, options?.save ?? (() => undefined));
   }
 
   /**
-   * Responds to a message from a node's `send` function. An invalid message gets an error response and changes nothing.
+   * Responds to a message from a node's `send` function. If the message is invalid, or no router of the fleet has signed
+   * it, the response contains only an error, and nothing changes.
    * @param message The JSON message of at most 32 MiB, as text, bytes or a parsed value.
    * @returns The JSON text to return to the node.
    */
-  handle(message: unknown): Promise<string> {
-    return this.endpoint.handle(message);
+  async handle(message: unknown): Promise<string> {
+    return JSON.stringify(await this.endpoint.respond(message));
   }
 
   /**
-   * Runs one round with the nodes that call `participate`. Keep serving `handle` afterwards, so that the nodes can
+   * Runs one round with the nodes that call `participate`. Keep serving requests afterwards, so that the nodes can
    * fetch the result. Every committee member must be online when the committee forms, which happens in the first round
    * and every six days. In other rounds, the default 2-of-4 committee tolerates one member that is down.
    * @throws SecaggError `round_open` if a round is in progress, `invalid` for invalid options or if the committee runs
-   * in this process, `policy` if the keys have expired, or `budget_exhausted`.
+   * in this process, `policy` if the keys have expired or the period has not ended, or `budget_exhausted`.
    */
   async runRound(options: RunRoundOptions = {}): Promise<AggregationOutcome> {
     checkOptions<RunRoundOptions>('runRound', options, {
@@ -177,6 +193,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     let outcome: AggregationOutcome = { signal: null, reason: 'committee_unavailable' };
     try {
       checkExpiry(this.keys);
+      // Fail before the committee forms, because no node is online between two periods.
+      planPeriod(this.keys.party, this.keys.clock());
       if (await this.formCommittee(committeeMs))
         outcome = await this.collectAndOpen({ minParticipants, collectMs, committeeMs });
       else this.metrics?.roundFailed('committee_unavailable');
@@ -192,9 +210,10 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
 
   /**
    * Returns the open round, encoded for routers, and announces a new one if none is open. The round stays open until
-   * `performSecureAggregation` has enough contributions, or until you call `abortRound`. Routers can join it for a day.
-   * @throws SecaggError `budget_exhausted` or `policy` if no round can be announced, or `policy` if the open round is
-   * too old to join.
+   * `performSecureAggregation` has enough contributions, or until you call `abortRound`. Routers can join it for
+   * half a period.
+   * @throws SecaggError `budget_exhausted` or `policy` if no round can be announced, as before the end of the period, or
+   * `policy` if the open round is too old to join.
    */
   openRound(): Bytes {
     const { party, clock } = this.keys;
@@ -211,10 +230,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       }
     }
     const { config } = roundOf(party.state, this.current).verified;
-    if (clock() - config.round_time_ms > party.state.view.policy.clock_tolerance_ms)
+    const joinMs = Math.min(party.state.view.policy.clock_tolerance_ms, getMaxDistanceMs(party.periodMs));
+    if (clock() - config.round_time_ms > joinMs)
       throw new SecaggError(
         'policy',
-        `round ${config.round} has been open for more than a day, so routers cannot join it; finish it with ` +
+        `round ${config.round} has been open for more than ${formatDuration(joinMs)}, so routers cannot join it; finish it with ` +
           'performSecureAggregation, or with abortRound if too few routers contributed',
       );
     return withBase64Json(party.open(this.current));
@@ -228,6 +248,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     try {
       const { bytes, cluster } = fromEncryptedContribution(contribution);
       const receipt = this.endpoint.receiveContribution(roundKey(cluster, contribution.aggregation_round), bytes);
+      this.gauges.recordContact(contribution.router_id as PartyId);
       return { accepted: true, receipt: withBase64Json(receipt) };
     } catch (error) {
       this.metrics?.messageRefused(getErrorCode(error));
@@ -324,6 +345,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       await this.saveKeys();
     } catch (error) {
       party.forget(key);
+      releasePeriod(party);
       throw error;
     }
     const round = roundOf(party.state, key);
@@ -386,6 +408,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     this.finished = key;
     if (!round.decision || (round.phase !== 'published' && round.phase !== 'aborted')) {
       this.metrics?.roundFailed('committee_unavailable');
+      this.metrics?.roundUnpublished?.(round.verified.config.cluster);
       return { signal: null, reason: 'committee_unavailable' };
     }
     const transcript = coordinator.transcript(key);
@@ -398,6 +421,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       if (implausible) return { signal: null, reason: 'implausible', implausible, published };
       return { ...result, ...explainEmptySignal(result, round.verified.config), published };
     }
+    releasePeriod(coordinator);
+    this.metrics?.roundUnpublished?.(round.verified.config.cluster);
     const { body } = audited.decision;
     const reason = body.kind === 'abort' ? body.reason : 'committee_unavailable';
     this.metrics?.roundFailed(getAbortCode(reason));

@@ -32,7 +32,7 @@ import {
 } from '@secagg/schema/internal';
 import { type PublishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
-import { checkRound } from '../core/router/check-round';
+import { checkRound, checkUnanswered } from '../core/router/check-round';
 import { sameBytes } from '../core/wire/documents';
 import { getClusterName } from './cluster-name';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
@@ -42,9 +42,11 @@ import { type AggregatorNodeOptions, checkNodeOptions } from './node-options';
 import { checkExpiry, requireSignedPairs, type RouterKeys } from './party-keys';
 import { inheritFromKeys } from './previous-keys';
 import { type Declarations, encodeLocalSignal, resolveDeclarations, warnAboutPairs } from './signal-encoding';
+import { checkSignalAge, checkSignalPeriod, checkWait } from './signal-period';
 import { emitWarningOnce, sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 import { screenResult } from './screen-result';
+import { type TransportResponse } from './transport-messages';
 
 /** Provides the open round to a node. The node verifies everything that it receives from this source. */
 export interface RoundSource {
@@ -66,7 +68,7 @@ const SEND_DELAY_MS = 250;
 
 const MISSING_SAVE =
   'a node with restored keys or previousKeys needs a `save` function, or a restart would reset the budget; create it ' +
-  'with `{ openRound: () => coordinator.openRound(), save }`, or with `{ send, save }` and call participate';
+  'with `{ openRound: () => coordinator.openRound(), save }`, or with `{ url, save }` and call participate';
 
 /**
  * Encrypts one router's signals and verifies the published results.
@@ -75,15 +77,18 @@ const MISSING_SAVE =
  * in another process, call `participate`, which also performs this router's committee work.
  * @example
  * ```ts
- * import { readFileSync, writeFileSync } from 'node:fs';
+ * import { readFileSync, renameSync, writeFileSync } from 'node:fs';
  * import { parseRouterKeys, SecureRewardAggregatorNode } from '@secagg/protocol';
  *
  * const node = new SecureRewardAggregatorNode(parseRouterKeys(readFileSync('router-0.json')), {
- *   send: async (body) => (await fetch('http://127.0.0.1:8080', { method: 'POST', body })).text(),
- *   save: (json) => writeFileSync('router-0.json', json, { flush: true }),
+ *   url: 'http://127.0.0.1:8080',
+ *   save(json) {
+ *     writeFileSync('router-0.new', json, { mode: 0o600, flush: true });
+ *     renameSync('router-0.new', 'router-0.json');
+ *   },
  * });
  * const reward_signals = { 'gpt-4:code': { success_rate: 0.9, avg_latency: 1.5, total_samples: 800 } };
- * console.log((await node.participate({ reward_signals }))?.signal);
+ * console.log((await node.participate({ reward_signals, request_bounds: { latency_s: 60 } }))?.signal);
  * ```
  */
 export class SecureRewardAggregatorNode {
@@ -113,7 +118,7 @@ export class SecureRewardAggregatorNode {
     if (!keys?.party || !keys.id)
       throw new SecaggError('invalid', 'invalid keys: expected one of keys.routers or the result of parseRouterKeys');
     if (typeof coordinator !== 'object' || coordinator === null)
-      throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ send, save }`');
+      throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ url, save }`');
     checkNodeOptions(options, 'openRound' in coordinator ? undefined : coordinator);
     if (coordinator.save !== undefined) checkFunction('save', coordinator.save);
     this.layout = requireSignedPairs(keys);
@@ -149,9 +154,10 @@ export class SecureRewardAggregatorNode {
    * Clips a local signal, adds this router's share of the noise and encrypts it for the open round. This charges the
    * router's privacy budget. The signal must belong to the round's cluster. Check `signalReport` afterwards.
    * @throws SecaggError `invalid` if the signal is invalid or belongs to another cluster, or if the keys were restored and
-   * the node has no synchronous `save` function. Throws `stale_round` if this router has already contributed to the round,
-   * `duplicate` if the signal may overlap the previous one, `policy` if the keys measure latency
-   * and the signal does not declare it, or `policy` or `budget_exhausted` if the router must not take part.
+   * the node has no synchronous `save` function. Throws `stale_round` if this router has already contributed to the round
+   * or the signal belongs to another one, `duplicate` if the signal may overlap the previous one, `policy` if the keys measure latency
+   * and the signal does not declare it, or `policy` or `budget_exhausted` if the router must not take part, as
+   * within the period of its last contribution.
    */
   encryptRewardSignal(signal: LocalSignal): EncryptedRewardContribution {
     const { coordinator } = this;
@@ -174,9 +180,10 @@ export class SecureRewardAggregatorNode {
    * router contributed before a restart to a round that is still in progress, it resumes that round and ignores `signal`.
    * @param signal The local signal. Only `reward_signals` is required.
    * @returns The result, or undefined if the round was aborted or had no outcome.
-   * @throws SecaggError `invalid` for an invalid signal, `policy` if the keys have expired, or `unavailable` if the
-   * coordinator is unreachable. If this router or the coordinator rejects the contribution, as with `budget_exhausted`
-   * or an undeclared latency, the error is thrown when the round has finished, because the other routers may need this one's committee work.
+   * @throws SecaggError `invalid` for an invalid signal, `policy` if the keys have expired, `stale_round` if no round
+   * starts within half a period of the signal's end, or `unavailable` if the coordinator is unreachable. If this router or
+   * the coordinator rejects the contribution, as with `budget_exhausted` or an undeclared latency, the error is thrown
+   * when the round has finished, because the other routers may need this one's committee work.
    */
   async participate(
     signal: LocalSignal,
@@ -243,7 +250,10 @@ export class SecureRewardAggregatorNode {
   }
 
   private updateBudgetMetrics(): void {
-    this.metrics?.privacyBudget?.(describeBudget(this.keys.party, this.keys.clock()));
+    const update = (): void => this.metrics?.privacyBudget?.(describeBudget(this.keys.party, this.keys.clock()));
+    update();
+    // The budget also refills with time alone.
+    this.metrics?.beforeScrape?.(update);
   }
 
   /** Stores the keys of a node that has a {@link RoundSource}. */
@@ -259,7 +269,7 @@ export class SecureRewardAggregatorNode {
 
   private requireLink(): CoordinatorLink {
     if (this.coordinator instanceof CoordinatorLink) return this.coordinator;
-    throw new SecaggError('invalid', 'this method needs a node that was created with `{ send, save }`');
+    throw new SecaggError('invalid', 'this method needs a node that was created with `{ url, save }`');
   }
 
   private async runRound(
@@ -268,8 +278,7 @@ export class SecureRewardAggregatorNode {
     abortSignal?: AbortSignal,
   ): Promise<ScreenedResult<PublishedResult> | undefined> {
     const round =
-      (await this.findInterruptedRound(link, abortSignal)) ??
-      this.decodeRound(await link.pollUntil((response) => response.open, undefined, abortSignal));
+      (await this.findInterruptedRound(link, abortSignal)) ?? (await this.waitForRound(link, signal, abortSignal));
     const key = getRoundKey(round);
     // A rejected contribution that was charged is still settled, which refunds the charge.
     let isCharged = false;
@@ -294,12 +303,26 @@ export class SecureRewardAggregatorNode {
     return result;
   }
 
+  /** Gives up when the signal expires, so that the node is free for the next period's signal. */
+  private async waitForRound(
+    link: CoordinatorLink,
+    { signal }: ParsedSignal,
+    abortSignal?: AbortSignal,
+  ): Promise<OpenRound> {
+    const select = ({ open }: TransportResponse): string | undefined => {
+      if (open === undefined) checkSignalAge(this.keys.party, signal, this.keys.clock());
+      return open;
+    };
+    return this.decodeRound(await link.pollUntil(select, undefined, abortSignal));
+  }
+
   /** Returns this router's latest round if it is still in progress. Settles that round if it has finished unobserved. */
   private async findInterruptedRound(link: CoordinatorLink, abortSignal?: AbortSignal): Promise<OpenRound | undefined> {
     const latest = [...this.keys.party.state.participations.values()].at(-1);
     if (!latest || latest.outcome) return undefined;
     const round = getRoundKey(latest);
-    const { finished } = await link.request({ type: 'poll', party: this.keys.id, round }, abortSignal);
+    const { error, finished } = await link.request({ type: 'poll', party: this.keys.id, round }, abortSignal);
+    if (error) throw new SecaggError(error.code, error.message);
     if (!finished) return { announcement: latest.announcement, epoch_certificate: latest.epochCertificate };
     const { transcript } = finished;
     if (transcript === undefined) return undefined;
@@ -343,9 +366,13 @@ export class SecureRewardAggregatorNode {
     const { party, clock } = this.keys;
     checkCluster(signal, this.declared, party.clusterHash ?? config.cluster, 'invalid');
     const nowMs = clock();
+    // `checkRound` can reject an early round too, but cannot say how long to wait.
+    checkUnanswered(party.state, config);
+    checkWait(party, nowMs);
     const round = checkRound(party.state, party, open, nowMs);
     const previous = party.findPreviousSignal();
     checkPeriod(signal, this.declared, previous, nowMs);
+    checkSignalPeriod(party, signal, config, nowMs);
     const terms = { catalogue: party.catalogue, layout: this.layout };
     const { vector, report, missing } = encodeLocalSignal(signal, this.declared, config, terms);
     const bytes = party.build(round, vector, nowMs);
@@ -359,10 +386,13 @@ export class SecureRewardAggregatorNode {
     warnAboutPairs(this.report);
     party.lastSignal = {
       roundKey: roundKey(config.cluster, config.round),
+      startMs: signal.period_start === undefined ? undefined : Date.parse(signal.period_start),
       endMs: Date.parse(signal.timestamp),
+      claimedMs: Math.floor(nowMs),
       sequence: signal.aggregation_round,
       previousEndMs: previous?.endMs,
       previousSequence: previous?.sequence,
+      previousClaimedMs: previous?.claimedMs,
     };
     this.updateBudgetMetrics();
     return bytes;

@@ -14,11 +14,19 @@ import { type FleetView } from '../core/fleet/fleet-view';
 import { roundKey } from '../core/round/verified-round';
 import { isSignedBy } from '../core/wire/documents';
 import { getClusterName } from './cluster-name';
+import { type FleetGauges } from './fleet-gauges';
 import { parseJson, readBytes, toBase64 } from './json';
-import { type AggregationMetrics, getErrorCode } from './metrics';
+import { type AggregationMetrics } from './metrics';
 import { type CoordinatorKeys } from './party-keys';
+import { authenticate } from './signed-requests';
 import { sleep, startStopwatch } from './system';
-import { type PollRequest, requestSchema, type StatementRequest, type TransportResponse } from './transport-messages';
+import {
+  type PollRequest,
+  requestSchema,
+  type StatementRequest,
+  type TransportRequest,
+  type TransportResponse,
+} from './transport-messages';
 
 /** The longest delay of a poll. Some committee work becomes due with time alone, so members must poll this often. */
 const MAX_POLL_MS = 1000;
@@ -51,24 +59,36 @@ export class CoordinatorEndpoint {
 
   constructor(
     private readonly keys: CoordinatorKeys,
+    private readonly gauges: FleetGauges,
     private readonly metrics?: AggregationMetrics,
   ) {}
 
   /** Returns the response to a message. A rejected message yields an error response and changes nothing. */
-  async handle(message: unknown): Promise<string> {
-    let response: Response;
+  async respond(message: unknown): Promise<TransportResponse> {
     try {
       const request = parseJson(requestSchema, message, 'message');
+      this.gauges.recordContact(authenticate(this.keys, request));
       if (request.type === 'poll' && request.after === this.revision) await this.waitForChange();
-      if (request.type === 'poll') response = this.poll(request);
-      else if (request.type === 'statement') response = this.receiveStatement(request);
-      else response = { receipt: toBase64(this.receiveContribution(request.round, readBytes(request.body, 'body'))) };
+      const response = this.dispatch(request);
+      return { revision: this.revision, ...response };
     } catch (error) {
-      this.metrics?.messageRefused(getErrorCode(error));
-      if (!(error instanceof SecaggError)) throw error;
-      response = { error: { code: error.code, message: error.message.slice(0, 2000) } };
+      if (error instanceof SecaggError) return this.reject(error);
+      this.metrics?.messageRefused('internal');
+      throw error;
     }
-    return JSON.stringify({ revision: this.revision, ...response });
+  }
+
+  /** Counts a rejection and returns its response. That omits the revision, which shows when rounds take place. */
+  reject({ code, message, details }: SecaggError): TransportResponse {
+    this.metrics?.messageRefused(code);
+    const nowMs = details['now_ms'] as number | undefined;
+    return { revision: 0, error: { code, message: message.slice(0, 2000) }, now_ms: nowMs };
+  }
+
+  private dispatch(request: TransportRequest): Response {
+    if (request.type === 'poll') return this.poll(request);
+    if (request.type === 'statement') return this.receiveStatement(request);
+    return { receipt: toBase64(this.receiveContribution(request.round, readBytes(request.body, 'body'))) };
   }
 
   /** Verifies and adds a contribution, and returns the encoded receipt. The caller counts a rejection. */

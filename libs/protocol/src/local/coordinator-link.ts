@@ -12,10 +12,12 @@ import {
   workMessage,
 } from '@secagg/schema/internal';
 import { epochsToErase, ownEpoch } from '../core/member/epochs';
+import { createHttpSender, PermanentError, type Sender } from './http-sender';
 import { createSaver, parseJson, readBytes, type SaveKeys, toBase64 } from './json';
 import { type CommitteeDesk, type LocalMember } from './local-member';
 import { type FailureMetrics } from './metrics';
 import { type RouterKeys } from './party-keys';
+import { signRequest } from './signed-requests';
 import { sleep } from './system';
 import {
   responseSchema,
@@ -27,11 +29,13 @@ import {
 
 /** How a node reaches a coordinator in another process, and where it stores its state. */
 export interface CoordinatorConnection {
+  /** The URL of the coordinator's `listener`. It must use HTTPS, unless it is on this machine, and must not redirect. */
+  readonly url?: string | URL;
   /**
-   * Delivers a message to the coordinator's `handle` method and resolves with the response. The coordinator may delay
-   * a response by one second. If this function rejects, the node sends the message again.
+   * Replaces `url` for any other transport. Delivers a message to the coordinator's `handle` method and resolves with the
+   * response. The coordinator may delay a response by one second. If this function rejects, the node sends the message again.
    */
-  readonly send: (message: string) => Promise<string>;
+  readonly send?: (message: string) => Promise<string>;
   /** Stores the node's keys. The node saves every privacy charge and vote before it sends the corresponding message. */
   readonly save: SaveKeys;
   /** How long to retry a message before reporting that the coordinator is unreachable. Defaults to 30 seconds. */
@@ -48,6 +52,9 @@ const ERASE_GRACE_MS = DAY_MS;
 
 export class CoordinatorLink {
   readonly save: () => Promise<void>;
+  private readonly send: Sender;
+  /** The coordinator's clock minus this node's. Only the signatures of requests use it. */
+  private clockOffsetMs = 0;
 
   constructor(
     private readonly keys: RouterKeys,
@@ -56,13 +63,13 @@ export class CoordinatorLink {
   ) {
     if (typeof connection.save !== 'function')
       throw new SecaggError('invalid', 'a connection needs a `save` function, or a restart would reset the budget');
-    checkFunction('send', connection.send);
+    this.send = createSender(connection);
     this.save = createSaver(keys, connection.save);
   }
 
   /**
    * Sends a request until the coordinator responds. Resending is safe, because every request is idempotent.
-   * @throws SecaggError `unavailable` if no valid response arrives in time.
+   * @throws SecaggError `unavailable` if no valid response arrives in time, or `too_large` if a server rejects the size.
    */
   async request(request: TransportRequest, abortSignal?: AbortSignal): Promise<TransportResponse> {
     const { retryMs = 30_000 } = this.connection;
@@ -70,13 +77,29 @@ export class CoordinatorLink {
     for (;;) {
       abortSignal?.throwIfAborted();
       try {
-        return parseJson(responseSchema, await this.connection.send(JSON.stringify(request)), 'response', Infinity);
+        const response = await this.exchange(request, abortSignal);
+        if (response.now_ms === undefined) return response;
+        this.clockOffsetMs = response.now_ms - this.keys.clock();
+        return await this.exchange(request, abortSignal);
       } catch (error) {
+        abortSignal?.throwIfAborted();
+        if (error instanceof PermanentError) throw error;
         const cause = error instanceof Error ? error.message : String(error);
         if (timeout.aborted)
           throw new SecaggError('unavailable', `no valid response from the coordinator in ${retryMs} ms: ${cause}`);
       }
       await sleep(RETRY_DELAY_MS, abortSignal);
+    }
+  }
+
+  private async exchange(request: TransportRequest, abortSignal?: AbortSignal): Promise<TransportResponse> {
+    const message = JSON.stringify(signRequest(this.keys, request, this.keys.clock() + this.clockOffsetMs));
+    const text = await this.send(message, abortSignal);
+    try {
+      return parseJson(responseSchema, text, 'response', Infinity);
+    } catch (error) {
+      const advice = `check that the server passes messages of ${message.length} bytes to the coordinator`;
+      throw new Error(`${(error as Error).message}; ${advice}`, { cause: error });
     }
   }
 
@@ -132,6 +155,15 @@ export class CoordinatorLink {
     this.metrics?.messageRefused(error.code);
     this.connection.onCommitteeError?.(error);
   }
+}
+
+function createSender(connection: CoordinatorConnection): Sender {
+  const { url, send } = connection;
+  if ((url === undefined) === (send === undefined))
+    throw new SecaggError('invalid', 'invalid connection: expected exactly one of `url` and `send`', { path: 'url' });
+  if (url !== undefined) return createHttpSender(url);
+  checkFunction('send', send);
+  return (message) => (send as NonNullable<typeof send>).call(connection, message);
 }
 
 /** Presents work that has already arrived to a member, and collects the member's statements instead of sending them. */

@@ -8,6 +8,7 @@ import { roundKey } from '../core/round/verified-round';
 import { getClusterName } from './cluster-name';
 import { type LocalRouter } from './local-router';
 import { type CoordinatorKeys } from './party-keys';
+import { planPeriod } from './round-period';
 import { type SecureAggregationOptions } from './secure-aggregation-options';
 
 /** @throws SecaggError `invalid` if `privacy.decay` is out of range, or if rounds have no cost. */
@@ -35,9 +36,11 @@ export function announceNextRound(keys: CoordinatorKeys, routers: readonly Local
   const { party, plan, decay } = keys;
   const cluster = getClusterName(party);
   const rho = decay === undefined ? plan.privacy.rho : chooseRho(keys, decay, routers, nowMs);
+  const { startMs, roundTimeMs, recentRounds } = planPeriod(party, nowMs);
   try {
     const privacy = { ...plan.privacy, rho };
-    party.commit(announceRound(party.state, party.context, { ...plan, privacy, cluster }, nowMs, true));
+    party.commit(announceRound(party.state, party.context, { ...plan, privacy, cluster, startMs }, roundTimeMs, true));
+    party.recentRounds = recentRounds;
   } catch (error) {
     const isTooNoisy = error instanceof SecaggError && error.details.privacy === 'variance_out_of_range';
     throw decay !== undefined && isTooNoisy ? createExhaustedError() : error;

@@ -23,7 +23,7 @@ export function readBytes(value: unknown, name: string): Bytes {
 }
 
 /** Large enough for the base64 form of the largest contribution. */
-const MAX_JSON_LENGTH = 32 * 1024 * 1024;
+export const MAX_JSON_LENGTH = 32 * 1024 * 1024;
 
 /**
  * Validates JSON, given as text, as UTF-8 bytes or as a parsed value. Errors never quote the input, because it may

@@ -60,10 +60,21 @@ import { LocalParty } from './local-party';
 /** Whether the coordinator rejected an invalid contribution, or accepted it until a member proved it invalid. */
 export type InvalidInput = 'rejected' | 'disputed';
 
+/** The rounds at which the next period may start. */
+export interface RecentRounds {
+  /** The times of the latest rounds, in ascending order. Those between the first and the last were aborted. */
+  readonly timesMs: readonly number[];
+  /** Whether the last round was aborted too, so that its period may be repeated. */
+  readonly isAborted: boolean;
+}
+
 export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEvent> {
   readonly context: CoordinatorContext;
   /** The number of events applied so far. */
   steps = 0;
+  /** The shortest period of the high-level API, or 0 if it has none. */
+  periodMs = 0;
+  recentRounds: RecentRounds | undefined;
   private readonly stored = new Map<string, Map<PartyId, Bytes>>();
   /** Cached member views of closed rounds, retained until each round finishes. */
   private readonly shown = new Map<string, ReadonlyMap<PartyId, ShownContribution>>();

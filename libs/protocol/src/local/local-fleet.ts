@@ -45,7 +45,10 @@ export interface LocalFleetOptions {
   readonly clusterHash?: ClusterHash;
   readonly cluster?: Partial<ClusterPolicy>;
   readonly policy?: Partial<
-    Pick<FleetPolicy, 'suites' | 'sealing_suites' | 'clock_tolerance_ms' | 'freshness' | 'protocol_versions'>
+    Pick<
+      FleetPolicy,
+      'suites' | 'sealing_suites' | 'clock_tolerance_ms' | 'freshness' | 'protocol_versions' | 'readers'
+    >
   >;
   readonly limits?: Partial<RouterLimits>;
   readonly timings?: Partial<CoordinatorTimings>;

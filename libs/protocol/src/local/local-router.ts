@@ -34,12 +34,17 @@ import { type LocalCoordinator } from './local-coordinator';
 /** The latest signal that a router contributed. */
 export interface LastSignal {
   readonly roundKey: string;
+  /** The signal's `period_start`, if it has one. */
+  readonly startMs?: number;
   readonly endMs: number;
+  /** When the router contributed the signal, by its own clock. Absent in keys from earlier releases. */
+  readonly claimedMs?: number;
   /** The signal's own `aggregation_round`. */
   readonly sequence?: number;
   /** The end of the signal before it, which applies again if this round publishes nothing of this router. */
   readonly previousEndMs?: number;
   readonly previousSequence?: number;
+  readonly previousClaimedMs?: number;
 }
 
 /** Records the costs that a ledger has inherited from one sequence of earlier keys, so that none is added twice. */
@@ -52,6 +57,8 @@ export interface Inheritance {
 
 export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   lastSignal: LastSignal | undefined;
+  /** The shortest period of the high-level API, or 0 if it has none. */
+  periodMs = 0;
   /** The sorted pairs that the high-level API sends. For a round's other pairs, it sends only noise. */
   catalogue: readonly string[] | undefined;
   /** The `cluster_hash` of signals and results, if it differs from the cluster's name in messages. */
@@ -72,12 +79,15 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   }
 
   /** Returns the latest signal that a round has published or may still publish. */
-  findPreviousSignal(): PreviousSignal | undefined {
-    const { lastSignal, state } = this;
-    const outcome = lastSignal && state.participations.get(lastSignal.roundKey)?.outcome;
-    if (outcome !== 'aborted' && outcome !== 'left_out') return lastSignal;
-    const { previousEndMs: endMs, previousSequence: sequence } = lastSignal ?? {};
-    return endMs === undefined ? undefined : { endMs, sequence };
+  findPreviousSignal(): (PreviousSignal & { readonly claimedMs: number }) | undefined {
+    const { lastSignal: last, state } = this;
+    if (!last) return undefined;
+    const outcome = state.participations.get(last.roundKey)?.outcome;
+    const { endMs, sequence, claimedMs } =
+      outcome === 'aborted' || outcome === 'left_out'
+        ? { endMs: last.previousEndMs, sequence: last.previousSequence, claimedMs: last.previousClaimedMs }
+        : last;
+    return endMs === undefined ? undefined : { endMs, sequence, claimedMs: claimedMs ?? endMs };
   }
 
   /** Returns the inverse of the delta in this router's latest round, or undefined if it has never contributed. */

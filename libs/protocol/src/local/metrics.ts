@@ -5,11 +5,13 @@ import { type AbortReason, type ProblemCode, SecaggError } from '@secagg/schema'
 import { breaksPromise, effectiveBudget } from '../core/round/budget';
 import { type LocalRouter } from './local-router';
 
-/** The functions that count failures. Every result of `createMetrics` from `@secagg/metrics` has them. */
+/** The functions that both classes call. Every result of `createMetrics` from `@secagg/metrics` has them. */
 export interface FailureMetrics {
   messageRefused(code: ProblemCode): void;
   roundFailed(code: ProblemCode): void;
   roundImplausible(cluster: string): void;
+  /** Registers the function that updates the gauges before each scrape. */
+  beforeScrape?(update: () => void): void;
 }
 
 /** A router's budget as epsilons. `usedRatio` is the share that is spent, measured in rho. */
@@ -31,6 +33,11 @@ export interface AggregationMetrics extends FailureMetrics {
   contributionAccepted(cluster: string, seconds: number): void;
   contributionChecked(seconds: number): void;
   roundCompleted(cluster: string, seconds: number, participants: number, rate: number): void;
+  roundUnpublished?(cluster: string): void;
+  nodesActive?(count: number): void;
+  nodesMissing?(count: number): void;
+  certificatesDue?(count: number): void;
+  committee?(counts: { readonly seats: number; readonly answering: number; readonly quorum: number }): void;
 }
 
 const FAILURE_FUNCTIONS = ['messageRefused', 'roundFailed', 'roundImplausible'] as const;

@@ -1,4 +1,4 @@
-/** Carries a router's privacy state and the coordinator's round number over to new keys, for the option `previousKeys`. */
+/** Carries a router's privacy state and the coordinator's last round over to new keys, for the option `previousKeys`. */
 import { identityPublicKey } from '@secagg/crypto/internal';
 import { inheritCosts } from '@secagg/dp-noise/internal';
 import { type Bytes, SecaggError } from '@secagg/schema';
@@ -6,6 +6,7 @@ import { sameBytes } from '../core/wire/documents';
 import { getClusterName } from './cluster-name';
 import { type LocalRouter } from './local-router';
 import { type CoordinatorKeys, type RouterKeys } from './party-keys';
+import { getRecentRounds } from './round-period';
 import { emitWarningOnce } from './system';
 
 /** Matches no round. The old key could match an unrelated round, because new keys can count from 1 in the same cluster. */
@@ -40,17 +41,19 @@ export function inheritFromKeys({ party: router }: RouterKeys, previous: RouterK
 }
 
 /**
- * Makes the next round of `keys` follow the last round of `previous`. The number never decreases, so the same
- * `previous` can be passed again after a restart.
+ * Makes the next round of `keys` follow the last round of `previous`, in number and in time. Neither decreases, so the
+ * same `previous` can be passed again after a restart.
  * @throws SecaggError `invalid`, in which case nothing has changed.
  */
-export function inheritRoundNumber({ party }: CoordinatorKeys, previous: CoordinatorKeys): void {
+export function inheritLastRound({ party }: CoordinatorKeys, previous: CoordinatorKeys): void {
   const earlier = previous?.party?.state?.latestRound;
   if (!earlier)
     throw invalid("expected the old keys.coordinator, or the result of parseCoordinatorKeys for the old keys' JSON");
   const { latestRound } = party.state;
   const cluster = getClusterName(party);
   latestRound.set(cluster, Math.max(latestRound.get(cluster) ?? 0, ...earlier.values()));
+  const inherited = getRecentRounds(previous.party);
+  if (Math.max(...inherited.timesMs) > Math.max(...getRecentRounds(party).timesMs)) party.recentRounds = inherited;
 }
 
 /** Adds only the costs that the ledger lacks, because the earlier keys may be the same as before, or a later version. */
@@ -87,9 +90,9 @@ function checkDecay({ hasDecay }: LocalRouter): void {
 function inheritLastSignal(router: LocalRouter, earlier: LocalRouter): void {
   const inherited = earlier.findPreviousSignal();
   if (!inherited) return;
-  const { endMs, sequence } = inherited;
+  const { endMs, sequence, claimedMs } = inherited;
   const own = router.lastSignal;
-  if (!own || own.endMs < endMs) router.lastSignal = { roundKey: NO_ROUND, endMs, sequence };
+  if (!own || own.endMs < endMs) router.lastSignal = { roundKey: NO_ROUND, endMs, sequence, claimedMs };
   else if ((own.previousEndMs ?? -Infinity) < endMs)
-    router.lastSignal = { ...own, previousEndMs: endMs, previousSequence: sequence };
+    router.lastSignal = { ...own, previousEndMs: endMs, previousSequence: sequence, previousClaimedMs: claimedMs };
 }

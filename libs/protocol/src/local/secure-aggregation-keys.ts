@@ -63,7 +63,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   if (typeof quotas !== 'boolean')
     throw invalid('quotas', `quotas must be true or false, got ${typeof quotas} ${String(quotas)}`);
   checkDecay(options);
-  const { catalogue, ...setup } = createRecommendedSetup(n, options);
+  const { catalogue, periodMs, ...setup } = createRecommendedSetup(n, options);
   const clusterHash = (options.clusterHash ??
     createClusterHash('local', Buffer.from(random(16)).toString('hex'))) as ClusterHash;
   const fleet = new LocalFleet({
@@ -73,12 +73,14 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
     nowMs: clock(),
     clusterHash: toClusterName(clusterHash),
     cluster: { ...setup.cluster, max_groups: 1 },
-    // A round stays open until the caller closes it, and routers may contribute at any time before then.
+    // A round stays open until the caller closes it. The nodes measure periods on their own clocks, whatever its date.
     policy: { ...setup.policy, clock_tolerance_ms: DAY_MS },
     limits: setup.limits,
   });
   const decay = options.privacy?.decay;
+  fleet.coordinator.periodMs = periodMs;
   for (const router of fleet.routers) {
+    router.periodMs = periodMs;
     router.catalogue = catalogue;
     if (clusterHash !== fleet.cluster) router.clusterHash = clusterHash;
     if (decay !== undefined) router.hasDecay = true;

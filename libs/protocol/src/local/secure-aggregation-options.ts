@@ -24,6 +24,11 @@ export interface SecureAggregationOptions {
   /** Returns the current time in Unix milliseconds. Defaults to `Date.now`. */
   readonly clock?: () => number;
   /**
+   * The shortest period that a sum may cover. Defaults to six hours, as in the services. Change it only for tests,
+   * because a sum of a short period can reveal one router's totals. With 0, rounds can follow each other immediately.
+   */
+  readonly periodMs?: number;
+  /**
    * The minimum number of contributions needed to open a round. It is part of the announcement, so a later call cannot
    * lower it. Defaults to at least three quarters of the routers, such as 5 of 6.
    *
@@ -100,6 +105,7 @@ const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
   catalogue: 'sensitive',
   owners: 'sensitive',
   unit: 'sensitive',
+  periodMs: 'sensitive',
   minParticipants: 'sensitive',
   minRoutersPerPair: 'sensitive',
   quotas: 'sensitive',
@@ -137,6 +143,7 @@ export function checkKeyOptions(options: SecureAggregationOptions): void {
     isStrict: true,
     aliases: {
       delta: 'privacy.deltaInverse',
+      period: 'periodMs',
       privacyUnit: 'unit',
       latencyBound: 'latencyBoundSeconds',
       costBound: 'costBoundUsdPerToken',
@@ -148,5 +155,6 @@ export function checkKeyOptions(options: SecureAggregationOptions): void {
 export interface FleetSetup extends Pick<LocalFleetOptions, 'committee' | 'cluster' | 'policy' | 'limits'> {
   /** The sorted pairs that routers send and results show, even if a round has more. */
   readonly catalogue: readonly string[];
+  readonly periodMs: number;
   readonly plan: Pick<RoundPlan, 'keys' | 'fields' | 'maxRequestsPerRouter' | 'minParticipantsPerGroup' | 'privacy'>;
 }

@@ -1,4 +1,4 @@
-/** The clock, timer, random source and warnings of the high-level API. The rest of the library uses no globals. */
+/** The clock, timer, random source, network and warnings of the high-level API. The rest of the library uses no globals. */
 import { randomFillSync } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
 
@@ -9,6 +9,9 @@ export const systemClock = (): number => Date.now();
 
 // eslint-disable-next-line no-restricted-globals -- the high-level API measures durations for its metrics
 const readMonotonicMs = (): number => performance.now();
+
+// eslint-disable-next-line no-restricted-globals -- a node of the high-level API can connect with a URL
+export const systemFetch = (url: URL, init: RequestInit): Promise<Response> => fetch(url, init);
 
 /** Prints a warning to standard error, unless the application handles or disables Node's warnings. */
 export function emitWarning(message: string, code: string): void {

@@ -6,7 +6,7 @@ const [file, url] = process.argv.slice(2);
 const node = new SecureRewardAggregatorNode(
   parseRouterKeys(readFileSync(file)),
   {
-    send: async (body) => (await fetch(url, { method: 'POST', body })).text(),
+    url,
     save: (json) => {
       writeFileSync(`${file}.new`, json);
       renameSync(`${file}.new`, file);

@@ -1,7 +1,7 @@
 /** A malicious router for `owners-fleet.mjs`. It needs internal code, so it is bundled from the workspace's sources. */
 import { randomBytes } from 'node:crypto';
 import { parseRouterKeys } from '@secagg/protocol';
-import { buildContribution, toEncryptedContribution } from '@secagg/protocol/internal';
+import { buildContribution, signRequest, toEncryptedContribution } from '@secagg/protocol/internal';
 
 export function forgeContribution(savedKeys: string, open: Uint8Array, nowMs: number) {
   const { party } = parseRouterKeys(savedKeys);
@@ -10,3 +10,6 @@ export function forgeContribution(savedKeys: string, open: Uint8Array, nowMs: nu
   const { bytes } = buildContribution(round, party.identity, vector, randomBytes, nowMs, 'invalid-proof');
   return toEncryptedContribution(bytes);
 }
+
+export const signAsRouter = (savedKeys: string, request: Parameters<typeof signRequest>[1], nowMs: number): object =>
+  signRequest(parseRouterKeys(savedKeys), request, nowMs);

@@ -15,7 +15,7 @@ import {
   SecureRewardAggregatorNode,
 } from '@secagg/protocol';
 import { SignalAccumulator } from '@secagg/schema';
-import { forgeContribution } from './forge-contribution';
+import { forgeContribution, signAsRouter } from './forge-contribution';
 
 const [transport, rounds] = [process.argv[2], Number(process.argv[3])];
 const PERIOD_MS = 6 * 3_600_000;
@@ -58,7 +58,8 @@ function runDirectRound(signals, isForged) {
 }
 
 async function sendForgery() {
-  const exchange = async (message) => JSON.parse(await coordinator.handle(message));
+  const sign = (message) => signAsRouter(JSON.stringify(keys.routers[LAST]), message, clock());
+  const exchange = async (message) => JSON.parse(await coordinator.handle(sign(message)));
   let response = {};
   while (!response.open)
     response = await exchange({ type: 'poll', party: nodes[LAST].routerId, after: response.revision });

@@ -55,7 +55,12 @@ export function checkSum(
 /** Run this in a fresh process. Every call receives a new signal, and a round that its node has not seen. */
 export function measureEncryption(pairs: number): EncryptionTimes {
   const catalogue = Array.from({ length: pairs }, (_, i) => `model-${i}:code`);
-  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, owners: 'one', committee: { size: 4, threshold: 2 } });
+  const keys = createSecureAggregationKeys(ROUTERS, {
+    catalogue,
+    owners: 'one',
+    periodMs: 0,
+    committee: { size: 4, threshold: 2 },
+  });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
   const startMs = Date.now();

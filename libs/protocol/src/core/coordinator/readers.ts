@@ -7,6 +7,9 @@ import { isReadSigned, parseReadProof } from '../fleet/signed-read';
 import { isSignedBy, sameBytes } from '../wire/documents';
 import { type CoordinatorState } from './state';
 
+/** Limits the replay of a captured signature. A client whose clock is further off signs again with `now_ms`. */
+export const MAX_READ_SKEW_MS = 60_000;
+
 /** What a key may read: everything, only the fleet's documents, or nothing. `code` and `reason` explain a limit. */
 type Rights =
   | { readonly reads: 'everything'; readonly party?: PartyId }

@@ -33,7 +33,7 @@ function runRounds({ draw }: Fixture, routers: number, pairs: number): Record<St
   };
   const catalogue = list(pairs, () => `${createName(draw)}:${GENERAL_TASK}`);
   const { coordinator, nodes } = time('create', () => {
-    const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'one', committee: COMMITTEE });
+    const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'one', periodMs: 0, committee: COMMITTEE });
     const source = new SecureRewardAggregatorCoordinator(keys);
     return { coordinator: source, nodes: keys.routers.map((router) => new SecureRewardAggregatorNode(router, source)) };
   });
