@@ -13,7 +13,7 @@ const prices = { 'example-small': toPrice(1e-6, 4e-6), 'example-large': toPrice(
 async function post(path, body, timeoutMs) {
   try {
     const init = { method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(timeoutMs) };
-    const response = await fetch(ROUTER_NODE_URL + path, init);
+    const response = await fetch(ROUTER_NODE_URL + path, { ...init, redirect: 'manual' });
     if (!response.ok) throw new Error(`status ${response.status}: ${await response.text()}`);
     return await response.json();
   } catch (error) {

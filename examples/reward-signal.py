@@ -9,11 +9,14 @@ import sys
 from collections import defaultdict
 from datetime import datetime, timezone
 from urllib.error import HTTPError, URLError
-from urllib.request import ProxyHandler, Request, build_opener
+from urllib.request import HTTPRedirectHandler, ProxyHandler, Request, build_opener
 
 PAIR = sys.argv[1] if len(sys.argv) > 1 else "example-large:writing"
 NODE_URL = os.environ.get("ROUTER_NODE_URL", "http://127.0.0.1:8500")
-OPENER = build_opener(ProxyHandler({}))  # Ignore HTTP_PROXY, which would receive the data and the token.
+# Ignore HTTP_PROXY and redirects, because another server would receive the data or the token.
+NO_REDIRECTS = HTTPRedirectHandler()
+NO_REDIRECTS.redirect_request = lambda *_: None
+OPENER = build_opener(ProxyHandler({}), NO_REDIRECTS)
 HEADERS = {"Content-Type": "application/json"}
 if os.environ.get("ROUTER_NODE_TOKEN"):
     HEADERS["Authorization"] = "Bearer " + os.environ["ROUTER_NODE_TOKEN"]

@@ -96,7 +96,7 @@ async function sendSignals(url, signals) {
       period_start: signal.period_start && new Date(endMs - 1).toISOString(),
     });
     const headers = { 'content-type': 'application/json' };
-    const response = await fetch(`${url}/v1/signal`, { method: 'PUT', headers, body });
+    const response = await fetch(`${url}/v1/signal`, { method: 'PUT', headers, body, redirect: 'manual' });
     const reply = await response.text();
     if (response.ok) continue;
     const rejection = `the signal of ${signal.timestamp}: ${reply}`;

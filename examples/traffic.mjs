@@ -56,7 +56,8 @@ function inventRequest({ model, successRate, quality, latencyS, tokensPerS, usdP
 async function report(url, requests) {
   for (let attempt = 0; ; attempt++) {
     try {
-      return await fetch(`${url}/v1/observations`, { method: 'POST', headers, body: JSON.stringify(requests) });
+      const body = JSON.stringify(requests);
+      return await fetch(`${url}/v1/observations`, { method: 'POST', headers, body, redirect: 'manual' });
     } catch (error) {
       if (error.cause?.code !== 'ECONNREFUSED' || process.uptime() > STARTUP_WAIT_S) throw error;
       if (attempt === 0) console.error(`waiting up to ${STARTUP_WAIT_S} s for ${url} to start`);

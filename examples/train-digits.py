@@ -6,7 +6,7 @@ import json
 import os
 import sys
 from urllib.error import HTTPError
-from urllib.request import ProxyHandler, Request, build_opener
+from urllib.request import HTTPRedirectHandler, ProxyHandler, Request, build_opener
 
 import numpy as np
 from sklearn.datasets import load_digits
@@ -14,7 +14,10 @@ from sklearn.model_selection import train_test_split
 
 NODE_URL = os.environ.get("ROUTER_NODE_URL", "http://127.0.0.1:8500")
 TOKEN = os.environ.get("ROUTER_NODE_TOKEN")
-OPENER = build_opener(ProxyHandler({}))  # Ignore HTTP_PROXY, which would receive the data and the token.
+# Ignore HTTP_PROXY and redirects, because another server would receive the data or the token.
+NO_REDIRECTS = HTTPRedirectHandler()
+NO_REDIRECTS.redirect_request = lambda *_: None
+OPENER = build_opener(ProxyHandler({}), NO_REDIRECTS)
 HEADERS = {"Content-Type": "application/json", **({"Authorization": f"Bearer {TOKEN}"} if TOKEN else {})}
 PARTY, PARTIES, ROUNDS, BOUND = int(os.environ.get("PARTY", "0")), 10, 30, 1.0
 COUNT_WEIGHT = 0.25  # Each example adds this to the last element, so a sum states how many examples it includes.

@@ -42,6 +42,7 @@ async function report(url, tokenFile) {
       method: 'POST',
       headers: { 'content-type': 'application/json', ...authorize(tokenFile) },
       body: JSON.stringify(Array.from({ length: BATCH_REQUESTS }, request)),
+      redirect: 'manual',
     });
     if (!reply.ok) console.error(`${url}: ${reply.status} ${await reply.text()}`);
     return reply.ok;

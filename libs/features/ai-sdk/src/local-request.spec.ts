@@ -8,6 +8,9 @@ import { NodeConnection } from './node-connection';
 import { type RoutedModelOptions } from './options';
 
 const node = createServer((request, response) => {
+  const redirect = /^Bearer (30\d)$/.exec(request.headers.authorization ?? '');
+  if (request.url === '/moved') return void response.end('{}');
+  if (redirect) return void response.writeHead(Number(redirect[1]), { location: '/moved' }).end();
   response.statusCode = request.headers.authorization === 'Bearer right' ? 200 : 401;
   void json(request).then((received) => response.end(JSON.stringify({ received })));
 });
@@ -19,6 +22,16 @@ function rank(token: string): Promise<unknown> {
 
 beforeAll(() => once(node.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => void node.close());
+
+describe.each([{}, { HTTP_PROXY: 'http://proxy.invalid' }])('with the environment %j', (environment) => {
+  beforeEach(() => void jest.replaceProperty(process, 'env', environment));
+  afterEach(() => void jest.restoreAllMocks());
+
+  it.each([301, 302, 303, 307, 308])('treats status %i as an error that a retry can overcome', async (status) => {
+    const message = expect.stringContaining('redirects are not followed');
+    await expect(rank(String(status))).rejects.toMatchObject({ status, message, isInvalidRequest: false });
+  });
+});
 
 describe('when HTTP_PROXY is set', () => {
   beforeEach(() => void jest.replaceProperty(process, 'env', { HTTP_PROXY: 'http://proxy.invalid' }));

@@ -25,19 +25,16 @@ export function mustBypassProxy(url: string): boolean {
   return LOCAL_HOST.test(new URL(url).hostname) && PROXY_VARIABLES.some((name) => process.env[name]);
 }
 
-/** Sends a request with a private agent, because the default agent also uses the proxy. */
+/** Sends a request with a private agent, because the default agent also uses the proxy. It follows no redirect. */
 export async function fetchDirectly(
   url: string,
-  { body, ...options }: LocalRequest,
+  { method, headers, body, signal }: LocalRequest,
 ): Promise<Pick<Response, 'ok' | 'status' | 'json'>> {
   const name = url.startsWith('https:') ? 'node:https' : 'node:http';
   const http = process.getBuiltinModule(name);
   const agent = (agents[name] ??= new http.Agent({ keepAlive: true, timeout: KEEP_ALIVE_MS }));
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    http
-      .request(url, { ...options, agent }, resolve)
-      .on('error', reject)
-      .end(body);
+    http.request(url, { method, headers, signal, agent }, resolve).on('error', reject).end(body);
   });
   const status = response.statusCode ?? 0;
   const { json } = process.getBuiltinModule('node:stream/consumers');

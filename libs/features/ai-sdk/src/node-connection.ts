@@ -11,6 +11,10 @@ const STATUS_ADVICE: Readonly<Record<number, string>> = {
   403: "add the host of the option node to the node's allowedHosts",
   404: 'set the option node to the address of a router-node',
 };
+const REDIRECT_ADVICE = "set the option node to the node's final address, because redirects are not followed";
+
+const findAdvice = (status: number): string | undefined =>
+  status >= 300 && status < 400 ? REDIRECT_ADVICE : STATUS_ADVICE[status];
 
 /** The node responded with an error status. */
 export class NodeError extends Error {
@@ -18,7 +22,7 @@ export class NodeError extends Error {
     readonly status: number,
     readonly detail: string,
   ) {
-    super(`status ${status}: ${STATUS_ADVICE[status] ?? detail.slice(0, 300)}`);
+    super(`status ${status}: ${findAdvice(status) ?? detail.slice(0, 300)}`);
   }
 
   /** True if repeating the same request cannot succeed. */
@@ -68,7 +72,9 @@ export class NodeConnection {
 
   private async fetchJson(url: string, body: string, signal: AbortSignal): Promise<unknown> {
     const send = mustBypassProxy(url) ? fetchDirectly : fetch;
-    const response = await send(url, { method: 'POST', headers: this.headers, body, signal }).catch(() => {
+    // After a redirect, another server would receive the prompts, and its response would acknowledge the reports.
+    const request = { method: 'POST', headers: this.headers, body, signal, redirect: 'manual' } as const;
+    const response = await send(url, request).catch(() => {
       throw new Error(`cannot connect to ${url}`);
     });
     const answer = (await response.json().catch(() => undefined)) as { detail?: unknown } | undefined;

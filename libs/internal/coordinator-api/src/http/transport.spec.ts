@@ -47,6 +47,14 @@ const catchError = (promise: Promise<unknown>): Promise<SecaggError> =>
   );
 
 describe('transport', () => {
+  it.each([301, 302, 303, 307, 308])('fails instead of following a redirect with status %i', async (status) => {
+    await serve((request, response) =>
+      response.writeHead(request.url === '/x' ? status : 200, { location: '/y' }).end(),
+    );
+    const { message } = await catchError(transport.send({ ...get, method: 'POST' }));
+    expect([message, count]).toEqual([expect.stringContaining('redirects are not followed'), 1]);
+  });
+
   it('retries after the idle timeout despite a long overall timeout', async () => {
     await serve((_request, response, requestNumber) => void (requestNumber > 1 && response.end('here')));
     const { body } = await transport.send(get, { timeoutMs: 3_600_000, silenceMs: 50 });
