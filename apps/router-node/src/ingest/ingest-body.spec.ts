@@ -35,7 +35,7 @@ function sending(body: AsyncIterable<Uint8Array>, ...answers: readonly (IngestPr
     onIngested: jest.fn(),
   };
   const answer = ingestBody({ source: 'litellm', format: 'json' }, body, parts, {
-    onDisconnect: (listener) => client.addEventListener('close', listener),
+    onAbandoned: (listener) => client.addEventListener('close', listener),
   });
   return { answer, steps, metrics, client, abandonedAt, onIngested: parts.onIngested, reports: parts.reports };
 }

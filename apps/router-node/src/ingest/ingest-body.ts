@@ -22,13 +22,13 @@ let lastBodyId = 0;
 
 /**
  * Resolves once all accepted rows are durable. If reading the body fails, it rethrows the error with the result for the
- * earlier rows in its details. If the client disconnects, the store stops reading the body.
+ * earlier rows in its details. If the client disconnects or the request times out, the store stops reading the body.
  */
 export async function ingestBody(
   start: Omit<IngestStart, 'bounds'>,
   body: AsyncIterable<Uint8Array>,
   parts: IngestParts,
-  call: Pick<Call, 'onDisconnect'>,
+  call: Pick<Call, 'onAbandoned'>,
 ): Promise<IngestAnswer> {
   lastBodyId += 1;
   const id = lastBodyId;
@@ -37,7 +37,7 @@ export async function ingestBody(
   let isAbandoned = false;
   // If the store has failed, the step in progress reports that.
   const abandon = (): void => void parts.observations.abandonIngest(id).catch(() => undefined);
-  call.onDisconnect?.(() => {
+  call.onAbandoned?.(() => {
     isAbandoned = true;
     abandon();
   });

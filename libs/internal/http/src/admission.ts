@@ -3,6 +3,7 @@
  * limit is rejected before its body is read, with a retry time. Rejections are cheap, so most of the time goes to
  * accepted requests. The limits cover:
  * - Queued requests, counted from the end of the body until the response is sent, including the wait for the disk.
+ *   Before its end, a streamed body counts only while its handler processes a chunk.
  * - Request bytes being read or processed (body-buffer.ts).
  * - Bytes of large responses that clients have not read yet, which stay in memory.
  * - Long polls, which use only memory.
@@ -65,6 +66,18 @@ export class Admission {
       this.queued -= 1;
       this.schedule.served(this.now());
     });
+  }
+
+  /** Counts a request as queued while its handler processes a chunk, but not while it waits for the next one. */
+  async *countSteps<T>(chunks: AsyncIterable<T>): AsyncGenerator<T> {
+    for await (const chunk of chunks) {
+      this.queued += 1;
+      try {
+        yield chunk;
+      } finally {
+        this.queued -= 1;
+      }
+    }
   }
 
   /**

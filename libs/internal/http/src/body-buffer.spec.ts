@@ -131,7 +131,20 @@ describe('when large bodies have used their share', () => {
   });
 });
 
-it('leaves half of the request queue to bodies that do not wait', async () => {
+it('counts only the received bytes of small bodies', async () => {
+  for (let i = 0; i < 300; i++) await start(MIB);
+  expect([buffer.heldBytes, (await start(MIB)).state]).toEqual([300, 'reading']);
+});
+
+it('lets small bodies finish although their fragments fill the buffer', async () => {
+  const streams: Stream[] = [];
+  for (let i = 0; i < 130; i++) streams.push(await new Stream(MIB).receive(MIB / 2));
+  const last = streams.findLast(({ state }) => state === 'reading')!;
+  expect(streams.at(-1)?.state).toBe('waiting');
+  expect((await last.receive(MIB / 2)).state).toBe('reading');
+});
+
+it('limits the number of bodies that wait', async () => {
   buffer = createBuffer(4);
   const states: string[] = [];
   for (let i = 0; i < 4; i++) states.push((await start(32 * MIB)).state);

@@ -2,7 +2,7 @@
  * Divides `limits.bodyBytes` among the request bodies that are being read or processed
  * (docs/design/adr/0327-a-streamed-body-waits-for-memory.md).
  * - A body that is read whole is rejected if it does not fit.
- * - A streamed body waits instead, because LiteLLM does not retry a rejected batch.
+ * - A streamed body waits instead, because LiteLLM retries a rejected batch only briefly.
  * - Large bodies share three quarters of the limit, so that they cannot exclude small ones.
  */
 import { SecaggError } from '@secagg/schema';
@@ -86,7 +86,7 @@ export class BodyBuffer {
     const growth = this.planGrowth(size);
     if (growth.bytes <= holding.bytes) return;
     if (this.fits(holding, growth)) return this.apply(holding, growth);
-    // A waiting body occupies a place in the request queue, which small bodies need too.
+    // A waiting body holds its latest chunk, which the buffer does not count.
     if (!holding.isLarge && this.waiters.size >= this.limits.requestsAtWork / 2) throw this.rejectAsFull();
     await this.wait(holding, growth, signal);
   }
@@ -118,9 +118,11 @@ export class BodyBuffer {
   private planGrowth({ receivedBytes, totalBytes, maxHeldBytes }: StreamSize): Growth {
     // A body that needs more than the whole share takes all of it, so that a low limit does not exclude the body.
     const claim = Math.min(totalBytes ?? Infinity, maxHeldBytes, this.maxLargeBytes);
-    // If many bodies grew together, they would fill the buffer with fragments, and only one could continue.
-    if (totalBytes !== undefined) return { bytes: claim, claim, isLarge: totalBytes > SMALL_BYTES };
+    // If many large bodies grew together, they would fill the buffer with fragments, and only one could continue.
+    if (totalBytes !== undefined && totalBytes > SMALL_BYTES) return { bytes: claim, claim, isLarge: true };
     const bytes = Math.min(receivedBytes, claim);
+    // Small bodies may use the whole limit, so slow senders must not reserve bytes that they have not sent.
+    if (totalBytes !== undefined) return { bytes, claim, isLarge: false };
     const isLarge = receivedBytes > this.maxProbeBytes;
     return { bytes, claim: isLarge ? claim : bytes, isLarge };
   }

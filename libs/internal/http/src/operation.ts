@@ -37,8 +37,11 @@ export interface Call<Path = Readonly<Record<string, unknown>>, Query = Readonly
    * @param maxHeldBytes The most bytes of the body that the handler holds at a time.
    */
   stream(limit: number, maxHeldBytes: number): AsyncIterable<Buffer>;
-  /** Calls `listener` if the client has disconnected, or when it does. Absent for a call from within the process. */
-  onDisconnect?(listener: () => void): void;
+  /**
+   * Calls `listener` once the client has disconnected or the request has timed out, so that the handler can stop its
+   * work. Absent for a call from within the process.
+   */
+  onAbandoned?(listener: () => void): void;
 }
 
 /** A body of known length that is produced as the client reads it. */

@@ -298,22 +298,24 @@ function createCall(
       deadline.restart();
       held.add(admission.beginWork());
       if (urgent !== true) await queue.waitToStart();
+      deadline.throwIfExpired();
       return bytes;
     },
     stream: async function* (limit, maxHeldBytes) {
       if (urgent !== true) admission.requireCapacity();
       deadline.pause();
-      held.add(admission.beginWork());
       try {
         const pace = { allowedMs: limits.bodyGraceMs, msPerByte, signal: gone(), lag };
-        yield* streamBody(request, { type, limit, maxHeldBytes, pace, buffer, holding });
+        yield* admission.countSteps(streamBody(request, { type, limit, maxHeldBytes, pace, buffer, holding }));
       } finally {
         deadline.restart();
+        held.add(admission.beginWork());
       }
     },
-    onDisconnect: (listener) => {
-      if (response.destroyed) listener();
-      else response.once('close', () => response.writableEnded || listener());
+    onAbandoned: (listener) => {
+      if (response.destroyed || deadline.hasExpired) return listener();
+      deadline.onExpiry(listener);
+      response.once('close', () => response.writableEnded || deadline.hasExpired || listener());
     },
   } satisfies Omit<Call, 'signal'>);
 }
@@ -357,14 +359,34 @@ class HeldResources {
 class Deadline {
   private readonly timer: NodeJS.Timeout;
   private isPaused = false;
+  private error: SecaggError | undefined;
+  private readonly listeners: (() => void)[] = [];
 
   constructor(ms: number, onTimeout: (error: SecaggError) => void) {
     this.timer = setTimeout(() => {
-      if (!this.isPaused) onTimeout(new SecaggError('unavailable', 'the request timed out'));
+      if (this.isPaused) return;
+      this.error = new SecaggError('unavailable', 'the request timed out');
+      onTimeout(this.error);
+      for (const listener of this.listeners.splice(0)) listener();
     }, ms);
   }
 
+  get hasExpired(): boolean {
+    return this.error !== undefined;
+  }
+
+  onExpiry(listener: () => void): void {
+    this.listeners.push(listener);
+  }
+
+  /** The client may already be sending the body again, so a handler must not start to process it. */
+  throwIfExpired(): void {
+    if (this.error) throw this.error;
+  }
+
+  /** @throws the timeout's error if it has expired */
   pause(): void {
+    this.throwIfExpired();
     this.isPaused = true;
   }
 

@@ -18,6 +18,8 @@ let server: Server | undefined;
 let admission: Admission;
 let readBytes: number;
 let disconnects: number;
+/** The body or the error that a handler received after the gate had opened. */
+let lateResult: unknown;
 /** Handlers return only after this gate has opened. */
 let gate: Promise<void>;
 let openGate: () => void;
@@ -31,7 +33,7 @@ const defineRoute = (id: string, read: (call: Call) => Promise<unknown>): Operat
     request: [{ type: JSON_TYPE }],
     replies: {},
     async handle(call) {
-      call.onDisconnect?.(() => (disconnects += 1));
+      call.onAbandoned?.(() => (disconnects += 1));
       await read(call);
       await gate;
       return noContent;
@@ -42,6 +44,10 @@ const operations = [
   defineRoute('whole', (call) => call.body(MAX_BODY_BYTES)),
   defineRoute('stream', async (call) => {
     for await (const chunk of call.stream(MAX_BODY_BYTES, MAX_BODY_BYTES)) readBytes += chunk.length;
+  }),
+  defineRoute('late', async (call) => {
+    await gate;
+    lateResult = await call.body(MAX_BODY_BYTES).catch((error: Error) => error.message);
   }),
   defineRoute('busy', async (call) => {
     for await (const chunk of call.stream(MAX_BODY_BYTES, MAX_BODY_BYTES)) {
@@ -69,7 +75,7 @@ afterEach(async () => {
   server.closeAllConnections();
   await new Promise((resolve) => server?.close(resolve));
   server = undefined;
-  await until(() => admission.bodies.heldBytes === 0);
+  await until(() => admission.bodies.heldBytes === 0 && admission.rejectionIfFull() === undefined);
 });
 
 function open(path: string, headers: object = {}): { call: ClientRequest; status: Promise<number | undefined> } {
@@ -106,6 +112,48 @@ it('counts the body of a handler that outlives its timeout', async () => {
   await start({ requestTimeoutMs: 500 });
   expect(await send('/whole', Buffer.alloc(1000))).toBe(503);
   expect(admission.bodies.heldBytes).toBe(1000);
+});
+
+describe('when a request times out', () => {
+  it.each(['/stream', '/whole'])('notifies the handler of %s once', async (path) => {
+    await start({ requestTimeoutMs: 500 });
+    expect(await send(path, Buffer.alloc(1000))).toBe(503);
+    expect(disconnects).toBe(1);
+  });
+
+  it('withholds the body from a handler that has not read it yet', async () => {
+    await start({ requestTimeoutMs: 100 });
+    expect(await send('/late', Buffer.alloc(1000))).toBe(503);
+    openGate();
+    await until(() => lateResult !== undefined);
+    expect(lateResult).toBe('the request timed out');
+  });
+});
+
+describe('with a request queue of one', () => {
+  beforeEach(() => start({ requestsAtWork: 1, bodyGraceMs: 600_000, requestTimeoutMs: 600_000 }));
+
+  it.each([
+    ['/stream', { 'content-length': 1000 }],
+    ['/stream', { 'content-length': 2 * MIB }],
+    ['/stream', { 'transfer-encoding': 'chunked' }],
+    ['/stream', { 'content-length': 1000, 'content-encoding': 'gzip' }],
+    ['/whole', { 'content-length': 1000 }],
+  ])('serves others while a sender to %s with %j stalls', async (path, headers) => {
+    openGate();
+    open(path, headers).call.write('[');
+    await until(() => admission.bodies.heldBytes > 0);
+    expect([await send('/whole', Buffer.from('{}')), await send('/stream', Buffer.from('{}'))]).toEqual([204, 204]);
+  });
+
+  it.each([
+    ['a chunk', '/busy', 1000],
+    ['the whole body', '/stream', 1],
+  ])('rejects others while a handler processes %s', async (_, path, length) => {
+    open(path, { 'content-length': length }).call.write('[');
+    await until(() => admission.rejectionIfFull() !== undefined);
+    expect(await send('/whole', Buffer.from('{}'))).toBe(503);
+  });
 });
 
 it('accepts concurrent streams that each exceed the limit', async () => {

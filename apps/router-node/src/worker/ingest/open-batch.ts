@@ -167,7 +167,7 @@ export class IngestSession {
       if (error instanceof SecaggError && !(error instanceof LateScopeError)) await this.commit();
       throw error;
     }
-    if (hasStopped) throw new SecaggError('unavailable', 'the client has disconnected');
+    if (hasStopped) throw new SecaggError('unavailable', 'the client has disconnected, or the request has timed out');
     if (isLast) await this.commit();
   }
 

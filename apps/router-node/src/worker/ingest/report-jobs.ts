@@ -41,7 +41,7 @@ export class ReportJobs {
     return { ...progress, ...describeIngestState(this.parts) };
   }
 
-  /** Stops reading a streamed body whose sender has disconnected, even during a step. Ignores an unknown id. */
+  /** Stops reading a streamed body whose sender no longer waits, even during a step. Ignores an unknown id. */
   async abandonIngest(id: number): Promise<void> {
     this.openBatches.abandon(id);
   }
