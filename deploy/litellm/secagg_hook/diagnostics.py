@@ -21,6 +21,9 @@ STATUS_ADVICE = {
     403: "add the host of ROUTER_NODE_URL to the node's allowedHosts",
     404: "set ROUTER_NODE_URL to the address of a router-node, without a path",
 }
+REDIRECT_ADVICE = "set ROUTER_NODE_URL to the node's final address, because the hook follows no redirect"
+# Repeating a request with one of these statuses cannot succeed.
+INVALID_REQUEST_STATUSES = (400, 413, 422)
 
 
 @functools.lru_cache(maxsize=256)
@@ -62,7 +65,7 @@ def never_fail(action: str) -> Iterator[None]:
 
 
 def explain_status(status: int, settings: Settings) -> str:
-    advice = STATUS_ADVICE.get(status, "see the node's log for the cause")
+    advice = REDIRECT_ADVICE if 300 <= status < 400 else STATUS_ADVICE.get(status, "see the node's log for the cause")
     return f"{settings.address} responded with status {status}: {advice}"
 
 

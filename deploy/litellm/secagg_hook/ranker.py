@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import aiohttp
 
-from .diagnostics import explain_error, log, warn_once
+from .diagnostics import INVALID_REQUEST_STATUSES, explain_error, log, warn_once
 from .problems import problems
 from .settings import KEEP_ALIVE_S, Settings
 from .values import Json, decode_object, encode_json
@@ -88,7 +88,7 @@ class Ranker:
 
     async def _fetch_catalogue(self) -> None:
         with suppress(Exception):
-            async with self._get_session().get(f"{self._settings.url}/v1/names") as response:
+            async with self._get_session().get(f"{self._settings.url}/v1/names", allow_redirects=False) as response:
                 self._catalogue = [str(name) for name in decode_object(await response.read())["models"]]
         self._catalogue = self._catalogue or []
 
@@ -97,12 +97,13 @@ class Ranker:
         seconds = settings.timeout_s if self._is_warm else max(settings.timeout_s, FIRST_RANK_TIMEOUT_S)
         timeout = aiohttp.ClientTimeout(total=seconds)
         async with self._get_session().post(
-            f"{settings.url}/v1/rank", data=encode_json(request), timeout=timeout
+            f"{settings.url}/v1/rank", data=encode_json(request), timeout=timeout, allow_redirects=False
         ) as response:
             content = await response.read()
-        if response.status not in (400, 413, 422):
-            response.raise_for_status()
+        if 200 <= response.status < 300:
             return decode_object(content)
+        if response.status not in INVALID_REQUEST_STATUSES:
+            raise aiohttp.ClientResponseError(response.request_info, (), status=response.status)
         # One caller's invalid task name must not pause ranking for the other callers.
         warn_once(
             f"the router-node rejected a ranking request with status {response.status}: see its status for the cause"

@@ -7,7 +7,7 @@ import time
 
 import httpx
 
-from .diagnostics import explain_error, explain_status, log
+from .diagnostics import INVALID_REQUEST_STATUSES, explain_error, explain_status, log
 from .settings import KEEP_ALIVE_S, Settings
 from .values import Json, encode_json
 
@@ -21,7 +21,7 @@ SHUTDOWN_TIMEOUT_S = 5.0
 class Sender:
     """Delivers rows from its own thread, because LiteLLM emits some log events on short-lived event loops.
 
-    A row leaves the queue only after the node has responded to it.
+    A row leaves the queue only after the node has accepted it, or has rejected it for good.
     """
 
     def __init__(self, settings: Settings, path: str, noun: str) -> None:
@@ -99,9 +99,8 @@ class Sender:
         if status == 413 and len(batch) > 1:
             middle = len(batch) // 2
             return self._post(client, batch[:middle]) or self._post(client, batch[middle:])
-        # The operator can fix a token or a URL, but the node will never accept a batch that it cannot parse.
-        if status in (401, 403, 404, 408, 429) or status >= 500:
-            return explain_status(status, self._settings)
-        if response.is_error:
+        # The operator can fix a token, a URL or a proxy, but the node will never accept a batch that it cannot parse.
+        if status in INVALID_REQUEST_STATUSES:
             log.warning("%d %s are lost: the router-node rejected them with status %d", len(batch), self._noun, status)
-        return None
+            return None
+        return None if response.is_success else explain_status(status, self._settings)

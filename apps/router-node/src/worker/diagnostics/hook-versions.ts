@@ -6,7 +6,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { hookOutdated } from '../../conditions/report-conditions';
 
 /** The latest release with such a fix. It must equal `HOOK_VERSION` in deploy/litellm/secagg_hook/reporter.py. */
-export const MIN_HOOK_VERSION = '0.19.0';
+export const MIN_HOOK_VERSION = '0.20.0';
 
 const VERSION = /^\d{1,4}\.\d{1,4}\.\d{1,4}$/;
 
