@@ -55,9 +55,9 @@ async function listDefaults() {
 const listCommonExceptions = () => [
   ['Exception', 'ε', 'What you can do'],
   [
-    'A client retries a request itself, as many SDKs do by default. Your gateway sees separate requests, and k copies cost up to k² times the rho.',
+    "A client retries a request itself, as many SDKs do by default, and [the retry's mark](../reference/outcomes.md#a-clients-retries) does not reach the node. The node sees separate requests, and k copies cost up to k² times the rho.",
     `${getRoundEpsilon(2 ** 2)} for two copies, and ${getRoundEpsilon(3 ** 2)} for three`,
-    "Switch off the client's retries, and retry in a gateway whose attempts [the node links](../reference/privacy.md#what-is-protected).",
+    "Use the SDKs of OpenAI or Anthropic with a source that forwards their mark. Switch off other clients' retries, and retry in a gateway whose attempts [the node links](../reference/privacy.md#what-is-protected).",
   ],
   [
     "The attacker wants to learn a request's model or task. Changing those removes the request from one pair and adds it to another. An outcome can change the model too: if a provider refuses a prompt and your gateway falls back, the node [skips the refusal](../reference/outcomes.md#the-definition) and counts the other model.",

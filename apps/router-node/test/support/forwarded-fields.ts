@@ -19,6 +19,12 @@ export const DROPPED_FIELDS: Readonly<Record<string, readonly string[]>> = {
     'metadata.user_api_key_auth_metadata',
     'metadata.user_api_key_auth_metadata.secagg_judge',
   ],
+  'The hook states `is_client_retry` instead.': [
+    'metadata.requester_custom_headers',
+    'metadata.requester_metadata',
+    'metadata.requester_metadata.headers',
+    'metadata.requester_metadata.headers.x-stainless-retry-count',
+  ],
   'The hook states `logs_interactions` instead.': ['request_model_access_groups'],
   "The node recognises LiteLLM's own log by this field.": ['status_fields'],
   "LiteLLM's log never has these fields. Only other senders or the hook itself set them.": [

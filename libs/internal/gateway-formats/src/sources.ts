@@ -1,5 +1,6 @@
 /** Selects how a streamed body is split into reports, and how each report becomes rows. */
 import { readPayloadCaller } from './caller';
+import { addPayloadRetryMark, addSpanRetryMark } from './client-retries';
 import { type JsonObject } from './fields';
 import { jsonReader, type YieldToEventLoop, type RowReader } from './json/json-rows';
 import { buildInFull } from './json/value-limit';
@@ -24,7 +25,8 @@ export interface BodyFormat {
 /** A mapper throws a SecaggError if its report is invalid. */
 export const MAPPERS: Record<ReportSource, (value: unknown, settings: GenAiSettings) => Row | readonly Row[]> = {
   litellm: (value, settings) => completePayloadRow(mapPayload(value, settings), value as JsonObject, settings.names),
-  traces: (value, settings) => mapSpan(value, settings).map((row) => addSpanRankingId(row, value)),
+  traces: (value, settings) =>
+    mapSpan(value, settings).map((row) => addSpanRetryMark(addSpanRankingId(row, value), value as JsonObject)),
   logs: mapLogRecord,
   scores: mapScore,
 };
@@ -38,7 +40,8 @@ function completePayloadRow(row: Row, payload: JsonObject, { aliases }: Names): 
     usage: readPayloadUsage(payload),
     hasSeveralChoices: hasSeveralAnswers(payload),
   };
-  return addPayloadRankingId({ ...row, call, servedModel: readServedModel(payload, aliases) }, payload);
+  const completed = { ...row, call, servedModel: readServedModel(payload, aliases) };
+  return addPayloadRetryMark(addPayloadRankingId(completed, payload), payload);
 }
 
 export function openReader(body: BodyFormat, settings: GenAiSettings, yieldToEventLoop: YieldToEventLoop): RowReader {

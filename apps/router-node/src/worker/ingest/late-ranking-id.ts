@@ -32,7 +32,7 @@ export function applyLateRankingId(tables: LateRankingTables, id: number, report
   const quality = observations.unsampled.find(id)?.before ?? observation.quality;
   features.notify({ kind: 'routed', id, observation: { ...observation, quality }, nowMs });
 
-  const mayJoinTrial = !wasCompared && !periods.isStale(report.endedAtMs, nowMs);
+  const mayJoinTrial = !wasCompared && !report.isClientRetry && !periods.isStale(report.endedAtMs, nowMs);
   const draw = mayJoinTrial ? admitToTrial(tables, observation, nowMs) : undefined;
   // This finds nothing if a round has claimed the ordinary row, or if the request already has a trial row.
   const request = draw === undefined ? undefined : observations.unsampled.withdraw(id);

@@ -107,5 +107,4 @@ export class RowBatch {
  * Returns true if a later report may not bring the request into a round, as a comparison would. A request that only
  * lacked space remains eligible, because other requests must not decide whether it is drawn.
  */
-const staysExcluded = (row: ReportedRow, fate: RequestFate): boolean =>
-  isRouted(row) || (fate.kind === 'excluded' && fate.reason === 'stale');
+const staysExcluded = (row: ReportedRow, fate: RequestFate): boolean => isRouted(row) || fate.kind === 'excluded';

@@ -1,6 +1,6 @@
 /**
  * Decides whether a reported request receives a row that a round can use. The decision depends on the report's names,
- * ranking id and time and on a secret draw. It never depends on the request's success, latency, cost or score.
+ * ranking id, time and retry mark, and on a secret draw. It never depends on the request's success, latency, cost or score.
  */
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type RewardObservation, signalKey } from '@secagg/schema';
@@ -11,7 +11,7 @@ import { type ObservationTables } from '../../store/observations/observation-tab
 import { readServedColumns, type ServedColumns } from '../../store/observations/rows/served-keys';
 
 /** The outcomes of the requests that are excluded when they arrive. */
-export type ExclusionReason = Extract<Outcome, 'routed' | 'stale' | 'unverified_mark'>;
+export type ExclusionReason = Extract<Outcome, 'later_attempt' | 'routed' | 'stale' | 'unverified_mark'>;
 
 /** The report describes no new request, so the node only mentions it in the response. */
 interface Ignored {
@@ -58,6 +58,8 @@ export function decideFate(row: ReportedRow, key: string, { tables, names, nowMs
   const { ids, observation } = row;
   if (ids && names.linkIfDuplicate(ids, observation.quality)) return { kind: 'ignored', reason: 'duplicate' };
   if (isWatchKey(key)) return { kind: 'ignored', reason: 'reserved_name' };
+  // A retry has a new ranking id, which could otherwise admit its call to the trial a second time.
+  if (row.isClientRetry) return { kind: 'excluded', reason: 'later_attempt' };
 
   const draw = isRouted(row) ? admitToTrial(tables, observation, nowMs) : tables.observations.draw();
   if (draw === undefined) return { kind: 'excluded', reason: explainRankingId(row) };

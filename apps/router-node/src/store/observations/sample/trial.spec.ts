@@ -87,6 +87,14 @@ describe('a ranking id', () => {
     expect(prepare().observations).toBe(2);
   });
 
+  it("admits no client's retry, even if another source has reported it first", () => {
+    const ids = idsOfPlain('retry');
+    const retry = (ids?: RequestIds) => ({ ...report({ ranking_id: rank(0) }, ids), isClientRetry: true });
+    add(retry(), report({}, ids));
+    add(retry(ids));
+    expect(prepare().observations).toBe(0);
+  });
+
   it('does not admit a fallback to another model', () => {
     add(report({ model: 'b', ranking_id: rank(0) }));
     expect(prepare().observations).toBe(0);
