@@ -17,6 +17,7 @@ import { callLitellm, type Litellm, litellmProgram, startLitellm } from '@secagg
 import { freePort, listen } from '@secagg/test-support/ports';
 import { pollUntil, until } from '@secagg/test-support/wait';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
+import { readLogRecipe } from '@secagg/testbed/sources/litellm-recipes';
 import { MOCK_KEY } from '@secagg/test-support/mock-gateway';
 import { type Provider, startProvider } from '@secagg/mock-services/provider';
 import { CANDIDATES, JUDGE, OUTAGE, POLICY, respondWithUsage } from '../support/billed-models';
@@ -130,7 +131,8 @@ const RESPONSES = {
   const sendTraffic = (model: string, body: object) =>
     send('/v1/chat/completions', { model, messages: [question], ...body });
 
-  function startProxy(port: number, endpoint: string): Promise<Litellm> {
+  function startProxy(port: number, logUrl: string): Promise<Litellm> {
+    const recipe = readLogRecipe(logUrl);
     const toDeployment = (name: string) =>
       name.startsWith('claude')
         ? { model: `anthropic/${name}`, api_base: provider.url }
@@ -150,8 +152,8 @@ const RESPONSES = {
       router_settings: {
         fallbacks: [MESSAGES, RESPONSES].map(({ challenger, body }) => ({ [challenger]: [body.model] })),
       },
-      litellm_settings: { callbacks: ['log'], cache: true, cache_params: { type: 'local' } },
-      callback_settings: { log: { callback_type: 'generic_api', endpoint, headers: {} } },
+      ...recipe,
+      litellm_settings: { ...recipe.litellm_settings, cache: true, cache_params: { type: 'local' } },
     };
     return startLitellm({ folder: join(node.directory, '../litellm'), config, modules: [], port });
   }

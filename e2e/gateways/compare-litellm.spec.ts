@@ -61,6 +61,7 @@ import { parse } from 'yaml';
       ),
       general_settings: { master_key: MOCK_KEY },
       litellm_settings: {
+        ...printed.litellm_settings,
         callbacks: [...printed.litellm_settings.callbacks, 'audit'],
         cache: true,
         cache_params: { type: 'local' },

@@ -25,6 +25,7 @@ import {
   type MockGateway,
   startMockGateway,
 } from '@secagg/test-support/mock-gateway';
+import { readLogRecipe } from '@secagg/testbed/sources/litellm-recipes';
 import { Fleet } from '../support/fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
@@ -77,8 +78,7 @@ jest.setTimeout(1_200_000);
         ),
       ),
       general_settings: { master_key: MOCK_KEY },
-      litellm_settings: { callbacks: ['secagg'] },
-      callback_settings: { secagg: { callback_type: 'generic_api', endpoint: await listen(relay), headers: {} } },
+      ...readLogRecipe(await listen(relay)),
     };
     litellm = await startLitellm({ folder: join(root, 'litellm'), config, modules: [] });
   }

@@ -1,6 +1,6 @@
 /**
- * Runs every example in docs/reference/connect-your-router.md against a real node. The call to a LiteLLM proxy is
- * tested in tools/testing/deploy/test/litellm.spec.ts.
+ * Runs every example in docs/reference/connect-your-router.md against a real node. The specs with a real LiteLLM proxy
+ * test the call to it and the variables for its spans.
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -68,7 +68,7 @@ const only = (heading: string, language: string): string => {
 };
 
 it('covers every example on the page', () => {
-  expect(page.match(/^```.+$/gm)).toHaveLength(9);
+  expect(page.match(/^```.+$/gm)).toHaveLength(10);
 });
 
 it('runs the LiteLLM examples, with and without the custom callback', async () => {
@@ -103,7 +103,9 @@ it('runs the LiteLLM examples, with and without the custom callback', async () =
     total_tokens: 100,
     response_cost: 0.001,
   };
-  const reply = await fetch(here(endpoint), { method: 'POST', headers, body: JSON.stringify([payload]) });
+  // LiteLLM adds the content type itself.
+  const sent = { 'content-type': 'application/json', ...headers };
+  const reply = await fetch(here(endpoint), { method: 'POST', headers: sent, body: JSON.stringify([payload]) });
   expect(reply.status).toBe(202);
   expect((await reply.json()) as IngestAnswer).toMatchObject({ accepted: 1, rejected: [] });
   expect(await waiting('gpt-4o:writing')).toBe(1);
@@ -123,7 +125,7 @@ await provider.shutdown();
 `,
   );
   const before = await waiting('gpt-4o:writing');
-  await shell(`${only('OpenTelemetry', 'bash env')}\n"${process.execPath}" "${application}"`);
+  await shell(`${examples('OpenTelemetry', 'bash env')[0]}\n"${process.execPath}" "${application}"`);
   expect(await waiting('gpt-4o:writing')).toBe(before + 1);
 });
 
@@ -149,7 +151,7 @@ await provider.shutdown();
 `,
   );
   const before = await fleet.status('router-0');
-  await shell(`${only('OpenTelemetry', 'bash env')}\nnode ai-7.mjs`);
+  await shell(`${examples('OpenTelemetry', 'bash env')[0]}\nnode ai-7.mjs`);
   expect((await fleet.status('router-0')).tasks?.given).toBe(Number(before.tasks?.given) + 1);
   const { cost } = await fleet.node('router-0').client.rankUsage();
   expect(cost).toMatchObject({ chosen_usd: expect.closeTo(0.0012, 9), unbilled_usd: expect.closeTo(0, 9) });

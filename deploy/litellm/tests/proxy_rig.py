@@ -10,6 +10,7 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
+from recipes import read_log_recipe
 
 DEADLINE_S = 120
 
@@ -43,7 +44,7 @@ class Mock(BaseHTTPRequestHandler):
         elif self.path == "/v1/warnings":
             rig.warnings.extend(body["warnings"])
             self.reply({})
-        elif self.path == "/log":
+        elif self.path.startswith("/log/"):
             self.reply({})
         elif is_for_node:
             rig.rows.extend(body)
@@ -111,13 +112,8 @@ class ProxyRig:
 
     def start(self, directory, config):
         (directory / "loader.py").write_text("from secagg_hook.callback import secagg_router\n")
-        config = {
-            **config,
-            "litellm_settings": {"callbacks": ["log", "loader.secagg_router"]},
-            "callback_settings": {
-                "log": {"callback_type": "generic_api", "endpoint": f"{self.url}/log", "headers": {}}
-            },
-        }
+        config = {**config, **read_log_recipe(f"{self.url}/log")}
+        config["litellm_settings"]["callbacks"].append("loader.secagg_router")
         (directory / "config.yaml").write_text(json.dumps(config))
         os.environ.update(
             CONFIG_FILE_PATH=str(directory / "config.yaml"),

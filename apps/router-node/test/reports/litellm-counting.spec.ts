@@ -1,6 +1,8 @@
 /** Checks the costs and outcomes that the node derives from the hook, the log and the spans of one real LiteLLM proxy. */
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
 import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
@@ -11,6 +13,7 @@ import { readCallDetails } from '@secagg/node-routing/reports/call-details';
 import { litellmProgram } from '@secagg/sandbox/litellm';
 import { eventually } from '@secagg/test-support/wait';
 import {
+  PROXY_KEY,
   type Report,
   type ReportedCall,
   type ReportingProxy,
@@ -19,6 +22,8 @@ import {
 } from '@secagg/testbed/sources/reporting-proxy';
 import { DROPPED_FIELDS, listReadFields, hasField } from '../support/forwarded-fields';
 import { buildCompletion, configureProxy, MESSAGES, ROUTES } from '../support/litellm-setups';
+import { SharingStore } from '../support/sharing-store';
+import { useTestFolder } from '../support/test-directory';
 
 const SOURCES: readonly ReportingSource[] = ['hook', 'log', 'spans'];
 const CHAT = '/v1/chat/completions';
@@ -266,6 +271,50 @@ function readRouteTable(): Record<string, string[]> {
           ...['generate_content', 'generate_content_stream', 'create_interaction'],
         ]),
       );
+    });
+  });
+
+  describe('when the node has responded to a batch of the log with 503', () => {
+    const getCall = planChat('gpt', {}, 'Oslo');
+
+    it('sends the batch again', async () => {
+      await readRows('log', getCall());
+      expect(proxy.rejectedRows).not.toEqual([]);
+      expect(proxy.listReports('log').slice(0, proxy.rejectedRows.length)).toEqual(proxy.rejectedRows);
+    });
+  });
+
+  describe("when OpenAI's and Anthropic's SDKs succeed at their second attempt", () => {
+    const ATTEMPTS = 12;
+    const folder = useTestFolder();
+    let calls: ReportedCall;
+    plannedCalls.push(async () => {
+      const python = join(dirname(litellmProgram!), 'python');
+      const args = [join(__dirname, '../support/retrying_clients.py'), proxy.url, PROXY_KEY];
+      calls = await proxy.record([500, 'Oslo'], async () => {
+        await promisify(execFile)(python, args, { env: {} });
+        return { status: 200 };
+      });
+    });
+
+    // The spans have the header only for chat completions.
+    it.each([
+      ['hook', { samples: 2, successes: 0 }, { samples: 4, successes: 0 }],
+      ['log', { samples: 2, successes: 0 }, { samples: 4, successes: 0 }],
+      ['spans', { samples: 4, successes: 2 }, { samples: 6, successes: 2 }],
+    ] as const)('excludes the marked retries in the %s', async (source, claude, gpt) => {
+      await eventually('the reports', () => mapReports(calls, source).length >= ATTEMPTS);
+      // Spans count under the group's name, and rows under the deployment's model.
+      const store = SharingStore.withPairs(folder(), { models: ['claude', 'claude-sonnet-4-5', 'gpt', 'gpt-4o'] });
+      await store.open({ shareModels: undefined });
+      try {
+        const reports = calls.listReports(source);
+        if (source === 'spans') await store.report({ resourceSpans: [{ scopeSpans: [{ spans: reports }] }] }, 'traces');
+        else await store.report(reports);
+        expect(Object.values(await store.runRound())).toMatchObject([claude, gpt]);
+      } finally {
+        await store.service.close();
+      }
     });
   });
 

@@ -15,6 +15,7 @@ import {
   startLitellm,
 } from '@secagg/sandbox/litellm';
 import { eventually } from '@secagg/test-support/wait';
+import { readLogRecipe, readSpanRecipe, SPAN_FORMATS } from '@secagg/testbed/sources/litellm-recipes';
 import { SharingStore } from '../support/sharing-store';
 import { useTestFolder } from '../support/test-directory';
 
@@ -38,6 +39,7 @@ interface Scenario {
   readonly logins: readonly string[];
   readonly stream?: boolean;
   readonly path?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly samples: number;
 }
 
@@ -50,6 +52,13 @@ const SCENARIOS: readonly Scenario[] = [
   { name: 'a retried stream', model: 'flaky', logins: ['sk-a'], stream: true, samples: 1 },
   { name: 'a fallback', model: 'down', logins: ['sk-a'], samples: 1 },
   { name: 'a fallback that fails too', model: 'chained', logins: ['sk-a'], samples: 1 },
+  {
+    name: "a fallback within a client's retry",
+    model: 'down',
+    logins: ['sk-a'],
+    headers: { 'x-stainless-retry-count': '1' },
+    samples: 0,
+  },
   { name: 'a caller who reuses an id', model: 'up', logins: ['sk-a', 'sk-a'], samples: 1 },
   { name: 'callers who share an id', model: 'up', logins: CALLERS, samples: 6 },
   { name: 'failing callers who share an id', model: 'down', logins: CALLERS, samples: 6 },
@@ -97,7 +106,7 @@ const countAnswers = (requests: readonly ExportRequest[]): number =>
 if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
 const describeWithLitellm = litellmProgram === undefined ? describe.skip : describe;
 
-describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('with %s', (variable) => {
+describeWithLitellm.each(SPAN_FORMATS)('with %s', (variable) => {
   let directory: string;
   let provider: Provider;
   let logReceiver: Provider;
@@ -118,14 +127,14 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
     recorder = await startSpanRecorder();
     directory = mkdtempSync(join(tmpdir(), 'secagg-spans-'));
     writeFileSync(join(directory, 'logins.py'), AUTHENTICATION);
+    const log = readLogRecipe(logReceiver.url);
     proxy = await startLitellm({
       folder: directory,
       modules: [join(__dirname, '../../../../deploy/litellm/secagg_router.py')],
       environment: {
-        [variable]: 'true',
+        ...readSpanRecipe(variable, recorder.url),
         ROUTER_NODE_URL: hookReceiver.url,
-        OTEL_EXPORTER: 'otlp_http',
-        OTEL_ENDPOINT: `${recorder.url}/v1/traces`,
+        // Each call waits for its spans, which would otherwise take 5 s.
         OTEL_BSP_SCHEDULE_DELAY: '100',
       },
       config: {
@@ -141,14 +150,11 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
             { chained: ['down', 'up'] },
           ],
         },
-        litellm_settings: { callbacks: ['otel', 'log', HOOK_CALLBACK] },
-        callback_settings: {
-          log: {
-            callback_type: 'generic_api',
-            endpoint: logReceiver.url,
-            headers: { 'content-type': 'application/json' },
-          },
+        litellm_settings: {
+          ...log.litellm_settings,
+          callbacks: ['otel', ...log.litellm_settings.callbacks, HOOK_CALLBACK],
         },
+        callback_settings: log.callback_settings,
       },
     });
   }, 300_000);
@@ -171,7 +177,7 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
     const messages = [{ role: 'user', content: 'A question' }];
     const body = { model, stream, ...(path === '/v1/responses' ? { input: messages } : { messages, max_tokens: 50 }) };
     for (const [index, login] of logins.entries()) {
-      const headers = { authorization: `Bearer ${login}`, 'x-litellm-call-id': callId };
+      const headers = { authorization: `Bearer ${login}`, 'x-litellm-call-id': callId, ...scenario.headers };
       expect((await callLitellm(proxy, path, body, headers)).status).toBe(200);
       await eventually('the span of the answer', () => countAnswers(listExports()) > index);
     }
@@ -191,7 +197,8 @@ describeWithLitellm.each(['USE_OTEL_LITELLM_REQUEST_SPAN', 'LITELLM_OTEL_V2'])('
 
   it.each(SCENARIOS)('agrees with the hook and the log about $name', async (scenario) => {
     const { model, samples } = scenario;
-    const expected = [{ pair: `${model}:general`, samples, successes: model === 'up' ? samples : 0 }];
+    const expected =
+      samples === 0 ? [] : [{ pair: `${model}:general`, samples, successes: model === 'up' ? samples : 0 }];
     const { hook, log, spans } = await record(scenario);
     const orders = {
       log,

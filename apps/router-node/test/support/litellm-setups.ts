@@ -71,7 +71,6 @@ export function configureProxy({ providerUrl, cloudUrl }: Pick<Script, 'provider
       AWS_REGION_NAME: 'us-east-1',
       AWS_ACCESS_KEY_ID: 'none',
       AWS_SECRET_ACCESS_KEY: 'none',
-      LITELLM_OTEL_V2: 'true',
       OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT: 'span_only',
     },
   };

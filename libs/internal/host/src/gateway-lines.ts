@@ -34,7 +34,7 @@ const OTLP_TOKEN = { name: 'OTEL_EXPORTER_OTLP_TRACES_HEADERS', prefix: 'Authori
 const HEADINGS: Readonly<Record<string, string>> = {
   litellm_shell: 'To connect LiteLLM, run these commands in the directory of its config.yaml:',
   litellm_config_yaml: 'Then add this to config.yaml:',
-  or_opentelemetry: 'Or, to connect a gateway with OpenTelemetry:',
+  or_opentelemetry: 'Or, to connect another gateway with OpenTelemetry:',
   then_check: 'To check that requests arrive:',
 };
 

@@ -137,11 +137,14 @@ const formatUnwatch = (directory: string): string => `secagg unwatch --dir ${she
 export const describeOptOut = (directory: string): string =>
   `This cost is outside the budget of private tests. To opt out, run: ${formatUnwatch(directory)}`;
 
-/** Returns the lines of LiteLLM's config.yaml that send its log to the node. */
+/**
+ * Returns the lines of LiteLLM's config.yaml that send its log to the node. The retries last 7 s, because they can delay
+ * the proxy's other callbacks, which LiteLLM cancels after 20 s.
+ */
 export const listCallbackLines = (nodeUrl: string, token: string | undefined): string[] => [
-  'litellm_settings: { callbacks: [secagg] }',
+  'litellm_settings: { callbacks: [secagg], extra_spend_tag_headers: [x-stainless-retry-count] }',
   'callback_settings:',
-  `  secagg: { callback_type: generic_api, endpoint: "${nodeUrl}/v1/ingest/litellm", headers: { Authorization: "Bearer ${token}" } }`,
+  `  secagg: { callback_type: generic_api, endpoint: "${nodeUrl}/v1/ingest/litellm", headers: { Authorization: "Bearer ${token}" }, max_retries: 3, retry_delay: 1 }`,
 ];
 
 /** @param showsToken whether to print the token, which must not reach a log */

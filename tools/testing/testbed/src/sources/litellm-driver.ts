@@ -9,6 +9,7 @@ import { HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/sandbox/litel
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { type Script } from './calls';
+import { readLogRecipe, readSpanRecipe, type SpanFormat } from './litellm-recipes';
 
 const HOOK = join(__dirname, '../../../../../deploy/litellm/secagg_router.py');
 const INGEST_PATH = '/v1/ingest/litellm';
@@ -17,19 +18,25 @@ const JSON_HEADERS = { 'content-type': 'application/json' };
 
 const PATHS = { chat: '/v1/chat/completions', responses: '/v1/responses', messages: '/v1/messages' };
 
-/** The callback of each source, and the variables that configure it. */
-const REPORTERS = {
-  hook: [HOOK_CALLBACK, {}],
-  log: ['secagg', {}],
-  'request-span': ['otel', { USE_OTEL_LITELLM_REQUEST_SPAN: 'true' }],
-  'otel-v2': ['otel', { LITELLM_OTEL_V2: 'true' }],
-  'otel-v2-content': [
-    'otel',
-    { LITELLM_OTEL_V2: 'true', OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT: 'span_only' },
-  ],
-} as const;
+export type Reporter = 'hook' | 'log' | 'request-span' | 'otel-v2' | 'otel-v2-content';
 
-export type Reporter = keyof typeof REPORTERS;
+interface Settings {
+  readonly environment?: Record<string, string>;
+  readonly litellm_settings: object;
+  readonly callback_settings?: object;
+}
+
+function configureReporter(reporter: Reporter, relayUrl: string, recorderUrl: string, token: string): Settings {
+  if (reporter === 'log') return readLogRecipe(relayUrl, token);
+  if (reporter === 'hook') {
+    const environment = { ROUTER_NODE_URL: relayUrl, ROUTER_NODE_TOKEN: token, ROUTER_NODE_TIMEOUT_MS: '60000' };
+    return { environment, litellm_settings: { callbacks: [HOOK_CALLBACK] } };
+  }
+  const format: SpanFormat = reporter === 'request-span' ? 'USE_OTEL_LITELLM_REQUEST_SPAN' : 'LITELLM_OTEL_V2';
+  const environment = readSpanRecipe(format, recorderUrl);
+  if (reporter === 'otel-v2-content') environment.OTEL_INSTRUMENTATION_GENAI_CAPTURE_MESSAGE_CONTENT = 'span_only';
+  return { environment, litellm_settings: { callbacks: ['otel'] } };
+}
 
 export async function runLitellm(reporter: Reporter, script: Script): Promise<number[]> {
   const folder = mkdtempSync(join(tmpdir(), 'secagg-source-'));
@@ -37,29 +44,25 @@ export async function runLitellm(reporter: Reporter, script: Script): Promise<nu
   const relay = createRelay((script.environment ?? { ROUTER_NODE_URL: script.nodeUrl }).ROUTER_NODE_URL, (callId) =>
     unreported.delete(callId),
   );
-  const [callback, variables] = REPORTERS[reporter];
   const recorder = await startSpanRecorder();
   let proxy: Litellm | undefined;
   try {
     const relayUrl = await listen(relay);
-    const log = { callback_type: 'generic_api', endpoint: relayUrl + INGEST_PATH, headers: JSON_HEADERS };
+    const token = script.environment?.ROUTER_NODE_TOKEN ?? (reporter === 'log' ? 'unused' : '');
+    const { environment, ...settings } = configureReporter(reporter, relayUrl, recorder.url, token);
     proxy = await startLitellm({
       folder,
       modules: [script.hookFile ?? HOOK],
       environment: {
-        ROUTER_NODE_URL: relayUrl,
-        ROUTER_NODE_TOKEN: script.environment?.ROUTER_NODE_TOKEN ?? '',
-        ROUTER_NODE_TIMEOUT_MS: '60000',
         // LiteLLM reads a stopped Responses stream to its end before it reports the call, by default for ten minutes.
         RESPONSES_API_DISCONNECT_DRAIN_TIMEOUT_SECONDS: '1',
-        ...variables,
-        ...(callback === 'otel' && configureExporter(recorder)),
+        ...environment,
       },
       config: {
         model_list: listDeployments(script),
         router_settings: { num_retries: 0, disable_cooldowns: true },
-        litellm_settings: { callbacks: [callback], ...script.litellmSettings },
-        ...(reporter === 'log' && { callback_settings: { secagg: log } }),
+        ...settings,
+        litellm_settings: { ...settings.litellm_settings, ...script.litellmSettings },
         ...script.litellmConfig,
       },
     });
@@ -101,12 +104,6 @@ function isReported(reporter: Reporter, { stop, deadline, deployment }: Script['
   if (!stop && !deadline) return true;
   return reporter !== 'hook' && deadline !== 'total_timeout' && !deployment?.startsWith('bedrock/');
 }
-
-const configureExporter = ({ url }: SpanRecorder): Record<string, string> => ({
-  OTEL_EXPORTER: 'otlp_http',
-  OTEL_ENDPOINT: `${url}/v1/traces`,
-  OTEL_BSP_SCHEDULE_DELAY: '100',
-});
 
 const listCallIds = ({ received }: SpanRecorder): string[] =>
   received
