@@ -57,7 +57,7 @@ const checkSourceAfter = (reason: string, attributes: Record<string, string>): S
   isFix: false,
 });
 
-/** Reports a call like the hook in the node's directory, which is outdated unless it states its version. */
+/** Reports a call like the hook in the node's directory, with the version that it states. */
 async function reportThroughHook(fleet: Fleet): Promise<void> {
   const version = /^HOOK_VERSION = "(.+)"/m.exec(readFileSync(fleet.at(NODE, HOOK_FILE), 'utf8'))?.[1];
   const report = { cache_hit: true, response_cost_failure_debug_info: false, secagg: { hook_version: version } };
@@ -137,7 +137,7 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
         node: NODE,
         commands: ['litellm init'],
         cause(fleet) {
-          writeFileSync(fleet.at(NODE, HOOK_FILE), '# An earlier hook.');
+          writeFileSync(fleet.at(NODE, HOOK_FILE), 'HOOK_VERSION = "0.18.0"');
           return reportThroughHook(fleet);
         },
         async finish(fleet) {

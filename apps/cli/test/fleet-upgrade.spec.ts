@@ -122,6 +122,13 @@ it('fails if a coordinator that the operator names is unreachable', async () => 
   expect(fleet.directory.policy().version).toBe(1);
 });
 
+it("names a term's release if `fleet policy` cannot check the nodes", async () => {
+  const fleet = await createFleet('--models m', { isEarlier: false });
+  expect((await fleet.run('fleet policy --cluster eu --input signals --max-scores-per-pair off')).out).toContain(
+    'runs 0.19.0 or later',
+  );
+});
+
 describe('a cluster with signed pairs', () => {
   it('retains one owner, and gets quotas', async () => {
     const fleet = await createFleet(`${NODES} --models m --owners one`);

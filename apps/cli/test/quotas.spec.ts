@@ -111,10 +111,9 @@ describe('a fleet without quotas', () => {
     expect(fleet.readQuota()).toBeUndefined();
   });
 
-  it('names the parties that a switch could not check', async () => {
+  it('warns that a switch discards the current period', async () => {
     const warnings = await (await create(`${OPTIONS} ${WITHOUT_QUOTAS}`)).run(`${POLICY} --quotas on`);
     expect(warnings).toContain('discards the current period');
-    expect(warnings).toContain('could not check the releases of the nodes');
   });
 
   it('gets the cap on presence of a new fleet with quotas', async () => {

@@ -105,12 +105,6 @@ describe('a fleet without the limit', () => {
     await fleet.run(`${POLICY} ${change}`);
     expect(fleet.readPairs()?.max_scores).toBe(limit);
   });
-
-  it('names the required release if it cannot check the nodes', async () => {
-    const fleet = await create('--owners several --models m --max-scores-per-pair off');
-    expect(await fleet.run(`${POLICY} --max-scores-per-pair 250`)).toContain('runs 0.18.0 or later');
-    expect(fleet.readPairs()?.max_scores).toBe(250);
-  });
 });
 
 it('plans the error of quality with the counted scores', async () => {

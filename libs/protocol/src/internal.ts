@@ -400,7 +400,7 @@ export { type ChosenMinimums, type FleetFacts, type SignedCluster } from './poli
 export { type PlannedPolicy, planPolicy } from './policy/plan-policy';
 export { describeAdditions, listDeclined, listMissing, type NamedProtection } from './policy/protections';
 export { recommendTerms, UNNAMED_CLUSTER } from './policy/recommend-terms';
-export { compareReleases, findRequiredRelease, OLDEST_SUPPORTED_RELEASE, POLICY_RELEASE } from './policy/releases';
+export { compareReleases, findRequiredRelease, POLICY_RELEASE } from './policy/releases';
 export { type HelpGroup, type Member, type Term, TermError } from './policy/term';
 export { DEFAULT_BUDGET, warnAboutRefill } from './policy/terms/budget';
 export { numberRouters } from './policy/terms/committee';

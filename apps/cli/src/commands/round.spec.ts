@@ -68,11 +68,18 @@ it('puts the login request in the URL fragment and omits passwords', async () =>
   expect(operatorRequestMessage.decode(body)).toMatchObject({ action: 'log-in', operator: 'alice', fleet: 'acme' });
 });
 
-/** Responds like a coordinator whose release lacks the route. */
-const rejectUnknownRoute = (response: ServerResponse): unknown =>
-  response
-    .writeHead(404, { 'content-type': 'application/problem+json' })
-    .end(JSON.stringify({ code: 'not_found', detail: 'no such route' }));
+const DETAILS = {
+  cluster: 'ab'.repeat(32),
+  round: 7,
+  phase: 'published',
+  finished_at: null,
+  contributions: 3,
+  has_progress: false,
+  advice: null,
+  result: null,
+  participation: null,
+  has_transcript: true,
+};
 
 describe('round status', () => {
   it("reports the next round's schedule only for the latest round", async () => {
@@ -83,7 +90,7 @@ describe('round status', () => {
         response
           .writeHead(200, { 'content-type': 'application/json' })
           .end(JSON.stringify({ cluster, round: 7, phase: 'published', next: { at_ms: 0, put_off } }));
-      else if (request.url?.endsWith('/details')) rejectUnknownRoute(response);
+      else if (request.url?.endsWith('/details')) response.end(JSON.stringify(DETAILS));
       else
         response
           .writeHead(200, { 'content-type': 'application/cbor' })
@@ -93,7 +100,7 @@ describe('round status', () => {
     const status = (...options: string[]) =>
       json('round', 'status', `http://127.0.0.1:${getPort(server)}`, '--cluster', cluster, ...options);
     try {
-      const about = { cluster, round: 7, phase: 'published', contributions: 3 };
+      const about = { cluster, round: 7, phase: 'published', contributions: 3, details: DETAILS };
       expect(await status()).toEqual({ ...about, next: { at: '1970-01-01T00:00:00.000Z', put_off } });
       expect(await status('--round', '7')).toEqual(about);
     } finally {
@@ -112,7 +119,7 @@ describe('with --wait-s and a round that has not started', () => {
       if (latest.length > 1) latest.shift();
       response.end(JSON.stringify({ cluster, round: latest[0], phase: 'published' }));
     } else if (url.endsWith('/details')) {
-      rejectUnknownRoute(response);
+      response.end(JSON.stringify(DETAILS));
     } else if (round === latest[0]) {
       response.end(roundStatusMessage.encode({ cluster, round, phase: 'published', contributions: 3 }));
     } else {

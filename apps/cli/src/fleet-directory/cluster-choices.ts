@@ -1,6 +1,6 @@
 /**
  * Stores the operator's choices that a policy does not show: a cluster's owners, and the protections that the operator
- * has declined. They have a file of their own, because a running maintainer of 0.18.0 rejects new fields in fleet.json.
+ * has declined. They are not in fleet.json, because a running maintainer rejects fields there that it does not know.
  */
 import { existsSync } from 'node:fs';
 import * as z from 'zod';

@@ -21,5 +21,5 @@ export interface RoundProgress extends Pick<ServedStatus, 'round' | 'phase' | 'c
   /** The reason for an abort. */
   readonly reason: string | undefined;
   readonly next: { readonly at: string; readonly put_off: NextRound['put_off'] } | null | undefined;
-  readonly details: RoundDetails | undefined;
+  readonly details: RoundDetails;
 }

@@ -107,7 +107,7 @@ async function expectNewEvidence(expected: readonly string[]): Promise<void> {
 }
 
 const listExclusions = async (round: number): Promise<unknown> =>
-  (await operator.roundDetails(fleet.cluster, round))?.participation?.excluded;
+  (await operator.roundDetails(fleet.cluster, round)).participation?.excluded;
 
 it('rejects a proof that fails, and names the router', async () => {
   expect(await runRound({ router: 6, forgery: 'invalid-proof' })).toBe('input.proof');

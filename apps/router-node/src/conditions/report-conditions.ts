@@ -151,9 +151,7 @@ export const hookOutdated = defineCondition<{ release: string }>({
   reason: 'hook_outdated',
   summary: "LiteLLM's hook [lacks a fix for counting or privacy](../features/litellm.md#upgrade-the-hook).",
   severity: 'due',
-  detail: ({ release }) =>
-    `a LiteLLM proxy uses a hook from before Secagg ${release}, which can count calls wrongly; a hook from before ` +
-    '0.18.0 can also send the text of redacted calls to the node',
+  detail: ({ release }) => `a LiteLLM proxy uses a hook from before Secagg ${release}, which can count calls wrongly`,
   remedies: () => [
     {
       actor: 'gateway_owner',

@@ -14,7 +14,9 @@ async function reportCall(fields: object): Promise<unknown> {
 }
 
 it('counts the call of an outdated hook, and advises its replacement', async () => {
-  expect(await reportCall({ response_cost_failure_debug_info: false, secagg: {} })).toMatchObject({
+  expect(
+    await reportCall({ response_cost_failure_debug_info: false, secagg: { hook_version: '0.18.0' } }),
+  ).toMatchObject({
     severity: 'due',
     remedies: [
       {

@@ -9,16 +9,8 @@ const readCost = (row: Row): unknown => (row.kind === 'observation' ? row.observ
 const mapFreeCall = (fields: object, entry: object = ZERO): Row =>
   mapPayload({ ...CALL, response_cost: 0, model_map_information: { model_map_value: entry }, ...fields }, settings);
 
-describe('when an earlier hook reports prices of 0 and a mode', () => {
-  it.each<[object, number | undefined]>([
-    [{ model: 'anthropic/claude-opus-9' }, undefined],
-    [{ model: 'gemini/gemini-9-pro' }, undefined],
-    [{ model: 'hosted_vllm/main', base_model: 'claude-opus-9' }, undefined],
-    [{ model: 'hosted_vllm/llama-3.1-8b' }, 0],
-    [{ model: 'gemini/gemma-3-27b-it' }, 0],
-  ])('gives %j the cost %s', (fields, cost) => {
-    expect(readCost(mapFreeCall({ ...fields, response_cost_failure_debug_info: false }))).toBe(cost);
-  });
+it("does not accept LiteLLM's prices of 0 with only a mode", () => {
+  expect(readCost(mapFreeCall({ response_cost_failure_debug_info: false }))).toBeUndefined();
 });
 
 it("accepts an application's own price of 0 for Gemini", () => {

@@ -3,8 +3,6 @@ import { asObject, asText, type JsonObject } from './fields';
 
 /** The operator runs these providers, so a known model of theirs has no price per token. */
 const SELF_HOSTED: ReadonlySet<unknown> = new Set(['ollama', 'ollama_chat', 'lemonade', 'sagemaker']);
-/** LiteLLM guesses an entry, with a mode and prices of 0, for new models of these families. */
-const GUESSED_FAMILY = /claude-[a-z]+-\d|gemini-\d/i;
 
 /** Returns true for LiteLLM's log and the hook's rows. `@secagg/ai-sdk` uses the same format, but omits this field. */
 export const isFromLitellm = (payload: JsonObject): boolean => 'response_cost_failure_debug_info' in payload;
@@ -24,8 +22,8 @@ export function isFree(payload: JsonObject): boolean {
   const key = asText(entry.key);
   // The log shows a listed price of 0 like a missing price, so the entry of a hosted model is no evidence.
   if (key !== undefined) return hasOwnPrices(key, payload) || (hasMode && SELF_HOSTED.has(entry.litellm_provider));
-  // The hooks of earlier releases send only the mode, which LiteLLM may have guessed.
-  return hasMode && !(isFromLitellm(payload) && mayBeGuessed(payload));
+  // LiteLLM may have guessed the mode, whereas an application states its own prices.
+  return hasMode && !isFromLitellm(payload);
 }
 
 /** LiteLLM registers a deployment's own prices under its id. An id that is also the model's name shows nothing. */
@@ -33,6 +31,3 @@ function hasOwnPrices(key: string, { model_id: id, model_map_information: inform
   const name = asText(asObject(information)?.model_map_key) ?? '';
   return key === id && !`/${name}`.endsWith(`/${key}`);
 }
-
-const mayBeGuessed = ({ model, base_model: baseModel }: JsonObject): boolean =>
-  [model, baseModel].some((name) => GUESSED_FAMILY.test(asText(name) ?? ''));

@@ -29,8 +29,6 @@ export interface FleetFacts {
   readonly intervalMs?: number | undefined;
   /** The terms that an existing cluster gets as if it were new. */
   readonly added?: readonly TermName[];
-  /** The oldest release that a router runs. The policy omits the terms that this release cannot read. */
-  readonly release?: string | undefined;
   /** Counts a cluster's routers on the roster. Without this function, the minimum of a round does not rise. */
   countRouters?(cluster: ClusterPolicy): number;
   /** Predicts a cluster's rounds. If they are unknown, the cap of a minimum per pair is neither derived nor checked. */

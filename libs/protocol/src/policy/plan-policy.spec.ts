@@ -99,14 +99,10 @@ describe.each<[string, PolicyChoices]>([
 ])('a fleet of 0.18.0 without the term %s', (term, options) => {
   const policy = create(options);
 
-  it('gains it only once every router can read it', () => {
-    const upgrade = (release: string) => select(change(policy, {}, { added: [term], release }));
-    expect(['0.18.0', '0.19.0'].map((release) => listMissing(upgrade(release), 'several').length)).toEqual([1, 0]);
-  });
-
-  it('never loses a signed term to an old router', () => {
+  it('gains it in an upgrade, which needs the release of the term', () => {
     const upgraded = change(policy, {}, { added: [term] });
-    expect(change(upgraded, {}, { release: '0.18.0' })).toEqual({ ...upgraded, version: 3 });
+    expect(listMissing(select(upgraded), 'several')).toEqual([]);
+    expect(findRequiredRelease(policy, upgraded)).toBe('0.19.0');
   });
 
   it('lacks a protection that no option declines', () =>
@@ -181,8 +177,8 @@ describe('a change of a policy', () => {
   });
 
   it.each<[PolicyChoices, PolicyChoices, string | undefined]>([
-    [NO_QUOTAS, { quotas: 'on' }, '0.18.0'],
-    [{ input: 'signals' }, { input: 'requests' }, '0.18.0'],
+    [{}, { input: 'signals', maxScoresPerPair: 'off' }, '0.19.0'],
+    [NO_QUOTAS, { quotas: 'on' }, undefined],
     [{}, { maxScoresPerPair: 100 }, undefined],
     [{}, NO_QUOTAS, undefined],
   ])('from %j by %j requires the release %s', (first, options, release) => {
@@ -216,10 +212,9 @@ describe('a fleet that also has a vector cluster', () => {
     expect(terms.committee.threshold).toBe(1);
   });
 
-  it('adds a term only to the selected cluster, and checks the release', () => {
+  it('adds a term only to the selected cluster', () => {
     const other = planPolicy(policy, US, {}, { ...FACTS, added: ['quotas'] }).terms;
     expect(other.clusters).toEqual(policy.clusters);
-    expect(findRequiredRelease(policy, change(policy, {}, { added: ['quotas'] }))).toBe('0.18.0');
   });
 
   it('rejects suites that exclude the proofs of any cluster', () => {

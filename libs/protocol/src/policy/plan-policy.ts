@@ -12,7 +12,6 @@ import { DEFAULT_OWNERS } from '../core/fleet/recommended-terms';
 import { TERM_LIST } from './all-terms';
 import { explainConflict } from './conflicts';
 import { type Draft, type FleetFacts } from './draft';
-import { compareReleases } from './releases';
 import { type Term, TermError } from './term';
 import { type PolicyChoices, type TermName, type TermOptions } from './choices';
 
@@ -92,9 +91,6 @@ function copyPolicy(current: PolicyTerms | undefined, selected: ClusterHash | un
   return { ...policy, clusters: [...policy.clusters, added] };
 }
 
-const isSigned = ({ since }: Term<unknown>, { before }: Draft): boolean =>
-  before !== undefined && since?.isSigned(before) === true;
-
 function writeTerm(draft: Draft, name: TermName, term: Term<unknown>, current: PolicyTerms | undefined): void {
   const given = draft.options[name];
   if (term.scope === 'layout' && !draft.hasPairs) {
@@ -107,8 +103,6 @@ function writeTerm(draft: Draft, name: TermName, term: Term<unknown>, current: P
         'cluster of reward signals',
     );
   }
-  const { release } = draft.facts;
-  if (release && term.since && compareReleases(release, term.since.release) < 0 && !isSigned(term, draft)) return;
   const isFleetTerm = term.scope === 'fleet';
   const before = isFleetTerm ? current && { policy: current, cluster: draft.cluster } : draft.before;
   const isAdded = (isFleetTerm || draft.isSelected) && draft.facts.added?.includes(name) === true;

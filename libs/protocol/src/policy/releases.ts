@@ -2,13 +2,10 @@
 import { type PolicyTerms } from '../core/fleet/authority';
 import { TERM_LIST } from './all-terms';
 
-/** Parties of earlier releases are not supported, even if they can read the policy. */
-export const OLDEST_SUPPORTED_RELEASE = '0.18.0';
-
 export const compareReleases = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
 
 const findLatest = (releases: readonly string[]): string =>
-  releases.reduce((a, b) => (compareReleases(a, b) < 0 ? b : a), OLDEST_SUPPORTED_RELEASE);
+  releases.reduce((a, b) => (compareReleases(a, b) < 0 ? b : a));
 
 const DATED_TERMS = TERM_LIST.flatMap(([, { since }]) => since ?? []);
 

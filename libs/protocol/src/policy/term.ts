@@ -112,7 +112,7 @@ interface Declaration<Value> {
   finish?(draft: Draft): void;
   /**
    * The first release that reads the term, because an earlier party rejects the whole policy. Null for the terms from
-   * before 0.13.0, which commands do not check.
+   * before 0.19.0, which commands do not check.
    */
   readonly since: { readonly release: string; isSigned(signed: SignedCluster): boolean } | null;
   /** Empty if a change cannot weaken a member's guarantee, or if a setting of each node limits the term. */

@@ -60,7 +60,7 @@ interface CurrentFleet {
 }
 
 /** The protections that `secagg fleet upgrade` adds, and the cluster's owners before it. */
-type Upgrade = Pick<FleetFacts, 'added' | 'owners' | 'release'>;
+type Upgrade = Pick<FleetFacts, 'added' | 'owners'>;
 
 interface PreparedChange {
   readonly next: NextPolicy;

@@ -6,7 +6,7 @@
  * signs and publishes the policy. On a machine that cannot reach the coordinator, it only signs.
  */
 import { existsSync } from 'node:fs';
-import { hadSampledRounds, shellQuote } from '@secagg/host';
+import { shellQuote } from '@secagg/host';
 import { DEFAULT_OWNERS, formatRoundEpsilon, POLICY_RELEASE } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../base/output';
@@ -19,8 +19,7 @@ import { findSignedCluster, haveSameNames } from '../policy/configured-terms';
 import { signAndPublish } from '../publishing/publish';
 import { adoptPlan, fetchRunningPlan, type RunningPlan } from './adopted-plan';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
-import { checkNodesAwaitConsent } from './consenting-nodes';
-import { chooseRelease, describeOldNodes } from './old-nodes';
+import { describeOldNodes } from './old-nodes';
 import { describeFurtherSharing, listRemovedModes } from './removed-modes';
 import { warnAboutSharedInvitations } from './shared-invitations';
 import { listUpgradeEffects } from './upgrade-effects';
@@ -37,8 +36,6 @@ interface Upgrade {
   readonly clusterId: string;
   /** Undefined if the coordinator is unreachable. */
   readonly plan: RunningPlan | undefined;
-  /** The release that must be able to read the policy. Undefined if the coordinator is unreachable. */
-  readonly release?: string;
   readonly warnings: readonly string[];
 }
 
@@ -88,16 +85,11 @@ async function consultCoordinator(
     return await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, async (client) => {
       // The later requests would retry for a long time on a machine without a network.
       const overview = await client.overview({ attempts: 1 });
-      const cluster = requireCluster(directory, clusterId);
-      if (hadSampledRounds(directory.policy(), cluster)) checkNodesAwaitConsent(overview, cluster);
       const plan = await fetchRunningPlan(client, record.clusters[clusterId].hash);
-      const latest = await client.overview();
-      const release = chooseRelease(latest);
-      const oldNodes = describeOldNodes(latest, release);
+      const oldNodes = describeOldNodes(overview, POLICY_RELEASE);
       if (oldNodes && !force && !dryRun)
         throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
-      const warnings = [oldNodes, release !== POLICY_RELEASE && describeOmittedTerms(release)];
-      return { clusterId, plan, release, warnings: warnings.filter((warning) => typeof warning === 'string') };
+      return { clusterId, plan, warnings: oldNodes ? [oldNodes] : [] };
     });
   } catch (error) {
     // An operator who passes a URL expects to reach it.
@@ -105,10 +97,6 @@ async function consultCoordinator(
     return signOffline(error.message);
   }
 }
-
-const describeOmittedTerms = (release: string): string =>
-  `some nodes run ${release}, so the policy omits the protections that need ${POLICY_RELEASE}; repeat this command ` +
-  'after you have upgraded every party';
 
 const describeOffline = (cause: string): string =>
   `the command cannot reach the coordinator (${cause}), so it neither checks the parties' releases nor publishes the ` +
@@ -144,7 +132,7 @@ function explainOnlineCopy(
 function signUpgrade(
   directory: FleetDirectory,
   options: PolicyChangeOptions,
-  { clusterId, plan, release, warnings }: Upgrade,
+  { clusterId, plan, warnings }: Upgrade,
 ): PolicyChange {
   const policy = directory.policy();
   const cluster = requireCluster(directory, clusterId);
@@ -177,7 +165,7 @@ function signUpgrade(
     plannedKeys: plan?.plannedKeys,
   };
   const sharedInvitations = terms.owners ? warnAboutSharedInvitations(directory, terms.owners) : [];
-  const result = applyPolicyOptions(directory, terms, { owners: ownersBefore, added, release });
+  const result = applyPolicyOptions(directory, terms, { owners: ownersBefore, added });
   const changes = [...listRemovedModes(policy, cluster), ...(result.changes ?? [])];
   return addWarnings({ ...result, changes }, [
     ...listUpgradeEffects(policy, cluster, terms),

@@ -4,7 +4,6 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { countMembers, listRosterRouters } from '../signing/period-minimum';
-import { CONSENT_RELEASE } from './consenting-nodes';
 
 /** Returns a warning for each cluster whose terms become weaker, because a term of the fleet applies to all of them. */
 export function warnAboutConsent(directory: FleetDirectory, before: PolicyTerms, after: PolicyTerms): string[] {
@@ -22,7 +21,7 @@ export function warnAboutConsent(directory: FleetDirectory, before: PolicyTerms,
       `the members of cluster ${clusterName(cluster.cluster, directory)} must consent to weaker terms, which their ` +
         `nodes report as "${weaker.map(({ change }) => change).join('; ')}"; once this policy is published, each node ` +
         `declines rounds until its owner runs secagg privacy accept ${after.version}, or sets acceptPolicyVersion to ` +
-        `${after.version}; only the nodes of fleet up --local, and nodes older than ${CONSENT_RELEASE}, do not wait`,
+        `${after.version}; only the nodes of fleet up --local do not wait`,
     ];
   });
 }

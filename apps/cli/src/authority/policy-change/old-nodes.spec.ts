@@ -1,5 +1,5 @@
 import { type Overview } from '@secagg/client';
-import { chooseRelease, findOldNodes } from './old-nodes';
+import { findOldNodes } from './old-nodes';
 
 const createOverview = (routers: number, versions: Record<string, string | null | undefined>): Overview =>
   ({ routers, contacts: Object.entries(versions).map(([party, version]) => ({ party, version })) }) as Overview;
@@ -11,11 +11,4 @@ it('separates old routers from those of an unknown release', () => {
 
 it('does not clear the routers if the overview omits their releases', () => {
   expect(findOldNodes(createOverview(1, { a: undefined }), '0.18.0')).toBeUndefined();
-});
-
-it.each([
-  [{ a: '0.19.0', b: '0.18.0' }, '0.18.0'],
-  [{ a: '0.19.0', b: null }, '0.19.0'],
-])('signs the terms that the routers %j can read', (versions, release) => {
-  expect(chooseRelease(createOverview(2, versions))).toBe(release);
 });

@@ -1,6 +1,6 @@
 /** Finds the nodes whose release may be too old for a policy, from the versions that the coordinator has recorded. */
 import { type Overview } from '@secagg/client';
-import { compareReleases, OLDEST_SUPPORTED_RELEASE, POLICY_RELEASE } from '@secagg/protocol/internal';
+import { compareReleases } from '@secagg/protocol/internal';
 
 export interface OldNodes {
   /** The routers whose last poll stated an earlier release. */
@@ -19,10 +19,6 @@ export function findOldNodes({ contacts = [], routers }: Overview, release: stri
     unknown: versioned.filter(({ version }) => !version).map(({ party }) => party),
   };
 }
-
-/** Returns the latest release whose terms the routers read. A router of an unknown release does not lower it. */
-export const chooseRelease = (overview: Overview): string =>
-  findOldNodes(overview, POLICY_RELEASE)?.old.length ? OLDEST_SUPPORTED_RELEASE : POLICY_RELEASE;
 
 /** Returns a message that names the nodes that may be too old, or undefined if there are none. */
 export function describeOldNodes(overview: Overview, release: string): string | undefined {

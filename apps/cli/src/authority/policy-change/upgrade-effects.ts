@@ -1,9 +1,7 @@
 /** States the effects of `secagg fleet upgrade`, apart from those that any change of the policy reports. */
-import { hadSampledRounds } from '@secagg/host';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
 import { type NextPolicyOptions } from '../policy/next-policy';
 import { hasPairs } from '../policy/pair-cluster';
-import { CONSENT_RELEASE } from './consenting-nodes';
 import { describeFurtherSharing } from './removed-modes';
 
 /** @param cluster the cluster's terms in `policy`, which precedes the upgrade */
@@ -15,8 +13,6 @@ export function listUpgradeEffects(policy: FleetPolicy, cluster: ClusterPolicy, 
       `members must consent, because ${furtherSharing}: a node declines rounds until its owner repeats secagg join ` +
         'with --unit request, or sets privacyUnit to request, and restarts the node',
     );
-  if (hadSampledRounds(policy, cluster))
-    effects.push(`every node needs ${CONSENT_RELEASE} or later, because an earlier one does not wait for its owner`);
   if (!hasPairs(cluster))
     effects.push('a parent adds only rounds with equal terms, so convert all cohorts together, with the same options');
   if (!cluster.layout && terms.input !== 'signals')

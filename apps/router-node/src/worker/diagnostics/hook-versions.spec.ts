@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { HookVersions, MIN_HOOK_VERSION } from './hook-versions';
 
 const MINUTE_MS = 60_000;
-const UNVERSIONED = { response_cost_failure_debug_info: false, secagg: {} };
-const withVersion = (version: unknown) => ({ ...UNVERSIONED, secagg: { hook_version: version } });
+const withVersion = (version: string) => ({ secagg: { hook_version: version } });
+const OUTDATED = withVersion('0.18.0');
 const CURRENT = withVersion(MIN_HOOK_VERSION);
 const PLAIN_LOG = { response_cost_failure_debug_info: null };
 
@@ -18,8 +18,6 @@ it('requires the version that the shipped hook states', () => {
 });
 
 it.each([
-  ['a hook without a version', UNVERSIONED],
-  ['the hook of 0.2.0', { response_cost_failure_debug_info: true }],
   ['an earlier version', withVersion('0.9.0')],
   ['an invalid version', withVersion('latest')],
 ])('reports %s', (_, report) => {
@@ -31,7 +29,6 @@ it.each([
   ['the current hook', CURRENT],
   ['a later hook', withVersion('0.100.0')],
   ["LiteLLM's log", PLAIN_LOG],
-  ["LiteLLM's log of an unpriced call", { response_cost_failure_debug_info: { error_str: 'no price' } }],
   ['another gateway', { secagg: { ranking_id: 'private' } }],
 ])('does not report %s', (_, report) => {
   hooks.add(report, 0);
@@ -39,7 +36,7 @@ it.each([
 });
 
 describe('after a report of an outdated hook', () => {
-  beforeEach(() => hooks.add(UNVERSIONED, 0));
+  beforeEach(() => hooks.add(OUTDATED, 0));
 
   it('clears after ten minutes if a current hook has reported', () => {
     hooks.add(CURRENT, MINUTE_MS);
@@ -53,7 +50,7 @@ describe('after a report of an outdated hook', () => {
 
   it('remains while another proxy still uses that hook', () => {
     hooks.add(CURRENT, MINUTE_MS);
-    hooks.add(UNVERSIONED, 8 * MINUTE_MS);
+    hooks.add(OUTDATED, 8 * MINUTE_MS);
     hooks.add(CURRENT, 9 * MINUTE_MS);
     expect(isReported(17)).toBe(true);
   });

@@ -17,12 +17,9 @@ export class HookVersions {
 
   /** @param report any payload of `POST /v1/ingest/litellm` */
   add(report: unknown, nowMs: number): void {
-    const payload = asObject(report);
-    const version = asObject(payload?.secagg)?.hook_version;
-    const hasVersion = typeof version === 'string' && VERSION.test(version);
-    // Hooks before 0.18.0 state no version. They send a boolean in this field, whereas LiteLLM sends an object or null.
-    if (!hasVersion && typeof payload?.response_cost_failure_debug_info !== 'boolean') return;
-    this.mayBeReplaced = hasVersion && version.localeCompare(MIN_HOOK_VERSION, 'en', { numeric: true }) >= 0;
+    const version = asObject(asObject(report)?.secagg)?.hook_version;
+    if (typeof version !== 'string') return;
+    this.mayBeReplaced = VERSION.test(version) && version.localeCompare(MIN_HOOK_VERSION, 'en', { numeric: true }) >= 0;
     if (!this.mayBeReplaced) this.lastOutdatedMs = nowMs;
   }
 

@@ -278,12 +278,11 @@ export class CoordinatorClient extends PartyClient {
   }
 
   /**
-   * Fetches a round's outcome and the parties that took part, without verifying them. Returns undefined if the
-   * coordinator's release does not report them.
+   * Fetches a round's outcome and the parties that took part, without verifying them.
    * @throws SecaggError `no_round` if the round does not exist, or if its record has expired.
    */
-  roundDetails(cluster: string, round: number, call?: CallOptions): Promise<RoundDetails | undefined> {
-    return ifFound(this.getJson(roundDetailsSchema, `${roundPath(cluster, round)}/details`, call), ['not_found']);
+  roundDetails(cluster: string, round: number, call?: CallOptions): Promise<RoundDetails> {
+    return this.getJson(roundDetailsSchema, `${roundPath(cluster, round)}/details`, call);
   }
 
   /** Fetches a round's transcript without verifying it. Retaining a ciphertext or a piece retains the whole response. */
@@ -366,17 +365,13 @@ export class CoordinatorClient extends PartyClient {
     call?: CallOptions,
   ): Promise<WorkReply | undefined> {
     checkCall(query, { waitMs: 'plain', seen: 'plain' });
-    // A coordinator of 0.18.0 omits these items, and the closing in `views`, unless the member requests them.
-    const capabilities = { abort_requests: 'true', outcomes: 'true', arrivals: 'true' };
-    const reply = await this.poll(workMessage, '/v1/committee/work', { member, ...query, ...capabilities }, call);
+    const reply = await this.poll(workMessage, '/v1/committee/work', { member, ...query }, call);
     return reply && { work: reply.value, hash: createHash('sha256').update(reply.bytes).digest('hex') };
   }
 
   async views(cluster: string, round: number, member: number, call?: CallOptions): Promise<MemberViews> {
     const path = `${roundPath(cluster, round)}/views`;
-    return memberViewsMessage.decode(
-      await this.download(path, memberViewsMessage.maxBytes, call, { member, closing: 'true' }),
-    );
+    return memberViewsMessage.decode(await this.download(path, memberViewsMessage.maxBytes, call, { member }));
   }
 
   /** Fetches the contributions to an open round in arrival order, skipping the first `from`. */

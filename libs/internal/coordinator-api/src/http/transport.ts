@@ -3,7 +3,6 @@
  * every request and converts error responses to coded errors.
  */
 import { SecaggError } from '@secagg/schema';
-import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Dispatcher } from 'undici';
 import { version } from '../../package.json';
 import { createConnectTimeout } from '../connection/connection-error';
@@ -254,8 +253,7 @@ export class Transport {
       method,
       path: path + formatQuery(query),
       headers: {
-        // A coordinator or parent of 0.18.0 withholds the policy and totals from a client without `secagg-round`.
-        'user-agent': `secagg/${version} secagg-round/${LAYOUT_V2_ROUND_VERSION}`,
+        'user-agent': `secagg/${version}`,
         ...headers,
         authorization,
       },

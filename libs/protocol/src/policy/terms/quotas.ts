@@ -55,7 +55,7 @@ export const quotas: Term<'on' | 'off'> = {
       pairs.quotas && explainOversizedQuotas(countListedPairs(pairs.models, pairs.tasks), pairs.maxRequests);
     return problem && `${problem}. Otherwise, the cluster needs --quotas off`;
   },
-  since: { release: '0.13.0', isSigned: ({ cluster }) => hasQuotas(cluster) },
+  since: null,
   protection: { name: 'quotas', declinedBy: '--quotas off', isMissing: ({ cluster }) => !hasQuotas(cluster) },
   describe: ({ quota }) => quota !== undefined && `each node retains a quota of up to ${quota} requests per pair`,
   wording: {

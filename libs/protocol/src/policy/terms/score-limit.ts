@@ -59,7 +59,7 @@ export const maxScoresPerPair: Term<number | 'off'> = {
       `the limit of ${limit} scores per pair requires ${missing}; to give up that limit, also pass --max-scores-per-pair off`
     );
   },
-  since: { release: '0.18.0', isSigned: ({ cluster }) => getLimit(cluster) !== undefined },
+  since: null,
   protection: {
     name: 'a limit on scores',
     declinedBy: '--max-scores-per-pair off',
