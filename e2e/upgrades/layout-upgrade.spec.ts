@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type PublishedSignal } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
-import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { StoredFleet } from '../support/stored-fleet';
 
 const IDS = ['router-0', 'router-1', 'router-2'];

@@ -43,7 +43,6 @@ function followRound({ round, phase }: RoundProgress, invocation: Invocation): S
 
 /** Shows the same facts as the round's view on the dashboard. They replace the plain number of contributions. */
 function describeDetails({ details }: RoundProgress): Fields {
-  if (!details) return {};
   return {
     ...hide<RoundProgress>('contributions'),
     ended: details.finished_at ?? undefined,
@@ -53,7 +52,7 @@ function describeDetails({ details }: RoundProgress): Fields {
 
 /** The command is not a field, because fields are wrapped. */
 function formatAudit({ details }: RoundProgress, invocation: Invocation): string {
-  if (!details?.has_transcript) return '';
+  if (!details.has_transcript) return '';
   return `To audit the round yourself:\n  ${suggestForRound(invocation, 'audit', '--round', details.round)}`;
 }
 
