@@ -335,6 +335,7 @@ export {
   recordContribution,
 } from './core/router/contribute';
 export { chargeForgottenRound, getForgottenChargeDate } from './core/router/forgotten-rounds';
+export { findPeriodEnd, getShortestPeriod } from './core/router/elapsed-period';
 export { checkMark, findMark } from './core/router/mark';
 export { type AssumedCharge, boundPredecessor, getLatestChargeDate, limitsSpending } from './core/router/predecessor';
 export { evolveRouter, routerRole } from './core/router/role';

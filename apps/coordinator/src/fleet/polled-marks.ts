@@ -11,9 +11,18 @@ import { MINUTE_MS } from '@secagg/schema/internal';
 export interface PolledMark {
   /** The earliest start of a period that the node accepts. */
   readonly markMs: number;
+  /** The shortest period that the node accepts, on the coordinator's clock. It grows if the node's clock is behind. */
+  readonly lengthMs?: number | undefined;
   /** When the poll arrived. */
   readonly atMs: number;
 }
+
+/** @param waitMs the time that the node still needs for a period that starts at its mark, if its poll states one */
+export const createPolledMark = (markMs: number, waitMs: number | undefined, atMs: number): PolledMark => ({
+  markMs,
+  atMs,
+  ...(waitMs !== undefined && { lengthMs: atMs + waitMs - markMs }),
+});
 
 /** The time after a poll during which its mark cannot be replaced by a later one. */
 const MARK_HOLD_MS = MINUTE_MS;
@@ -26,13 +35,15 @@ const MARK_HOLD_MS = MINUTE_MS;
  * confirm the stored mark less than `MARK_HOLD_MS` apart. Repeated forged polls with an early mark do displace the real
  * mark, so the coordinator may choose a period that the node declines. Only signed polls prevent that
  * (router-activity.ts).
+ *
+ * The length always comes from the latest poll, because it can postpone a round only within the clock tolerance.
  */
 export function selectMark(stored: PolledMark | undefined, polled: PolledMark): PolledMark {
   if (!stored) return polled;
   const isLater = polled.markMs > stored.markMs;
   // The difference is negative if the clock was set back.
   const isOnHold = Math.abs(polled.atMs - stored.atMs) < MARK_HOLD_MS;
-  return isLater && isOnHold ? stored : polled;
+  return isLater && isOnHold ? { ...stored, lengthMs: polled.lengthMs } : polled;
 }
 
 /** The first and the latest of a run of consecutive polls whose marks lag equally far behind the clock. */

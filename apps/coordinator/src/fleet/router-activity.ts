@@ -96,9 +96,9 @@ export class RouterActivity {
   }
 
   /** Returns a cluster's active routers, each with its mark if it has reported one. */
-  listMarks(cluster: string, nowMs: number): Map<string, number | undefined> {
-    const marks = new Map<string, number | undefined>();
-    for (const [router, { mark }] of this.listActive(nowMs, cluster)) marks.set(router, mark?.markMs);
+  listMarks(cluster: string, nowMs: number): Map<string, PolledMark | undefined> {
+    const marks = new Map<string, PolledMark | undefined>();
+    for (const [router, { mark }] of this.listActive(nowMs, cluster)) marks.set(router, mark);
     return marks;
   }
 

@@ -10,7 +10,7 @@ function poll(activity: RouterActivity, origin: 'signed' | 'unsigned', markMs: n
 describe('a signed poll', () => {
   it('replaces a lower unsigned mark immediately', () => {
     const activity = poll(poll(new RouterActivity(), 'unsigned', 0, 1000), 'signed', 500, 1001);
-    expect(activity.listMarks('cluster', 1001).get('a')).toBe(500);
+    expect(activity.listMarks('cluster', 1001).get('a')?.markMs).toBe(500);
   });
 
   it('prevails over a later unsigned poll at another replica', () => {

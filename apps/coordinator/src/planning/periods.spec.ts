@@ -3,24 +3,25 @@ import { createTasks } from '@secagg/fixtures/tasks';
 import { LocalFleet, pastRounds } from '@secagg/protocol/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type ClusterPlan } from '../cluster-config';
+import { createPolledMark } from '../fleet/polled-marks';
 import { RouterActivity } from '../fleet/router-activity';
 import { WaitingRouters } from '../fleet/waiting-routers';
 import { type RuntimeState } from '../state/runtime-state';
 import { PeriodWaits } from '../schedule/period-wait';
-import { findNextPeriod, type NextPeriod, withPeriodMinimum } from './periods';
+import { findNextPeriod, type Marks, type NextPeriod, withPeriodMinimum } from './periods';
 import { RoundTriggers } from '../schedule/start-rounds';
 import { signPairs } from '../../test/support/signed-pairs';
 
 const HOUR_MS = 3_600_000;
 const START_MS = Date.UTC(2026, 0, 1);
 
-const createFleet = (routers = 4) =>
+const createFleet = (routers = 4, periodMs = 6 * HOUR_MS) =>
   new LocalFleet({
     routers,
     committee: { size: 1, threshold: 1 },
     random: randomBytes,
     nowMs: START_MS,
-    ...signPairs({ periods: { min_ms: 6 * HOUR_MS } }),
+    ...signPairs({ periods: { min_ms: periodMs } }),
   });
 
 /** Returns the start for a cluster of four routers whose last announcement was at time 50. */
@@ -30,7 +31,11 @@ function findStart(marks: readonly (number | undefined)[], publishedMs?: number)
   const published = publishedMs !== undefined && { period: { endMs: publishedMs, participants: 4 } };
   state.pastRounds.set(cluster, { ...pastRounds(state, cluster), announcedAtMs: 50, ...published });
   const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
-  return findNextPeriod(state, plan, new Map(marks.map((mark, i) => [routers[i].identity.id, mark])))?.startMs;
+  return findNextPeriod(
+    state,
+    plan,
+    new Map(marks.map((markMs, i) => [routers[i].identity.id, markMs === undefined ? undefined : { markMs }])),
+  )?.startMs;
 }
 
 describe('the start of the next period', () => {
@@ -44,6 +49,24 @@ describe('the start of the next period', () => {
   ])('%s', (_, marks, publishedMs, expected) => {
     expect(findStart(marks, publishedMs)).toBe(expected);
   });
+});
+
+describe('when the clocks of nodes need longer than a period of 100 s', () => {
+  function findLength(...lengthsMs: number[]): number {
+    const { cluster, coordinator, routers } = createFleet(4, 100_000);
+    const marks = new Map(
+      routers.map(({ identity }, i) => [identity.id, { markMs: START_MS, lengthMs: lengthsMs[i] }]),
+    );
+    const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
+    return findNextPeriod(coordinator.state, plan, marks)!.dueMs - START_MS;
+  }
+
+  it('waits for the slowest clock', () => expect(findLength(90_000, 150_000, 120_000)).toBe(150_000));
+
+  it('never shortens the signed period', () => expect(findLength(90_000, 90_000, 90_000, -5)).toBe(100_000));
+
+  it('ignores a wait that the clock tolerance cannot explain', () =>
+    expect([findLength(210_000, 120_000), findLength(210_001, 120_000)]).toEqual([210_000, 120_000]));
 });
 
 it('does not count revoked routers towards the minimum', () => {
@@ -64,7 +87,11 @@ describe('when the first of four routers has sent an invalid proof', () => {
     const proven = { kind: 'invalid-input', party, serial, publicKey } as const;
     coordinator.state.misbehaviour.set(party, { id: party, proven, evidence: new Uint8Array(), atMs: 0 });
     const plan = { cluster, minParticipantsPerGroup } as ClusterPlan;
-    return findNextPeriod(coordinator.state, plan, new Map(marks.map((mark, i) => [routers[i].identity.id, mark])));
+    return findNextPeriod(
+      coordinator.state,
+      plan,
+      new Map(marks.map((markMs, i) => [routers[i].identity.id, { markMs }])),
+    );
   }
 
   it('chooses a start that the other three accept', () => {
@@ -90,12 +117,12 @@ describe('when a round needs three of four routers', () => {
     const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
     const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0, spreadBudget: false } as const;
     const waiting = new WaitingRouters();
-    let marks = new Map<string, number>();
+    let marks: Marks = new Map();
     const journal = memoryJournal(coordinator.state);
     const runtime = { journal, tasks: createTasks(), now } as RuntimeState;
     const triggers = new RoundTriggers(runtime, [{ plan, trigger }], waiting, jest.fn(), jest.fn(), () => marks);
     const connect = (connected: number): void => {
-      marks = new Map(routers.slice(0, connected).map(({ identity }) => [identity.id, START_MS]));
+      marks = new Map(routers.slice(0, connected).map(({ identity }) => [identity.id, { markMs: START_MS }]));
       waiting.setElsewhere(cluster, [...marks.keys()]);
     };
     return { cluster, journal, triggers, connect };
@@ -168,13 +195,13 @@ describe('when a newcomer could replace the absent one of four founders', () => 
     const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
     const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0, spreadBudget: false } as const;
     const waiting = new WaitingRouters();
-    let marks = new Map<string, number>();
+    let marks: Marks = new Map();
     let nowMs = START_MS;
     const runtime = { journal: memoryJournal(state), tasks: createTasks(), now: () => nowMs } as RuntimeState;
     const triggers = new RoundTriggers(runtime, [{ plan, trigger }], waiting, jest.fn(), jest.fn(), () => marks);
     return (elapsedMs: number, marksMs: readonly number[]) => {
       nowMs = START_MS + elapsedMs;
-      marks = new Map(marksMs.map((markMs, i) => [routers[i].identity.id, START_MS + markMs]));
+      marks = new Map(marksMs.map((markMs, i) => [routers[i].identity.id, { markMs: START_MS + markMs }]));
       waiting.setElsewhere(cluster, [...marks.keys()]);
       const scheduledMs = (triggers.next(cluster)?.atMs ?? Infinity) - nowMs;
       const manualMs = Math.max(0, triggers.findManualStart(plan) - nowMs);
@@ -235,7 +262,7 @@ describe('when nodes return long after an aborted round', () => {
     coordinator.state.pastRounds.set(cluster, past);
     const plan = { cluster, minParticipantsPerGroup: 2 } as ClusterPlan;
     const waiting = new WaitingRouters();
-    let marks = new Map<string, number>();
+    let marks: Marks = new Map();
     let nowMs = START_MS;
     const waits = new PeriodWaits(
       () => nowMs,
@@ -244,7 +271,7 @@ describe('when nodes return long after an aborted round', () => {
     );
     return (elapsedMs: number, markMs: number): number[] => {
       nowMs = START_MS + RETURN_MS + elapsedMs;
-      marks = new Map(routers.map(({ identity }) => [identity.id, START_MS + markMs]));
+      marks = new Map(routers.map(({ identity }) => [identity.id, { markMs: START_MS + markMs }]));
       waiting.setElsewhere(cluster, [...marks.keys()]);
       const scheduledMs = waits.findScheduledStart(coordinator.state, plan, announcedAtMs + 6 * HOUR_MS);
       return [scheduledMs, waits.findManualStart(coordinator.state, plan)].map((atMs) => Math.max(0, atMs - nowMs));
@@ -267,5 +294,13 @@ it('ignores a forged later mark while the node polls', () => {
   const activity = new RouterActivity();
   activity.recordPoll('router', 'cluster', undefined, 1000);
   for (const markMs of [5, 999]) activity.recordMark('router', { markMs, atMs: 1000 });
-  expect(activity.listMarks('cluster', 1000).get('router')).toBe(5);
+  expect(activity.listMarks('cluster', 1000).get('router')?.markMs).toBe(5);
+});
+
+it('uses the latest wait while a later mark is on hold', () => {
+  const activity = new RouterActivity();
+  activity.recordPoll('router', 'cluster', undefined, 1000);
+  activity.recordMark('router', createPolledMark(5, -100, 900));
+  activity.recordMark('router', createPolledMark(950, 200, 1000));
+  expect(activity.listMarks('cluster', 1000).get('router')).toMatchObject({ markMs: 5, lengthMs: 250 });
 });

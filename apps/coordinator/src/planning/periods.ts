@@ -6,18 +6,25 @@
  * A period normally starts at the last published round. If too few nodes accept that, the coordinator selects the
  * earliest start that enough nodes accept, and moves it up to ten minutes later to include more.
  */
-import { type CoordinatorState, type FleetView, getPeriodMinimum, pastRounds } from '@secagg/protocol/internal';
+import {
+  type CoordinatorState,
+  type FleetView,
+  getPeriodMinimum,
+  getShortestPeriod,
+  pastRounds,
+} from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
+import { type PolledMark } from '../fleet/polled-marks';
 import { eligibleRouters, findCluster } from '../fleet/routers';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
 export const MAX_WAIT_MS = 600_000;
 
 /** The connected routers, each with its mark if it has reported one. */
-export type Marks = ReadonlyMap<string, number | undefined>;
+export type Marks = ReadonlyMap<string, Omit<PolledMark, 'atMs'> | undefined>;
 
 export interface NextPeriod {
   readonly startMs: number;
@@ -64,7 +71,7 @@ export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks
   // A node may learn that periods are enabled only from the next announcement, and sends no mark until then.
   const connected = eligible
     .filter((router) => marks.has(router))
-    .map((router) => ({ router, markMs: marks.get(router) ?? announcedAtMs }));
+    .map((router) => ({ router, markMs: marks.get(router)?.markMs ?? announcedAtMs }));
 
   // With a minimum of n routers, the n-th earliest mark is the earliest start that enough routers accept.
   const { minParticipantsPerGroup } = withPeriodMinimum(state.view, plan);
@@ -88,7 +95,19 @@ export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks
   const declining = connected.length - routers.length;
   let expected = eligible.length - declining;
   if (lastPeriod && !isMoved) expected = Math.min(expected, Math.max(lastPeriod.participants, routers.length));
-  return { startMs, dueMs: startMs + minLengthMs, routers, isMoved, expected, maxWaitMs };
+  const lengthsMs = routers.map((router) => marks.get(router)?.lengthMs ?? 0);
+  const dueMs = startMs + chooseLength(minLengthMs, lengthsMs, state.view.policy.clock_tolerance_ms);
+  return { startMs, dueMs, routers, isMoved, expected, maxWaitMs };
+}
+
+/**
+ * Returns the shortest period that the policy and the nodes' own clocks accept. A node can have claimed its data one
+ * tolerance late, and its clock can now be one tolerance behind. A longer wait is ignored, because that node could not
+ * join anyway, and must not delay the others.
+ */
+function chooseLength(minLengthMs: number, polledLengthsMs: readonly number[], toleranceMs: number): number {
+  const limitMs = getShortestPeriod(minLengthMs) + 2 * toleranceMs;
+  return Math.max(minLengthMs, ...polledLengthsMs.filter((lengthMs) => lengthMs <= limitMs));
 }
 
 /** The period of a round ends at the round's time, so a new period must not start before any of these times. */

@@ -129,7 +129,7 @@ export class PeriodWaits {
     if (listRoundTimesInProgress(state, cluster).includes(announcedAtMs)) return limitMs;
     // Finished rounds soon leave memory, so every mark counts that could be the time of an unpublished round.
     const mayReturn = (markMs = -1): boolean => markMs > publishedMs && markMs >= firstAtMs && markMs <= announcedAtMs;
-    if (![...this.listMarks(cluster).values()].some((markMs) => mayReturn(markMs))) return 0;
+    if (![...this.listMarks(cluster).values()].some((mark) => mayReturn(mark?.markMs))) return 0;
     return Math.min(limitMs, Math.max(beganAtMs, aborted?.atMs ?? 0) + SETTLE_MS);
   }
 

@@ -116,9 +116,9 @@ export class SimulatedSchedule {
     );
   }
 
-  private get marks(): Map<string, number> {
+  private get marks(): Map<string, { markMs: number }> {
     const markMs = Math.max(START_MS, this.nowMs - this.retentionHours * HOUR_MS);
-    return new Map(this.fleet.routers.map(({ identity }) => [identity.id, markMs]));
+    return new Map(this.fleet.routers.map(({ identity }) => [identity.id, { markMs }]));
   }
 
   private createTriggers(state: LocalFleet['coordinator']['state']): RoundTriggers {

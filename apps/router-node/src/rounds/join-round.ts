@@ -190,8 +190,10 @@ function chargeAndRecord(
   const round = verifyRound(router, accepted.open, accepted.checkedAtMs);
   const { events } = recordContribution(getRouterState(router.store), router.context, round, built, seenAtMs);
   const { observations, wasStoreFull } = built;
+  // The coordinator can delay the check after `seenAtMs` by withholding documents, and the claim follows the check.
+  const facts = { observations, claimedAtMs: accepted.checkedAtMs };
   router.store.journal.append(
-    events.map((event) => (event.type === 'contribution-prepared' ? { ...event, observations } : event)),
+    events.map((event) => (event.type === 'contribution-prepared' ? { ...event, ...facts } : event)),
     () => router.store.budgetHistory.recordLimits(round.config, findChargedLimits(round, router.config, wasStoreFull)),
   );
 }

@@ -167,7 +167,10 @@ export class Participant {
     // The poll must not wait for the store, whose speed depends on the node's traffic.
     void this.syncPeriods();
     const markMs = periods.findPolledMark();
-    if (markMs !== undefined) query.mark_ms = markMs;
+    if (markMs !== undefined) {
+      query.mark_ms = markMs;
+      query.periodWaitMs = periods.findPolledWait(markMs);
+    }
     return contact.poll('rounds', 'open-round', () => client.openRound(config.cluster, query, { signal, silenceMs }));
   }
 

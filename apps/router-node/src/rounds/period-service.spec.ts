@@ -77,6 +77,15 @@ describe.each([
   });
 });
 
+it('reports how long its own clock still needs for a period', () => {
+  const markMs = periods.findPolledMark()!;
+  const waitsMs = [10_000, PERIOD_MS].map((elapsedMs) => {
+    store.nowMs = markMs + elapsedMs;
+    return periods.findPolledWait(markMs);
+  });
+  expect(waitsMs).toEqual([44_000, -6000]);
+});
+
 it('retains its period if a policy only reorders the tasks', async () => {
   terms.tasks = ['general', 'code'];
   await periods.sync();

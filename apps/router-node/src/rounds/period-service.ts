@@ -1,6 +1,6 @@
 /** Adds the limits of this node's store to its mark, and tells the store the policy's periods and pairs. */
 import { type RouterNodeStatus } from '@secagg/client';
-import { checkMark, ensure, findMark } from '@secagg/protocol/internal';
+import { checkMark, ensure, findMark, findPeriodEnd, type Participation } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import { MINUTE_MS, roundConfigMessage, type SignedPairs } from '@secagg/schema/internal';
 import { type Node } from '../node';
@@ -70,19 +70,31 @@ export class PeriodService {
     return this.readMark();
   }
 
-  /** Changes no state, so that a later poll cannot reveal when a local client requested the status. */
-  private readMark(): number | undefined {
-    if (!this.terms) return undefined;
-    const { state } = this.journal;
+  /**
+   * Returns how long this node's clock must still run before the node accepts a period that starts at its polled mark.
+   * The result is negative once that time has passed.
+   */
+  findPolledWait(markMs: number): number {
     const nowMs = this.node.now();
-    // A mark that changed as soon as a contribution was ready would reveal how long the preparation took.
-    const closed = [...state.participations.values()].filter(
+    const endMs = findPeriodEnd(this.journal.state, this.terms?.minMs ?? 0, markMs, this.listClosedRounds(nowMs));
+    return Math.ceil(endMs - nowMs);
+  }
+
+  /** A poll that changed as soon as a contribution was ready would reveal how long the preparation took. */
+  private listClosedRounds(nowMs: number): Participation[] {
+    return [...this.journal.state.participations.values()].filter(
       ({ outcome, announcement }) =>
         outcome !== undefined || roundConfigMessage.decode(announcement.body).deadline_ms < nowMs,
     );
+  }
+
+  /** Changes no state, so that a later poll cannot reveal when a local client requested the status. */
+  private readMark(): number | undefined {
+    if (!this.terms) return undefined;
+    const nowMs = this.node.now();
     return Math.ceil(
       Math.max(
-        findMark(state, closed),
+        findMark(this.journal.state, this.listClosedRounds(nowMs)),
         this.findCreationTime(),
         this.findTaskMark(),
         nowMs - this.retentionMs + MARK_LIFETIME_MS,

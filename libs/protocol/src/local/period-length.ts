@@ -14,8 +14,5 @@ export function choosePeriodMs({ periodMs = DEFAULT_ROUND_PLAN.periodMs }: Secur
   throw new SecaggError('invalid', problem, { path: 'periodMs' });
 }
 
-/** Returns the shortest time that counts as a period. The margin of a tenth allows for timers and slow steps. */
-export const getShortestPeriodMs = (periodMs: number): number => periodMs - Math.floor(periodMs / 10);
-
 /** Returns how far a signal may be from its round in time. Beyond this distance, another round could be nearer. */
 export const getMaxDistanceMs = (periodMs: number): number => (periodMs === 0 ? Infinity : periodMs / 2);

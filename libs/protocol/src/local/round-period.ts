@@ -4,7 +4,7 @@ import { formatDuration } from '@secagg/schema/internal';
 import { pastRounds } from '../core/coordinator/past-rounds';
 import { getClusterName } from './cluster-name';
 import { type LocalCoordinator, type RecentRounds } from './local-coordinator';
-import { getShortestPeriodMs } from './period-length';
+import { getShortestPeriod } from '../core/router/elapsed-period';
 
 export interface RoundPeriod {
   /** Absent unless the policy signs periods. */
@@ -32,7 +32,7 @@ export function planPeriod(party: LocalCoordinator, nowMs: number): RoundPeriod 
   const { periodMs } = party;
   const { timesMs, isAborted } = getRecentRounds(party);
   const candidates = isAborted ? timesMs : timesMs.slice(-1);
-  const shortestMs = getShortestPeriodMs(periodMs);
+  const shortestMs = getShortestPeriod(periodMs);
   const index = candidates.findLastIndex((timeMs) => periodMs === 0 || nowMs - timeMs >= shortestMs);
   if (index === -1) throw createEarlyError(periodMs, candidates[0] + shortestMs);
   const startMs = candidates[index];

@@ -5,7 +5,8 @@
 import { type RequestSignal, type RoundConfig, SecaggError } from '@secagg/schema';
 import { formatDuration } from '@secagg/schema/internal';
 import { type LocalRouter } from './local-router';
-import { getMaxDistanceMs, getShortestPeriodMs } from './period-length';
+import { getShortestPeriod } from '../core/router/elapsed-period';
+import { getMaxDistanceMs } from './period-length';
 
 const formatTime = (ms: number): string => new Date(ms).toISOString();
 
@@ -42,7 +43,7 @@ export function checkSignalPeriod(router: LocalRouter, signal: RequestSignal, ro
 export function checkWait(router: LocalRouter, nowMs: number): void {
   const previous = router.findPreviousSignal();
   if (!previous || router.periodMs === 0) return;
-  const availableAtMs = previous.claimedMs + getShortestPeriodMs(router.periodMs);
+  const availableAtMs = previous.claimedMs + getShortestPeriod(router.periodMs);
   if (nowMs >= availableAtMs) return;
   throw new SecaggError(
     'policy',
@@ -62,7 +63,7 @@ function checkSpan({ periodMs, lastSignal }: LocalRouter, startMs: number, endMs
   // A coordinator could otherwise abort a round, and sum the next seconds with the whole period of an absent router.
   // A router's first signal may be short, also when it is sent again.
   const mayBeShort = !lastSignal || startMs <= (lastSignal.startMs ?? -Infinity);
-  if (!mayBeShort && endMs - startMs < getShortestPeriodMs(periodMs))
+  if (!mayBeShort && endMs - startMs < getShortestPeriod(periodMs))
     throw reject(
       `expected a signal that covers a period of ${formatDuration(periodMs)}, got ` +
         `${formatDuration(endMs - startMs, 'nearest')}; after an aborted round, send the same signal again`,

@@ -50,6 +50,10 @@ describe('the recommended fleet', () => {
     expect((await run({ seed: 1, scene: 'period-schedule' })).problems).toEqual([]);
   });
 
+  it('includes every router in short periods despite skewed clocks', async () => {
+    expect((await run({ seed: 1, scene: 'period-skew' })).problems).toEqual([]);
+  });
+
   it('publishes the period of a round that an outage interrupted', async () => {
     expect((await run({ seed: 1, scene: 'period-outages' })).problems).toEqual([]);
   });

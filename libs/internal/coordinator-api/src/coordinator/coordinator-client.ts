@@ -43,6 +43,7 @@ import {
   memberViewsMessage,
   openRoundMessage,
   operatorRequestMessage,
+  PERIOD_WAIT_HEADER,
   progressProofMessage,
   roundConfigMessage,
   roundStatusMessage,
@@ -202,11 +203,27 @@ export class CoordinatorClient extends PartyClient {
   /** Waits for a round with a number greater than `after` to open for contributions. */
   async openRound(
     cluster: string,
-    query: { after: number; router: string; waitMs: number; declines?: string; mark_ms?: number },
+    query: {
+      after: number;
+      router: string;
+      waitMs: number;
+      declines?: string;
+      mark_ms?: number;
+      periodWaitMs?: number;
+    },
     call?: CallOptions,
   ): Promise<OpenRound | undefined> {
-    checkCall(query, { after: 'plain', router: 'plain', waitMs: 'plain', declines: 'plain', mark_ms: 'plain' });
-    return (await this.poll(openRoundMessage, `${clusterPath(cluster)}/rounds/open`, query, call))?.value;
+    checkCall(query, {
+      after: 'plain',
+      router: 'plain',
+      waitMs: 'plain',
+      declines: 'plain',
+      mark_ms: 'plain',
+      periodWaitMs: 'plain',
+    });
+    const { periodWaitMs, ...parameters } = query;
+    const headers = periodWaitMs === undefined ? undefined : { [PERIOD_WAIT_HEADER]: String(periodWaitMs) };
+    return (await this.poll(openRoundMessage, `${clusterPath(cluster)}/rounds/open`, parameters, call, headers))?.value;
   }
 
   /**

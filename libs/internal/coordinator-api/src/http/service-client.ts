@@ -61,6 +61,7 @@ export abstract class ServiceClient {
     path: string,
     { waitMs, ...query }: Request['query'] & { readonly waitMs: number },
     call: CallOptions = {},
+    headers: Request['headers'] = {},
   ): Promise<{ value: T; bytes: Uint8Array } | undefined> {
     checkCall(call, CALL_OPTIONS);
     const timeoutMs = call.timeoutMs === undefined ? undefined : waitMs + call.timeoutMs;
@@ -69,6 +70,7 @@ export abstract class ServiceClient {
         method: 'GET',
         path,
         query: { ...query, wait_ms: waitMs },
+        headers,
         maxBytes: message.maxBytes,
         idempotent: true,
         defaultTimeoutMs: waitMs + 10_000,

@@ -56,6 +56,7 @@ export const checks = {
   'period.length': 'the round has a period exactly if the policy requires one, and the period is long enough',
   'period.participants': "a round with a period opens one sum over at least three quarters of the cluster's routers",
   'period.mark': 'a router contributes to a period only if it still has all of its data from that period',
+  'period.elapsed': "at least nine tenths of a period have passed on the router's own clock",
   'period.attempts': 'a router prepares a limited number of rounds within the length of one period',
   // A party's own limits, which apply in addition to the policy
   'limits.privacy_unit': 'the round uses the privacy unit that this router requires',

@@ -47,6 +47,7 @@ import { isSignedBy, sameBytes } from '../wire/documents';
 import { type Participation, type RouterContext, type RouterEvent, type RouterState } from './state';
 import { getCoordinator, isToRouter } from '../round/statements';
 import { type Step } from '../role';
+import { checkElapsedPeriod } from './elapsed-period';
 import { checkMark, findMark } from './mark';
 import { checkRoundBounds } from './round-bounds';
 import { answeredRound } from './settle';
@@ -78,6 +79,7 @@ export function checkRound(state: RouterState, context: RouterContext, open: Ope
   checkRoundTime(state.view, round, nowMs);
   if (config.start_ms !== undefined)
     checkMark(config, findMark(state), 'an earlier round or a restore has consumed part of its data');
+  checkElapsedPeriod(state, round, nowMs);
   const { id } = context.identity;
   under('header.certificate', () => certificateOf(state.view, id, 'router', round_time_ms));
   under('header.cluster', () => checkClusterMember(round.policy, id));

@@ -200,6 +200,7 @@ export function recordContribution(
       epochCertificate: round.epoch.certificate,
       headerHash,
       bytes,
+      claimedAtMs: nowMs,
       charge,
     },
   ];

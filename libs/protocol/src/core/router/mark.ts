@@ -4,9 +4,12 @@ import { roundConfigMessage } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type Participation, type RouterState } from './state';
 
+/** Returns true if the router has verified that the round did not use its data. */
+export const isRefunded = ({ outcome }: Participation): boolean => outcome === 'aborted' || outcome === 'left_out';
+
 /** Returns the time of a round that may have published this router's data, and 0 for any other round. */
-export const getConsumedUntil = ({ outcome, announcement }: Participation): number =>
-  outcome === 'aborted' || outcome === 'left_out' ? 0 : roundConfigMessage.decode(announcement.body).round_time_ms;
+export const getConsumedUntil = (participation: Participation): number =>
+  isRefunded(participation) ? 0 : roundConfigMessage.decode(participation.announcement.body).round_time_ms;
 
 /** Returns the part of the mark that follows from the router's rounds and restores. */
 export function findMark(

@@ -9,6 +9,7 @@ import { type ExactRound, type SampledRounds, restoredLedger, storedLedger, type
 import { chargeEndMs, withNoise } from '../round/privacy';
 import { addSampledRound } from '../../stored-rounds/sampled-ledger';
 import { checkTransition, type Role, type Transitions } from '../role';
+import { getClaimTime } from './elapsed-period';
 import { applyForgottenRound } from './forgotten-rounds';
 import { getConsumedUntil } from './mark';
 import {
@@ -37,6 +38,7 @@ interface RouterSnapshot {
   sampled?: SampledRounds;
   restoredAtMs?: number;
   consumedUntilMs?: number;
+  claimedAtMs?: number;
   forgotten?: RouterState['forgotten'];
 }
 
@@ -65,6 +67,7 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         ...(state.sampled && { sampled: state.sampled }),
         restoredAtMs: state.restoredAtMs,
         ...(state.consumedUntilMs !== undefined && { consumedUntilMs: state.consumedUntilMs }),
+        ...(state.claimedAtMs !== undefined && { claimedAtMs: state.claimedAtMs }),
         ...(state.forgotten && { forgotten: state.forgotten }),
       };
     },
@@ -83,6 +86,7 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         quarantines: new Map(snapshot.quarantines),
         restoredAtMs: snapshot.restoredAtMs,
         ...(snapshot.consumedUntilMs !== undefined && { consumedUntilMs: snapshot.consumedUntilMs }),
+        ...(snapshot.claimedAtMs !== undefined && { claimedAtMs: snapshot.claimedAtMs }),
         ...(snapshot.forgotten && { forgotten: snapshot.forgotten }),
       };
     },
@@ -94,6 +98,7 @@ function forgetSettled(state: RouterState): void {
   const settled = [...state.participations].filter(([, participation]) => participation.outcome);
   for (const [key, participation] of settled.slice(0, Math.max(0, settled.length - MAX_SETTLED_ROUNDS))) {
     state.consumedUntilMs = Math.max(state.consumedUntilMs ?? 0, getConsumedUntil(participation));
+    state.claimedAtMs = Math.max(state.claimedAtMs ?? 0, getClaimTime(participation));
     state.participations.delete(key);
   }
 }

@@ -37,6 +37,8 @@ export interface Participation {
   readonly headerHash: Bytes;
   /** The number of requests in the contribution, for the operator. Absent in data from earlier releases. */
   readonly observations?: number;
+  /** When the round claimed the router's data, on the router's clock. Absent in data from earlier releases. */
+  readonly claimedAtMs?: number;
   /** The encoded contribution, retained until a receipt arrives. */
   bytes?: Bytes;
   receipt?: Signed;
@@ -74,6 +76,8 @@ export interface RouterState extends ExtendedReach {
   restoredAtMs?: number;
   /** The time of the latest round that has left `participations` and may have published this router's data. */
   consumedUntilMs?: number;
+  /** When that round claimed the router's data, on the router's clock. */
+  claimedAtMs?: number;
   /** The published rounds that included this router without a charge in its ledger, lowest first. */
   forgotten?: readonly { readonly cluster: string; readonly round: number; readonly foundAtMs: number }[];
 }
@@ -101,6 +105,7 @@ export type RouterEvent =
       readonly headerHash: Bytes;
       readonly bytes: Bytes;
       readonly observations?: number;
+      readonly claimedAtMs?: number;
       readonly charge?: LedgerEvent;
     }
   /** A published round includes a contribution from this router that this state did not record. */

@@ -8,6 +8,7 @@ import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 import { runIsolation } from './isolation';
 import { runOutages } from './outages';
+import { runWithSkewedClocks } from './skewed-clocks';
 import { PERIOD_MS, SCHEDULE, startFleet } from './start-fleet';
 
 const ROUNDS_WITH_FAULTS = 4;
@@ -96,4 +97,5 @@ export const periodScenes: Readonly<Partial<Record<string, (stage: Stage) => Pro
   'period-faults': runWithFaults,
   'period-outages': runOutages,
   'period-schedule': runSchedule,
+  'period-skew': runWithSkewedClocks,
 };

@@ -39,6 +39,7 @@ export interface PeriodFleetOptions {
 /** With noise, each count is rounded to whole batches. */
 export interface PublishedCounts {
   readonly config: RoundConfig;
+  readonly participants: number;
   /** The requests of each router. */
   readonly requests: readonly number[];
   /** The requests of each router that have a latency. Absent if the round has a histogram instead. */
@@ -188,6 +189,7 @@ export class PeriodFleet extends FleetFiles {
     const hasLatencyCount = fields.some(({ name }) => name === 'latency_samples');
     return {
       config,
+      participants: audited.set.groups[0].members.length,
       requests: readCounts('samples'),
       ...(hasLatencyCount && { latencies: readCounts('latency_samples') }),
     };
