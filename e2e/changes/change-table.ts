@@ -159,6 +159,7 @@ export const SERIES = {
       { command: `${POLICY} --max-latency-s 10`, warns: /each owner must update .* signalMaxLatencyS/ },
       {
         command: `${POLICY} --input requests --every-s 120`,
+        isWeaker: true,
         warns: /nodes now reject precomputed signals/,
       },
       {
@@ -187,7 +188,7 @@ export const SERIES = {
       { command: `${POLICY} --min-participants all` },
       { command: `${POLICY} --assumed-colluders 2` },
       { command: `${POLICY} --quarantine-rounds 3 --misbehaviour exclude` },
-      { command: 'fleet policy --clock-tolerance-s 120 --valid-days 30' },
+      { command: 'fleet policy --clock-tolerance-s 120 --valid-days 30', isWeaker: true },
       { command: 'fleet policy --freshness-hours 48 --freshness-grace-hours 1' },
       { command: 'fleet policy --candidates router-2,router-3,router-4,router-5' },
       { command: 'fleet policy --committee 3 --threshold 2' },

@@ -1,4 +1,5 @@
 /** The commands that choose a cluster's input, measures and periods. */
+import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { Fleet } from '../support/fleet';
 import { admit, deployCoordinator, fetchPublished, initFleet, joinFleet, maintain } from '../support/membership';
@@ -61,6 +62,35 @@ describe('the minimum of a cluster with periods', () => {
     expect(await readMinimum()).toBe(4);
     await admit(fleet, 'e');
     expect(await readMinimum()).toBe(5);
+  });
+});
+
+describe('when a fleet of four grows to six', () => {
+  const readTerms = () => [readCluster().min_assumed_colluders, readCluster().min_participants_per_group];
+  async function grow(): Promise<void> {
+    await fleet.json('routers invite e f --preapprove');
+    await admit(fleet, 'a', 'b', 'c', 'd', 'e', 'f');
+  }
+
+  it('assumes as many colluders as a new fleet, even if it shrinks', async () => {
+    await start('--nodes a,b,c,d');
+    await grow();
+    await fleet.json('fleet init new --models m --tasks chat --nodes a,b,c,d,e,f', 'new');
+    const { cluster: _hash, ...terms } = new FleetDirectory(fleet.at('new')).policy().clusters[0];
+    expect(readCluster()).toMatchObject({ ...terms, min_assumed_colluders: 2 });
+    await fleet.json('routers revoke e f');
+    expect(readTerms()).toEqual([2, 4]);
+  });
+
+  it.each([
+    ['fleet init', '--assumed-colluders 0', ''],
+    ['fleet policy', '', '--assumed-colluders 0'],
+  ])('retains a number that the operator passed to %s', async (_, first, later) => {
+    await start(`--nodes a,b,c,d ${first}`.trim());
+    await fleet.json(`fleet policy --cluster default ${later}`.trim());
+    await grow();
+    await fleet.json('fleet policy --cluster default');
+    expect(readTerms()).toEqual([1, 5]);
   });
 });
 

@@ -414,7 +414,8 @@ export {
   warnAboutClosedPairs,
   warnAboutLiars,
 } from './policy/terms/pair-minimum';
-export { getLowestMinimum } from './policy/terms/participants';
+export { fitChosenMinimum, followColluders } from './policy/terms/participants';
+export { getLowestMinimum } from './policy/terms/quorum-reliance';
 export { describePeriods, MAX_PERIOD_MS } from './policy/terms/periods';
 export { explainOversizedQuotas, hasQuotas } from './policy/terms/quotas';
 export { describeReaders } from './policy/terms/readers';

@@ -13,6 +13,8 @@ const choicesSchema = z.object({
   owners: z.enum(['one', 'several']).optional(),
   /** The options with which the operator has declined protections, such as `--quotas off`. */
   declined: z.array(z.string()),
+  /** Set once the operator has passed `--assumed-colluders`. */
+  has_chosen_colluders: z.literal(true).optional(),
 });
 export type ClusterChoices = z.infer<typeof choicesSchema>;
 
@@ -29,11 +31,12 @@ export const readChoices = (directory: FleetDirectory, hash: string): ClusterCho
 
 /** Adds to the cluster's earlier choices. The caller must hold the directory's lock. */
 export function addChoices(directory: FleetDirectory, hash: string, added: ClusterChoices): void {
-  if (!added.owners && added.declined.length === 0) return;
+  if (!added.owners && !added.has_chosen_colluders && added.declined.length === 0) return;
   const before = readChoices(directory, hash);
   const choices = {
     owners: added.owners ?? before.owners,
     declined: [...new Set([...before.declined, ...added.declined])],
+    has_chosen_colluders: added.has_chosen_colluders ?? before.has_chosen_colluders,
   };
   replaceFile(directory.at(CHOICES_FILE), jsonText({ ...readFile(directory), [hash]: choices }));
 }

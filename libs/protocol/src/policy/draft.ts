@@ -31,6 +31,8 @@ export interface FleetFacts {
   readonly added?: readonly TermName[];
   /** Counts a cluster's routers on the roster. Without this function, the minimum of a round does not rise. */
   countRouters?(cluster: ClusterPolicy): number;
+  /** Returns true if the operator has never chosen a cluster's colluders, so that their number follows the roster. */
+  hasDefaultColluders?(cluster: ClusterPolicy): boolean;
   /** Predicts a cluster's rounds. If they are unknown, the cap of a minimum per pair is neither derived nor checked. */
   expectRound?(cluster: ClusterPolicy): ExpectedRound | undefined;
 }

@@ -23,6 +23,19 @@ it.each(OPTION_TERMS)('lists %s under the name of its option', (name, term) => {
   expect(getFlag(term)).toBe(`--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`);
 });
 
+describe('when a fleet of four has grown to six without a new policy', () => {
+  const small = { nowMs: 1000, nodes: 4, countRouters: () => 4 };
+  const { terms } = planPolicy(undefined, EU, { owners: 'several', models: ['m'] }, small);
+
+  it.each([
+    [true, 2],
+    [false, 1],
+  ])('assumes, if the default applied (%s), %d colluders', (isDefault, colluders) => {
+    const [cluster] = change(terms, {}, { hasDefaultColluders: () => isDefault }).clusters;
+    expect([cluster.min_assumed_colluders, cluster.min_participants_per_group]).toEqual([colluders, 5]);
+  });
+});
+
 describe('a new fleet of several owners', () => {
   it('signs the documented defaults', () => {
     const authority = createAuthority('acme', (length) => new Uint8Array(length).fill(1));

@@ -51,8 +51,8 @@ interface Wording {
 export type Optional = string | false | undefined;
 
 export interface ClusterWithRoster extends SignedCluster {
-  /** The number of the cluster's unrevoked routers on the roster. */
-  readonly routers: number;
+  /** The unrevoked routers on the roster, whatever their cluster. */
+  readonly roster: readonly string[];
 }
 
 /**

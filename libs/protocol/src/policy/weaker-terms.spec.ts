@@ -13,6 +13,8 @@ const COMMITTEE = { threshold: 3, candidates: ['a', 'b', 'c'], max_per_organisat
 const PAIRS = { models: ['m'], maxRequests: 2500, quotas: true, maxScores: 250 };
 const MEASURES = ['success', 'quality'];
 
+const listRouters = (count: number) => Array.from({ length: count }, (_, i) => `r${1000 + i}`);
+
 interface Change {
   readonly fleet?: object;
   readonly committee?: object;
@@ -25,17 +27,25 @@ interface Change {
 function read({ fleet, committee, cluster, pairs, measures = MEASURES, routers = 32 }: Change = {}) {
   const policy = {
     committee: { ...COMMITTEE, ...committee },
+    clusters: [{}],
+    clock_tolerance_ms: 60_000,
     readers: 'members',
     sealing_suites: ['hpke-xwing-sha256-aes256gcm'],
     freshness: { max_age_ms: HOUR_MS, grace_ms: HOUR_MS },
     ...fleet,
   };
   const layout = createSignedLayout({ measures, pairs: { ...PAIRS, ...pairs } });
-  const terms = { layout, min_assumed_colluders: 3, min_participants_per_group: 30, periods: { min_ms: 6 * HOUR_MS } };
+  const terms = {
+    layout,
+    members: [],
+    min_assumed_colluders: 3,
+    min_participants_per_group: 30,
+    periods: { min_ms: 6 * HOUR_MS },
+  };
   return getReliedTerms({
     policy: policy as unknown as FleetPolicy,
     cluster: { ...terms, ...cluster } as ClusterPolicy,
-    routers,
+    roster: listRouters(routers),
   });
 }
 
@@ -55,6 +65,7 @@ const WEAKER: [option: string, Change, text: string][] = [
     '3 hours instead of 2',
   ],
   ['--freshness-hours', { fleet: { freshness: undefined } }, 'any number of hours'],
+  ['--clock-tolerance-s', { fleet: { clock_tolerance_ms: 61_000 } }, '61 seconds instead of 60'],
   ['--sealing', { fleet: { sealing_suites: ['hpke-x25519-sha256-aes256gcm'] } }, 'post-quantum'],
   ['--verified-inputs', { pairs: { proofs: false } }, 'no longer prove'],
   ['--measures', { measures: [...MEASURES, 'cost'] }, 'also collect cost'],
@@ -112,7 +123,8 @@ it('reports a policy that removes only the minimum per measure', () => {
 
 it('records the values under the keys that stored records have', () => {
   expect(Object.keys(read()).sort().join(' ')).toBe(
-    'allows_x25519 assumed_colluders candidates freshness_hours has_measure_minimum has_proofs has_quotas max_epoch_hours ' +
+    'allows_x25519 assumed_colluders candidates clock_tolerance_s freshness_hours has_measure_minimum has_proofs ' +
+      'has_quotas input max_epoch_hours ' +
       'max_per_organisation measures measures_speed min_routers_per_pair period_hours quorum readers ' +
       'requests_per_pair scores_per_pair threshold',
   );
@@ -124,9 +136,9 @@ it.each<[string, Change]>([
 ])('names nothing if %s', (_, change) => expect(listWeakerTerms([read()], read(change))).toEqual([]));
 
 describe('when the minimum of a round changes', () => {
-  type Quorum = [minimum: number, routers: number];
-  const readQuorum = ([minimum, routers]: Quorum) =>
-    read({ cluster: { min_participants_per_group: minimum }, routers });
+  type Quorum = [minimum: number, routers: number, listed?: number];
+  const readQuorum = ([minimum, routers, listed = 0]: Quorum) =>
+    read({ cluster: { min_participants_per_group: minimum, members: listRouters(listed) }, routers });
 
   function needsConsent(quorums: Quorum[]): boolean {
     const policies = quorums.map(readQuorum);
@@ -142,17 +154,29 @@ describe('when the minimum of a round changes', () => {
     ['the earlier roster was too small for a round', [[15, 2], [15, 12], [9, 12]]],
     ['an unreachable minimum is withdrawn', [[5, 6], [50, 6], [5, 6]]],
     ['too few routers remain for the earlier minimum', [[5, 5], [5, 4], [4, 4]]],
+    ['a listed member leaves while other routers remain', [[6, 8, 8], [6, 12, 8], [5, 7, 8]]],
+    ['routers leave the cluster first, and then the roster', [[6, 8], [4, 8, 4], [4, 4, 4]]],
   ])('needs no consent if %s', (_, quorums) => expect(needsConsent(quorums)).toBe(false));
 
   // prettier-ignore
   it.each<[string, Quorum[]]>([
     ['a round no longer needs all routers', [[6, 6], [5, 6]]],
     ['it falls further than the roster', [[10, 10], [8, 9]]],
-    ['it falls while the roster grows', [[6, 6], [5, 7]]],
+    ['it falls while the roster grows', [[7, 7], [6, 8]]],
     ['it falls in small steps', [[100, 100], [99, 100], [98, 100]]],
     ['an unreachable minimum precedes its fall', [[6, 6], [50, 6], [5, 6]]],
-    ['it falls below three quarters after an incomplete roster', [[15, 12], [8, 12]]],
+    ['routers leave only the cluster', [[6, 8], [4, 8, 4]]],
+    ['routers leave the cluster before the minimum falls', [[6, 8], [6, 8, 4], [4, 8, 4]]],
+    ['routers join the roster, but not the cluster that invited them', [[6, 1], [6, 8, 4], [4, 8, 4]]],
   ])('needs consent if %s', (_, quorums) => expect(needsConsent(quorums)).toBe(true));
+});
+
+it('needs consent only if the input changes from signals to requests', () => {
+  const [signals, requests] = (['signals', 'requests'] as const).map((input) =>
+    read({ cluster: { layout: createSignedLayout({ input, measures: MEASURES }) } }),
+  );
+  expect(listTermsNeedingConsent(signals, requests)).toMatchObject([{ option: '--input' }]);
+  expect(listTermsNeedingConsent(requests, signals)).toEqual([]);
 });
 
 it('records other candidates without consent', () => {

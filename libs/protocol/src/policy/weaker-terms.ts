@@ -23,7 +23,7 @@ export const getReliedTerms = (signed: ClusterWithRoster): ReliedTerms =>
 export function findReliedTerms(view: FleetView, hash: ClusterHash): ReliedTerms | undefined {
   const { policy } = view;
   const cluster = policy.clusters.find((entry) => entry.cluster === hash);
-  return cluster && getReliedTerms({ policy, cluster, routers: listEligibleRouters(view, cluster).length });
+  return cluster && getReliedTerms({ policy, cluster, roster: listEligibleRouters(view, { members: [] }) });
 }
 
 export interface WeakerTerm {

@@ -16,6 +16,7 @@ import { type FleetRecord } from '../../fleet-directory/fleet-record';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { completeRoster } from '../signing/renewals';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
+import { hasDefaultColluders } from '../signing/assumed-colluders';
 import { listCountedRouters } from '../signing/period-minimum';
 import { warnAboutNames } from '../policy/catalogue-names';
 import {
@@ -153,6 +154,7 @@ function describeKnownFleet(
     clusters: record.clusters,
     owners: record.owners,
     chosenMinimums: record.chosen_minimums,
+    hasDefaultColluders: (cluster) => hasDefaultColluders(directory, cluster),
     intervalMs: plan?.trigger?.everyMs,
     routers,
     expected: { routers, privacy: plan?.privacy },

@@ -11,7 +11,7 @@ export function warnAboutConsent(directory: FleetDirectory, before: PolicyTerms,
   // An invited router has already accepted the terms if it has run `secagg join`.
   const members = [...routers, ...Object.values(directory.record().invitations ?? {}).map(({ id }) => id)];
   const readTerms = (policy: PolicyTerms, cluster: ClusterPolicy) =>
-    getReliedTerms({ policy, cluster, routers: countMembers(cluster, routers) });
+    getReliedTerms({ policy, cluster, roster: routers });
   return after.clusters.flatMap((cluster) => {
     const earlier = before.clusters.find((other) => other.cluster === cluster.cluster);
     if (!earlier || countMembers(earlier, members) === 0) return [];

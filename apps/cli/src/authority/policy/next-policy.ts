@@ -65,6 +65,7 @@ export interface NextPolicy extends PlannedPolicy {
   readonly owners: PolicyChoices['owners'];
   /** The protections that the options decline. */
   readonly declined: readonly NamedProtection[];
+  readonly hasChosenColluders: boolean;
 }
 
 /** A policy in a command's output. Each text explains one of its terms to the operator. */
@@ -111,7 +112,16 @@ export function preparePolicy(
   });
   const policy = signPolicy(authority, planned.terms);
   const declined = listDeclined(listByFlag(options));
-  return { ...planned, policy, cluster, expected: fleet.expected, owners: options.owners, declined };
+  const hasChosenColluders = options.assumedColluders !== undefined;
+  return {
+    ...planned,
+    policy,
+    cluster,
+    expected: fleet.expected,
+    owners: options.owners,
+    declined,
+    hasChosenColluders,
+  };
 }
 
 const findCluster = (terms: PolicyTerms, hash: ClusterHash | undefined): ClusterPolicy | undefined =>
@@ -215,7 +225,8 @@ export function savePolicy(directory: FleetDirectory, next: NextPolicy): SavedPo
   return { file, ...describePolicy(next), statement: refreshStatement(directory) };
 }
 
-function saveChoices(directory: FleetDirectory, { terms, cluster: selected, owners, declined }: NextPolicy): void {
+function saveChoices(directory: FleetDirectory, next: NextPolicy): void {
+  const { terms, cluster: selected, owners, declined, hasChosenColluders } = next;
   for (const { cluster } of terms.clusters) {
     const isSelected = cluster === selected?.hash;
     addChoices(directory, cluster, {
@@ -224,6 +235,7 @@ function saveChoices(directory: FleetDirectory, { terms, cluster: selected, owne
       declined: declined
         .filter(({ appliesToFleet }) => isSelected || appliesToFleet)
         .flatMap(({ declinedBy }) => declinedBy ?? []),
+      has_chosen_colluders: (isSelected && hasChosenColluders) || undefined,
     });
   }
 }

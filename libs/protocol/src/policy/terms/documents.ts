@@ -89,5 +89,12 @@ export const clockToleranceS: Term<number> = {
   since: null,
   protection: null,
   wording: {},
-  weaker: [],
+  // The tolerance extends epochs and freshness statements, and lets the coordinator shorten a period by up to a tenth.
+  weaker: [
+    relyOnLimit(
+      'clock_tolerance_s',
+      ["the coordinator's clock can differ from this node's by", 'seconds'],
+      ({ policy }) => policy.clock_tolerance_ms / 1000,
+    ),
+  ],
 };

@@ -1,8 +1,9 @@
 /** The kind of data that routers report, and the bounds of precomputed signals (docs/reference/measures.md). */
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, type SignedLayout } from '@secagg/schema/internal';
+import * as z from 'zod';
 import { type Draft } from '../draft';
-import { type Optional, type Term } from '../term';
+import { type Optional, relyOn, type Term } from '../term';
 
 /** Warns if the signals that nodes accept today may no longer count. */
 function warnAboutDeclarations({ layout: before }: ClusterPolicy, { layout: after }: ClusterPolicy): string[] {
@@ -40,7 +41,19 @@ export const input: Term<SignedLayout['input']> = {
     }),
     warnAboutChange: warnAboutDeclarations,
   },
-  weaker: [],
+  weaker: [
+    relyOn({
+      key: 'input',
+      schema: z.enum(['requests', 'signals']),
+      // Without a signed layout, the coordinator can collect histograms.
+      read: ({ cluster }) => cluster.layout?.input ?? 'requests',
+      describeWeaker: (earlier, active) =>
+        earlier === 'signals' &&
+        active === 'requests' &&
+        'the input is requests instead of signals, so rounds publish histograms instead of means, and latency has no ' +
+          'minimum per measure',
+    }),
+  ],
 };
 
 const requireSignals = ({ layout }: Draft, bound: number | undefined): Optional =>

@@ -8,38 +8,45 @@
  */
 import { type PartyId } from '@secagg/schema';
 import * as z from 'zod';
-import { corruptCandidates } from '../../core/fleet/fleet-view';
+import { corruptCandidates, leastColluders } from '../../core/fleet/fleet-view';
 import {
   applyPeriodQuorum,
   ASSUMED_ROUTERS,
+  MIN_HONEST,
   type RecommendedQuorum,
   recommendQuorum,
 } from '../../core/fleet/recommended-terms';
-import { getPeriodQuorum } from '../../core/round/periods';
 import { type Draft, type SignedCluster } from '../draft';
 import { relyOn, type Term } from '../term';
 import { countNoun } from '../wording';
 import { isSizedFleet } from './committee';
-
-/** The minimum of a round, and the number of routers on the roster while it applied. */
-const quorumSchema = z.object({ minimum: z.int(), routers: z.int() });
-type Quorum = z.infer<typeof quorumSchema>;
-
-const isReachable = ({ minimum, routers }: Quorum): boolean => minimum <= routers;
-
-/**
- * Returns the lowest minimum that only follows the roster, and therefore needs no consent. It falls by one for each
- * router that has left. If the earlier roster was too small for any round, only the quorum of periods remains.
- */
-export const getLowestMinimum = (earlier: Quorum, routers: number): number =>
-  isReachable(earlier)
-    ? earlier.minimum - Math.max(0, earlier.routers - routers)
-    : Math.min(earlier.minimum, getPeriodQuorum(routers));
+import { QUORUM_RELIANCE } from './quorum-reliance';
 
 const countCorrupt = ({ policy, cluster }: SignedCluster): number => corruptCandidates(policy.committee, cluster);
 
 const countOtherColluders = (signed: SignedCluster): number =>
   Math.max(0, signed.cluster.min_assumed_colluders - countCorrupt(signed));
+
+/**
+ * Returns the number of colluders that a cluster with periods should assume for this many routers, which is that of a
+ * new fleet unless it already assumes more. Without periods, rounds do not grow with the roster.
+ */
+export function followColluders(signed: SignedCluster, routers: number): number {
+  const { cluster } = signed;
+  const { colluders } = recommendQuorum({ nodes: routers, corruptCandidates: countCorrupt(signed) });
+  return Math.max(cluster.min_assumed_colluders, cluster.periods ? colluders : 0);
+}
+
+/** Returns the chosen minimum of a round after more colluders are assumed. Nodes decline rounds with fewer routers. */
+export const fitChosenMinimum = (chosen: number | 'all', colluders: number): number | 'all' =>
+  chosen === 'all' ? chosen : Math.max(chosen, colluders + MIN_HONEST);
+
+/** Returns true if the selected cluster has outgrown the number of colluders that its default gave it. */
+function hasOutgrownColluders({ before, cluster, facts, isSelected, options }: Draft): boolean {
+  if (!before || !isSelected || options.assumedColluders !== undefined) return false;
+  if (facts.hasDefaultColluders?.(before.cluster) !== true) return false;
+  return followColluders(before, facts.countRouters?.(cluster) ?? 0) > before.cluster.min_assumed_colluders;
+}
 
 const recommend = (draft: Draft): RecommendedQuorum =>
   recommendQuorum({
@@ -84,9 +91,9 @@ export const assumedColluders: Term<number> = {
     help: 'routers assumed to collude or to add no noise, in addition to up to t-1 committee members',
     parse: ({ count }) => count,
   },
-  default: { text: '1', choose: (draft) => recommend(draft).otherColluders },
+  default: { text: '1, or 0 with fewer than five nodes', choose: (draft) => recommend(draft).otherColluders },
   // A new committee changes the number of corrupt candidates, so every policy counts the colluders again.
-  retain: countOtherColluders,
+  retain: (before, draft) => countOtherColluders(before) + Number(hasOutgrownColluders(draft)),
   write: (draft, others) => (draft.cluster.min_assumed_colluders = countCorrupt(draft) + others),
   requires: (draft) =>
     draft.cluster.min_assumed_colluders >= draft.cluster.min_participants_per_group &&
@@ -106,7 +113,7 @@ export const assumedColluders: Term<number> = {
     relyOn({
       key: 'assumed_colluders',
       schema: z.int(),
-      read: ({ cluster }) => cluster.min_assumed_colluders,
+      read: ({ policy, cluster }) => leastColluders(policy.committee, cluster),
       describeWeaker: (earlier, active) =>
         active < earlier && `the noise allows for ${active} colluding routers instead of ${earlier}`,
     }),
@@ -136,10 +143,14 @@ export const minParticipants: Term<number | 'all'> = {
     '--min-participants all requires a --cluster with --periods',
   // With periods, the signed minimum follows the roster. The caller records the chosen value, so that the signed one
   // can fall back to it if the roster shrinks.
-  finish({ cluster, options, chosen, facts }) {
+  finish(draft) {
+    const { cluster, options, chosen, facts } = draft;
     if (!cluster.periods) return;
     const recorded = facts.chosenMinimums?.[cluster.cluster];
-    chosen.minParticipants = options.minParticipants ?? recorded ?? cluster.min_participants_per_group;
+    const minimum = options.minParticipants ?? recorded ?? cluster.min_participants_per_group;
+    chosen.minParticipants = hasOutgrownColluders(draft)
+      ? fitChosenMinimum(minimum, cluster.min_assumed_colluders)
+      : minimum;
     const routers = facts.countRouters?.(cluster) ?? 0;
     cluster.min_participants_per_group = applyPeriodQuorum(
       chosen.minParticipants,
@@ -150,16 +161,5 @@ export const minParticipants: Term<number | 'all'> = {
   since: null,
   protection: null,
   wording: {},
-  weaker: [
-    relyOn({
-      key: 'quorum',
-      schema: quorumSchema,
-      read: ({ cluster, routers }) => ({ minimum: cluster.min_participants_per_group, routers }),
-      describeWeaker: (earlier, { minimum, routers }) =>
-        minimum < getLowestMinimum(earlier, routers) &&
-        `a sum needs only ${minimum} of ${routers} routers instead of ${earlier.minimum} of ${earlier.routers}`,
-      // Otherwise, the operator could avoid consent by first signing a minimum that no round can reach.
-      record: (earlier, active) => (isReachable(earlier) && !isReachable(active) ? earlier : active),
-    }),
-  ],
+  weaker: [QUORUM_RELIANCE],
 };
