@@ -20,7 +20,8 @@ let version: number;
 const findProblem = async (reason: string, node?: string) =>
   (await listDue(fleet, node)).find((problem) => problem.reason === reason);
 
-const accept = (id: string, named: number) => secagg('privacy', 'accept', String(named), ...fleet.selectNode(id));
+const accept = (id: string, named: number) =>
+  secagg('privacy', 'accept', String(named), ...fleet.selectNode(id), '--dir', fleet.locateNode(id));
 
 const waitForMissingConsent = (names: string | undefined): Promise<void> =>
   eventually(

@@ -35,6 +35,8 @@ import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { scrapeMetrics } from '@secagg/test-support/monitor-token';
 import { FleetDirectory } from '../../apps/cli/src/fleet-directory/fleet-directory';
 import { readJson } from '../../apps/cli/src/base/files';
+import { readServiceSetUp } from '../../apps/cli/src/node/local-set-up';
+import { createLocalOwner } from '../../apps/cli/src/requests/node-owner';
 import { findReaderKeys } from '../../apps/cli/src/requests/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/requests/clients';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
@@ -268,7 +270,12 @@ export class Fleet {
 
   /** Accepts the latest published policy at these nodes, as their owners do if its terms are weaker. */
   async acceptPolicy(ids: readonly string[] = [...this.nodes.keys()]): Promise<void> {
-    for (const id of ids) await this.node(id).client.acceptPolicy(this.directory.policy().version);
+    const { version } = this.directory.policy();
+    for (const id of ids) {
+      const { file, environment = {} } = this.getNodeSetup(id);
+      const owner = createLocalOwner(readServiceSetUp(environment, file));
+      await this.node(id).client.acceptPolicy(version, { owner });
+    }
   }
 
   /** Reports successful requests for the pair `m:chat`. */

@@ -2,6 +2,7 @@ export { RouterNodeClient, type RouterNodeClientOptions } from './router-node/ro
 export { sumClippedExamples } from './router-node/clip-examples';
 export { LocalPriors } from './router-node/local-priors';
 export { type IngestAnswer, type RequestRank, type RequestRankAnswer } from './router-node/replies';
+export { type NodeOwner } from './router-node/owner-requests';
 export { type RouterNodeStatus } from './router-node/status';
 export type { VectorAggregate, VectorOptions, VectorResult, VectorSubmission } from './router-node/vectors';
 export {

@@ -10,6 +10,7 @@ import { type CommandOutput, ErrorReport } from '../base/output';
 import { count, delta, number, oneOf, positive, positiveCount, rejectValue, wordList } from '../base/parse';
 import { FLEET_OR_NODE, fleetDir } from '../fleet-directory/fleet-options';
 import { nodeArgument, tokenFile } from '../requests/clients';
+import { createLocalOwner } from '../requests/node-owner';
 import { NODE_READER } from '../target/scope';
 import { planPrivacy } from '../privacy/plan';
 import { PRIVACY_FORMS } from '../terminal/forms/privacy';
@@ -63,7 +64,7 @@ export const privacyCommand = () =>
 const acceptCommand = () =>
   command(
     'accept',
-    'accept the weaker terms of a policy, so that your running node joins rounds again; read them with `secagg status` first',
+    'accept the weaker terms of a policy, so that your running node joins rounds again; needs its identity key; read the terms with `secagg status` first',
     PRIVACY_FORMS['privacy accept'],
     NODE_READER,
   )
@@ -72,7 +73,9 @@ const acceptCommand = () =>
     .addOption(tokenFile())
     .addOption(fleetDir(FLEET_OR_NODE))
     .action((version, url, options, _output, target) =>
-      target.withRouterNode(url, options.tokenFile, (node) => node.acceptPolicy(version)),
+      target.withRouterNode(url, options.tokenFile, (node) =>
+        node.acceptPolicy(version, { owner: createLocalOwner(target.findSigningNode(url)) }),
+      ),
     );
 
 /** In a pipe, prints the result or the error as one JSON object. The exit status distinguishes the two. */

@@ -103,7 +103,8 @@ function readJoinedKeys(node: string, party: PartyId): ReaderKeys['secretKeys'] 
   }
 }
 
-function readSecretKeys(
+/** Reads a party's identity key, and its next key if there is one. The caller must wipe them. */
+export function readSecretKeys(
   file: string,
   party: PartyId,
   { storeKeyFile, groupAccess }: Pick<SetUp, 'storeKeyFile' | 'groupAccess'>,

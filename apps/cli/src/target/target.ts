@@ -105,6 +105,11 @@ export class Target implements Surroundings {
     return node && readOwnToken(node);
   }
 
+  /** Returns the node whose key signs a request to this URL. A signature is no secret, and is valid only at that node. */
+  findSigningNode(url: string | undefined): SetUp | undefined {
+    return (url === undefined ? undefined : findNodeAt(this.surroundings, url)) ?? this.findNode();
+  }
+
   /** Returns the credentials for a proof, which either a coordinator or a node serves. */
   getProofCredentials(tokenFile: string | undefined): ProofCredentials {
     return { tokenFile, directory: this.fleet, findNodeToken: (url) => this.findNodeToken(url) };

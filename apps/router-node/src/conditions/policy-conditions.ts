@@ -24,7 +24,7 @@ export const termsWeakened = defineCondition<UnacceptedPolicy>({
   remedies: ({ version, weaker }) => [
     {
       actor: 'node_owner',
-      text: `if you accept these terms, run this command, or set ${named('acceptPolicyVersion')} to ${version} and restart the node`,
+      text: `if you accept these terms, run this command on the node's machine, or set ${named('acceptPolicyVersion')} to ${version} and restart the node`,
       command: ['privacy', 'accept', String(version)],
     },
     ...(weaker

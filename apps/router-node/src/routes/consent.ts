@@ -21,7 +21,7 @@ export const postConsent = ({ fleet, terms }: ConsentParts): Operation =>
     id: 'post-consent',
     method: 'post',
     path: '/v1/consent',
-    summary: 'Accepts the weaker terms of one version of the policy, so that the node joins rounds again',
+    summary: "Accepts the weaker terms of one version of the policy, if the node's owner has signed the request",
     request: [json(consentSchema)],
     replies: { 200: describeReply(json(consentReceiptSchema), 'The consent is durable, or none was needed') },
     async handle(call) {

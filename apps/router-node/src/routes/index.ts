@@ -12,7 +12,9 @@ import { type Node } from '../node';
 import { type RoundMembers } from '../rounds/round-members';
 import { type AbortParts } from '../rounds/settle';
 import { type VectorService } from '../rounds/vector-service';
+import { OwnerProofs } from '../secrets/owner-proofs';
 import { getBudgetHistory } from './budget';
+import { restrictCallers } from './callers';
 import { type ConsentParts, postConsent } from './consent';
 import { decisionRoutes } from './decisions';
 import { documentRoutes } from './documents';
@@ -34,7 +36,12 @@ export interface OwnerPage {
 }
 
 interface OperationParts
-  extends IngestRouteParts, SignalRouteParts, AbortParts, ConsentParts, Pick<Node, 'fleet' | 'warnings'> {
+  extends
+    IngestRouteParts,
+    SignalRouteParts,
+    AbortParts,
+    ConsentParts,
+    Pick<Node, 'fleet' | 'identity' | 'random' | 'warnings'> {
   readonly roundMembers: RoundMembers;
   readonly vectors: VectorService;
 }
@@ -45,6 +52,7 @@ export function createOperations(
   { logins, page }: OwnerPage,
   refresh: () => Promise<void>,
 ) {
+  const proofs = new OwnerProofs(router);
   const operations = [
     ...ingestRoutes(router),
     ...telemetryRoutes(router),
@@ -71,6 +79,6 @@ export function createOperations(
       () => sources.readiness.storeProblems(),
     ),
     getMetrics(router.metrics, refresh),
-  ];
+  ].map((operation) => restrictCallers(operation, proofs));
   return [...operations, getOpenApi('Secagg router-node', operations)];
 }

@@ -26,7 +26,7 @@ async function convert(versions: number[]): Promise<void> {
   fleet.switchPolicy({ preset: 'basic', versions });
   await coordinator.adoptDocuments([node]);
   // The conversion also adds speed, which needs a consent of its own.
-  await node.client.acceptPolicy(fleet.view.policy.version);
+  await fleet.acceptPolicy(node.client);
 }
 
 /** Release 0.18.0 has no record of sampled clusters, and its node's owner has not set `privacyUnit`. */

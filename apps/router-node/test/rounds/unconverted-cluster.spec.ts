@@ -52,7 +52,7 @@ describe.each(['request', 'router'] as const)('with the privacy unit %s', (unit)
     fleet.switchPolicy({ preset: 'basic' });
     await coordinator.adoptDocuments([node]);
     // The conversion adds speed.
-    await node.client.acceptPolicy(fleet.view.policy.version);
+    await fleet.acceptPolicy(node.client);
     await coordinator.publishRound([node], { minParticipantsPerGroup: 1, maxParticipants: 1 });
     await eventually('the result', async () => (await node.client.signal()) !== undefined);
     expect((await node.client.signal())?.signal.reward_signals['m1:t1'].total_samples).toBe(2);

@@ -52,7 +52,6 @@ const payload = { model: 'm', status: 'success', startTime: 1.8e9, endTime: 1.8e
 describe('when the body is nested too deeply', () => {
   /** The number of nesting levels that fit within each route's size limit. */
   const routes: Readonly<Record<string, number>> = {
-    'POST /v1/consent': 2000,
     'POST /v1/ingest/litellm': LEVELS,
     'POST /v1/logs': LEVELS,
     'POST /v1/names': LEVELS,
@@ -84,7 +83,8 @@ describe('when the body is nested too deeply', () => {
         .filter(([, { requestBody }]) => 'application/json' in (requestBody?.content ?? {}))
         .map(([method]) => `${method.toUpperCase()} ${path}`),
     );
-    expect(described.sort()).toEqual(Object.keys(routes));
+    // The node parses a consent only after it has verified the owner's signature.
+    expect(described.sort()).toEqual(['POST /v1/consent', ...Object.keys(routes)]);
   });
 });
 

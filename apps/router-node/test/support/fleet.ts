@@ -5,7 +5,9 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type ConsentReceipt, type RouterNodeClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
+import { createNodeOwner } from '@secagg/fixtures/node-owner';
 import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/fixtures/policy-presets';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol/internal';
@@ -121,6 +123,12 @@ export class NodeFleet extends FleetFiles {
       ...(this.clock && { ...HELD_SLOT, ...this.clock.environment }),
       ...overrides,
     };
+  }
+
+  /** Consents to the latest policy as the owner of a node. */
+  acceptPolicy(client: RouterNodeClient, id = 'router-0'): Promise<ConsentReceipt> {
+    const owner = createNodeOwner(this.routers.find((router) => router.id === id) as Identity);
+    return client.acceptPolicy(this.view.policy.version, { owner });
   }
 
   remove(): void {

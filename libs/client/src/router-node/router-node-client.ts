@@ -32,6 +32,7 @@ import {
   vectorFromBytes,
   vectorToBytes,
 } from '@secagg/schema/internal';
+import { type NodeOwner, sendAsOwner } from './owner-requests';
 import {
   type AcceptedDecision,
   acceptedDecisionSchema,
@@ -161,10 +162,18 @@ export class RouterNodeClient extends PartyClient {
   /**
    * Accepts the weaker terms of a policy for the node's owner, as `secagg privacy accept` does.
    * @param version the version that the problem `terms_weakened` in the node's status names
-   * @throws SecaggError `policy` if the node has not seen that version, or if a later policy is weaker still.
+   * @param options `owner` signs the request with the node's identity key, because the token does not permit consent.
+   * @throws SecaggError `wrong_role` if the key is not the node's, or `policy` if the node has not seen that version or
+   * a later policy is weaker still.
    */
-  async acceptPolicy(version: number, call?: CallOptions): Promise<ConsentReceipt> {
-    return parseJson(consentReceiptSchema, await this.sendJson('/v1/consent', { policy_version: version }, call));
+  async acceptPolicy(version: number, options: CallOptions & { readonly owner: NodeOwner }): Promise<ConsentReceipt> {
+    const { owner, ...call } = options ?? {};
+    const consent = { policy_version: version };
+    const request = { method: 'POST', target: '/v1/consent', body: Buffer.from(encodeJson(consent)) };
+    const body = await sendAsOwner(owner, request, (proof) =>
+      this.sendJson(request.target, consent, call, { headers: { ...json, ...proof } }),
+    );
+    return parseJson(consentReceiptSchema, body);
   }
 
   /**

@@ -46,4 +46,4 @@ export {
   waitParameter,
 } from './parameters';
 export { getHealth, getMetrics, getReadiness, getStoreReadiness, hideDetails } from './probes';
-export { asSecaggError } from './problem';
+export { asSecaggError, problemReply } from './problem';

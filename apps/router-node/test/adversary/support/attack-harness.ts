@@ -226,7 +226,7 @@ export class AttackHarness {
 
   /** Consents to the latest policy at every node, so that weaker terms do not mask an attack. */
   async acceptPolicy(): Promise<void> {
-    for (const { client } of this.nodes.values()) await client.acceptPolicy(this.fleet.view.policy.version);
+    for (const [id, { client }] of this.nodes) await this.fleet.acceptPolicy(client, id);
   }
 
   async stop(): Promise<void> {
