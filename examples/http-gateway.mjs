@@ -1,10 +1,11 @@
 // A gateway that needs no Secagg package. For each request, it asks its node for a ranking, tries the models in that
-// order and reports every attempt. Set ROUTER_NODE_URL, and ROUTER_NODE_TOKEN if the node has a token.
+// order and reports every attempt. Set ROUTER_NODE_URL, and ROUTER_NODE_TOKEN unless the node belongs to a trial.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createHeaders } from './trial-token.mjs';
 
-const { ROUTER_NODE_URL = 'http://127.0.0.1:8500', ROUTER_NODE_TOKEN: token } = process.env;
-const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+const { ROUTER_NODE_URL = 'http://127.0.0.1:8500' } = process.env;
+let headers;
 const candidates = ['example-small', 'example-large']; // The first model is the default.
 const toPrice = (input, output) => ({ input_usd_per_token: input, output_usd_per_token: output });
 const prices = { 'example-small': toPrice(1e-6, 4e-6), 'example-large': toPrice(2e-6, 8e-6) };
@@ -12,6 +13,8 @@ const prices = { 'example-small': toPrice(1e-6, 4e-6), 'example-large': toPrice(
 /** Returns the node's response, or undefined on failure. A node that is down must never fail a user's request. */
 async function post(path, body, timeoutMs) {
   try {
+    // In production, use the content type application/json and the header `Authorization: Bearer TOKEN`.
+    headers ??= await createHeaders(ROUTER_NODE_URL);
     const init = { method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(timeoutMs) };
     const response = await fetch(ROUTER_NODE_URL + path, { ...init, redirect: 'manual' });
     if (!response.ok) throw new Error(`status ${response.status}: ${await response.text()}`);

@@ -1,25 +1,29 @@
 """Submits a router's federated reward signal to its node, and prints the fleet's latest result.
 
-Usage: reward-signal.py [MODEL:TASK]
-Set ROUTER_NODE_URL, and ROUTER_NODE_TOKEN if the node has a token.
+Usage: reward-signal.py [MODEL:TASK] [--dir FLEET]
+Set ROUTER_NODE_URL, and ROUTER_NODE_TOKEN unless the node belongs to a trial in the working directory or in --dir.
 """
+import argparse
 import json
 import os
 import sys
 from collections import defaultdict
 from datetime import datetime, timezone
+from pathlib import Path
 from urllib.error import HTTPError, URLError
 from urllib.request import HTTPRedirectHandler, ProxyHandler, Request, build_opener
 
-PAIR = sys.argv[1] if len(sys.argv) > 1 else "example-large:writing"
+parser = argparse.ArgumentParser()
+parser.add_argument("pair", nargs="?", default="example-large:writing")
+parser.add_argument("--dir", default=os.environ.get("SECAGG_FLEET_DIR", "fleet"))
+ARGS = parser.parse_args()
+PAIR = ARGS.pair
 NODE_URL = os.environ.get("ROUTER_NODE_URL", "http://127.0.0.1:8500")
 # Ignore HTTP_PROXY and redirects, because another server would receive the data or the token.
 NO_REDIRECTS = HTTPRedirectHandler()
 NO_REDIRECTS.redirect_request = lambda *_: None
 OPENER = build_opener(ProxyHandler({}), NO_REDIRECTS)
 HEADERS = {"Content-Type": "application/json"}
-if os.environ.get("ROUTER_NODE_TOKEN"):
-    HEADERS["Authorization"] = "Bearer " + os.environ["ROUTER_NODE_TOKEN"]
 
 
 def call(method, path, body=None):
@@ -34,6 +38,27 @@ def call(method, path, body=None):
     except URLError as error:
         sys.exit(f"cannot reach the node: {error.reason}")
 
+
+def list_trial_tokens():
+    """Yields the tokens of the trials that have a node at NODE_URL. Your own router does not need this function."""
+    for file in [*Path(ARGS.dir).glob("nodes/*/token.key"), *Path().glob("*/nodes/*/token.key")]:
+        try:
+            # A link or another user's file could make this example send any of your secrets.
+            if file.is_symlink() or (hasattr(os, "getuid") and file.stat().st_uid != os.getuid()):
+                continue
+            if NODE_URL == f"http://127.0.0.1:{json.loads(file.with_name('router-node.json').read_text())['port']}":
+                yield file.read_text().strip()
+        except (OSError, ValueError, KeyError):
+            continue
+
+
+if os.environ.get("ROUTER_NODE_TOKEN"):
+    HEADERS["Authorization"] = "Bearer " + os.environ["ROUTER_NODE_TOKEN"]
+else:
+    for token in list_trial_tokens():  # Several trials can have the same ports, but only one of them runs.
+        HEADERS["Authorization"] = "Bearer " + token
+        if call("GET", "/v1/session")["login"]:
+            break
 
 # Start a period before its first request. A long-running router uses the previous signal's timestamp.
 period_start = datetime.now(timezone.utc)

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, TextDecoder } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { JSONParser } from '@streamparser/json';
+import { createHeaders } from './trial-token.mjs';
 
 const STARTUP_WAIT_S = 120;
 const BYTE_ORDER_MARKS = { fffe: 'utf-16le', feff: 'utf-16be' };
@@ -85,6 +86,7 @@ async function waitUntilReady(url) {
  * Returns the number of signals that the node accepted.
  */
 async function sendSignals(url, signals) {
+  const headers = await createHeaders(url);
   const rejections = [];
   let endMs = 0;
   for (const signal of signals) {
@@ -95,7 +97,6 @@ async function sendSignals(url, signals) {
       timestamp: new Date(endMs).toISOString(),
       period_start: signal.period_start && new Date(endMs - 1).toISOString(),
     });
-    const headers = { 'content-type': 'application/json' };
     const response = await fetch(`${url}/v1/signal`, { method: 'PUT', headers, body, redirect: 'manual' });
     const reply = await response.text();
     if (response.ok) continue;

@@ -1,19 +1,19 @@
 // Stands in for your gateways: reports invented requests, with scores and costs, to the nodes of a local fleet.
-// Usage: node traffic.mjs [--local] [--models NAMES] [PORT or URL ...]
+// Usage: node traffic.mjs [--local] [--dir FLEET] [--models NAMES] [PORT or URL ...]
 // By default, it reports the task `writing` to ROUTER_NODE_URL, or else to port 8500.
 // With --local, it reports the task `general`, by default to the six nodes of `secagg fleet up --local`.
-// Set ROUTER_NODE_TOKEN if the nodes have a token.
+// It finds the token of a local fleet in the working directory or in --dir. For other nodes, set ROUTER_NODE_TOKEN.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { createHeaders } from './trial-token.mjs';
 
-const { ROUTER_NODE_URL = '8500', ROUTER_NODE_TOKEN: token } = process.env;
+const { ROUTER_NODE_URL = '8500' } = process.env;
 const { values, positionals } = parseArgs({
-  options: { local: { type: 'boolean' }, models: { type: 'string' } },
+  options: { local: { type: 'boolean' }, dir: { type: 'string' }, models: { type: 'string' } },
   allowPositionals: true,
 });
 const defaultNodes = values.local ? ['8500', '8501', '8502', '8503', '8504', '8505'] : [ROUTER_NODE_URL];
 const nodes = positionals.length > 0 ? positionals : defaultNodes;
-const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
 
 const REQUESTS_PER_MODEL = 800;
 const STARTUP_WAIT_S = 60;
@@ -56,6 +56,7 @@ function inventRequest({ model, successRate, quality, latencyS, tokensPerS, usdP
 async function report(url, requests) {
   for (let attempt = 0; ; attempt++) {
     try {
+      const headers = await createHeaders(url, values.dir);
       const body = JSON.stringify(requests);
       return await fetch(`${url}/v1/observations`, { method: 'POST', headers, body, redirect: 'manual' });
     } catch (error) {

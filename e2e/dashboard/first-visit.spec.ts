@@ -37,7 +37,7 @@ function installPackage(directory: string): void {
   const terminals: Terminal[] = [];
   let directory: string;
   let url: string;
-  let nodes: string[];
+  let nodes: { url: string; directory: string }[];
   let browser: Browser;
   let page: Page;
 
@@ -73,12 +73,14 @@ function installPackage(directory: string): void {
     directory = mkdtempSync(join(tmpdir(), 'secagg-first-visit-'));
     installPackage(directory);
     const port = await findFreePorts(1 + NODES);
-    [url, ...nodes] = Array.from({ length: 1 + NODES }, (_, index) => `http://127.0.0.1:${port + index}`);
+    url = `http://127.0.0.1:${port}`;
+    const trial = join(directory, 'trial');
+    nodes = Array.from({ length: NODES }, (_, i) => ({ url: `http://127.0.0.1:${port + 1 + i}`, directory: trial }));
     const options = `--local --dir trial --models small,large,reasoning --coordinator ${url}`;
     // After Ctrl-C, npx exits before the fleet has stopped. The pipe makes the shell wait for the fleet.
     await paste(`npx secagg fleet up trial ${options} | (trap '' INT; cat)`).waitFor(/is up[^]*Ctrl-C/);
     for (const node of nodes)
-      await eventually('the node is ready', async () => (await fetch(`${node}/readyz`)).ok, 180_000);
+      await eventually('the node is ready', async () => (await fetch(`${node.url}/readyz`)).ok, 180_000);
     browser = await launchBrowser(chromium as string);
   });
   afterAll(async () => {

@@ -1,9 +1,10 @@
 /** Starts, breaks and resumes one local fleet. The tests run in order. */
 import { type ChildProcess, execFile, execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
@@ -56,7 +57,8 @@ const listProcesses = (): string[][] =>
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
     .filter(([, , state]) => !state.startsWith('Z'));
-const listNodeUrls = (): string[] => [1, 2, 3].map((offset) => `http://127.0.0.1:${port + offset}`);
+const listNodes = () =>
+  [1, 2, 3].map((offset) => ({ url: `http://127.0.0.1:${port + offset}`, directory: join(cwd, 'fleet') }));
 const listServices = (): string[][] => listProcesses().filter(([, parent]) => Number(parent) === fleet.child.pid);
 const isAnyRunning = (services: string[][]): boolean =>
   listProcesses().some(([pid]) => services.some(([known]) => known === pid));
@@ -111,7 +113,7 @@ it('rejects a second copy that has passed the preflight checks', async () => {
 
 it.each([1, 2])('prints only the JSON of round %i to a pipe', async (round) => {
   const { result } = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
-  await sendContributions(clock, listNodeUrls(), round);
+  await sendContributions(clock, listNodes(), round);
   const { out, err } = await result;
   expect(err).toBe('');
   expect(JSON.parse(out)).toMatchObject({ signal: { aggregation_round: round, participant_count: 3 } });
@@ -147,9 +149,43 @@ describe('on a terminal', () => {
     ));
 });
 
+describe('without ROUTER_NODE_TOKEN', () => {
+  const runExample = (program: string, name: string, args: string[], directory = cwd) =>
+    promisify(execFile)(program, [join(__dirname, '../../examples', name), ...args], {
+      cwd: directory,
+      env: { PATH: process.env.PATH, ROUTER_NODE_URL: listNodes()[0].url },
+    });
+
+  // A stopped trial has the same port, and is listed first.
+  beforeAll(() => {
+    mkdirSync(join(cwd, 'earlier/nodes/a'), { recursive: true });
+    writeFileSync(join(cwd, 'earlier/nodes/a/router-node.json'), JSON.stringify({ port: port + 1 }));
+    writeFileSync(join(cwd, 'earlier/nodes/a/token.key'), 'the-token-of-another-trial');
+  });
+
+  it('rejects other clients', async () => {
+    for (const { url } of listNodes()) expect((await fetch(`${url}/v1/own-values`)).status).toBe(401);
+  });
+
+  it('lets a command find the token', async () =>
+    expect(await run(`names ${listNodes()[1].url}`).result).toMatchObject({ status: 0 }));
+
+  it('lets the example gateway find the token', async () =>
+    expect((await runExample(process.execPath, 'http-gateway.mjs', [])).stderr).not.toContain('401'));
+
+  it.each([
+    ['in the working directory', [], cwd],
+    ['with --dir', ['--dir', join(cwd, 'fleet')], join(cwd, 'production')],
+  ])('lets the example router find the token %s', async (_name, args, directory) =>
+    expect((await runExample('python3', 'reward-signal.py', ['m:general', ...args], directory)).stdout).toContain(
+      'submitted',
+    ),
+  );
+});
+
 it('fails if the round aborts', async () => {
   const { result } = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
-  await waitUntilPrepared(listNodeUrls(), 3);
+  await waitUntilPrepared(listNodes(), 3);
   // The deadline passes while the nodes still wait for their slots.
   clock.advance(HELD_ROUND_MS + 20_000);
   expect(await result).toMatchObject({ ...failure(1, 'round 3 is aborted ('), out: '' });

@@ -7,6 +7,7 @@ import { findShippedProgram } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { fetchWithToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 
 const CLI = findShippedProgram('cli');
@@ -53,9 +54,15 @@ async function runRound(round: number): Run['result'] {
   const reward_signals = { 'm:general': { ...VALUES, total_samples: 50_000 } };
   const body = JSON.stringify({ ...header, timestamp: new Date().toISOString(), reward_signals });
   const headers = { 'content-type': 'application/json' };
-  for (const url of nodes) expect((await fetch(`${url}/v1/signal`, { method: 'PUT', headers, body })).status).toBe(204);
+  const directory = join(cwd, 'fleet');
+  for (const url of nodes)
+    expect((await fetchWithToken(directory, `${url}/v1/signal`, { method: 'PUT', headers, body })).status).toBe(204);
   const { result } = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
-  await sendContributions(clock, nodes, round);
+  await sendContributions(
+    clock,
+    nodes.map((url) => ({ url, directory })),
+    round,
+  );
   return result;
 }
 

@@ -133,8 +133,8 @@ async function runAll(commands: readonly string[]): Promise<string> {
 }
 
 const fetchReadinessReasons = async (port: string): Promise<string[]> => {
-  // Only this node has joined outside the trial, and the others ignore its token.
-  const token = findNodeToken(join(folder, 'tokyo'));
+  // Only the last node has joined outside the trial.
+  const token = findNodeToken(join(folder, NODE_PORTS.includes(port) ? 'fleet' : 'tokyo'));
   const client = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get(port)}`, token });
   const { not_ready } = await client.status();
   await client.close();
@@ -151,7 +151,7 @@ it("ends the README's first start with a table of every measure", async () => {
   await second.waitFor(/round 1: collecting/);
   await sendContributions(
     clock,
-    NODE_PORTS.map((port) => `http://127.0.0.1:${ports.get(port)}`),
+    NODE_PORTS.map((port) => ({ url: `http://127.0.0.1:${ports.get(port)}`, directory: join(folder, 'fleet') })),
     1,
   );
   await second.exited;
@@ -202,7 +202,7 @@ it("prints the guide's lines for a gateway when a node joins", async () => {
     ...readGuideBlocks('connect-a-gateway', 'LiteLLM', 'yaml'),
     ...readGuideCommands('connect-a-gateway', 'OpenTelemetry'),
   ];
-  // The guide describes the installed node. A trial's node has no token, so give it one.
+  // The guide describes the installed node.
   const token = 'SECAGG_TOKEN_FILE=/var/lib/secagg-join/token.key';
   const printed = await run(
     `${token} npx secagg join http://127.0.0.1:8400 @fleet/invitations/router-0.txt --dir router-0`,

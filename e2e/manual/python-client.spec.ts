@@ -10,6 +10,7 @@ import { findShippedProgram } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { fetchWithToken, findNodeToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 
 const PYTHON_BIN = join(homedir(), '.cache/secagg-tools/python-client/bin');
@@ -42,7 +43,16 @@ jest.setTimeout(2 * WAIT_MS);
 
   function run(command: string, ...args: string[]): Promise<{ stdout: string }> {
     const PATH = `${PYTHON_BIN}${delimiter}${process.env.PATH}`;
-    return promisify(execFile)(command, args, { cwd, env: { ...process.env, PATH, PYTHONPATH: cwd, no_proxy: '*' } });
+    return promisify(execFile)(command, args, {
+      cwd,
+      env: {
+        ...process.env,
+        PATH,
+        PYTHONPATH: cwd,
+        no_proxy: '*',
+        ROUTER_NODE_TOKEN: findNodeToken(join(cwd, 'fleet')),
+      },
+    });
   }
 
   beforeAll(async () => {
@@ -72,8 +82,14 @@ jest.setTimeout(2 * WAIT_MS);
     await run('sh', '-c', readExample('bash', nodes[0]));
     await run('sh', '-c', readExample('bash', coordinator).replace('secagg_node', 'secagg_coordinator'));
     for (const url of nodes) await run('python', '-c', readExample('python', url));
-    await Promise.all([secagg(`round start --wait ${HELD_ROUND_OPTIONS}`), sendContributions(clock, nodes, 1)]);
-    await eventually('the node has the result', async () => (await fetch(`${nodes[0]}/v1/signal`)).ok, WAIT_MS);
+    const directory = join(cwd, 'fleet');
+    const senders = nodes.map((url) => ({ url, directory }));
+    await Promise.all([secagg(`round start --wait ${HELD_ROUND_OPTIONS}`), sendContributions(clock, senders, 1)]);
+    await eventually(
+      'the node has the result',
+      async () => (await fetchWithToken(directory, `${nodes[0]}/v1/signal`)).ok,
+      WAIT_MS,
+    );
     const { stdout } = await run('python', join(__dirname, '../support/generated_clients.py'), nodes[0], coordinator);
     report = JSON.parse(stdout) as Report;
   });
@@ -100,7 +116,9 @@ jest.setTimeout(2 * WAIT_MS);
   it('have every operation that does not require CBOR', async () => {
     type Operation = { operationId: string; requestBody?: { content: object } };
     for (const [i, url] of [urls[1], urls[0]].entries()) {
-      const document = (await (await fetch(`${url}/openapi.json`)).json()) as OpenApiDocument<Operation>;
+      const document = (await (
+        await fetchWithToken(join(cwd, 'fleet'), `${url}/openapi.json`)
+      ).json()) as OpenApiDocument<Operation>;
       const expected = listRoutes(document)
         .filter(({ requestBody }) => !requestBody || 'application/json' in requestBody.content)
         .map(({ operationId }) => operationId.replaceAll('-', '_'));

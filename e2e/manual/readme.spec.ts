@@ -11,6 +11,7 @@ import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { fetchWithToken } from '@secagg/testbed/node-token';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
 
@@ -30,6 +31,8 @@ const clock = new ShiftedClock();
 const directory = mkdtempSync(join(tmpdir(), 'secagg-readme-'));
 let firstPort: number;
 let terminals: Terminal[] = [];
+/** The directory of the running trial. */
+let trial: string;
 
 const mapPort = (port: number): number => (port === 8400 ? firstPort : firstPort + 1 + port - NODE_PORTS[0]);
 const getUrl = (port: number): string => `http://127.0.0.1:${mapPort(port)}`;
@@ -63,6 +66,7 @@ async function stopAll(): Promise<void> {
 }
 
 async function startTrial(command: string): Promise<Terminal> {
+  trial = join(directory, /--dir (\w+)/.exec(command)?.[1] ?? 'fleet');
   const fleet = paste(command);
   await fleet.waitFor(/is up[^]*Ctrl-C/);
   // A user needs longer to type the next command than a node needs to fetch the policy.
@@ -73,7 +77,8 @@ async function startTrial(command: string): Promise<Terminal> {
 
 async function runRound(command: string, round: number): Promise<string> {
   const output = run(command);
-  await Promise.all([output, sendContributions(clock, NODE_PORTS.map(getUrl), round)]);
+  const nodes = NODE_PORTS.map((port) => ({ url: getUrl(port), directory: trial }));
+  await Promise.all([output, sendContributions(clock, nodes, round)]);
   return output;
 }
 
@@ -91,7 +96,7 @@ function expectRow(output: string, expected: Readonly<Record<string, number>>): 
 
 async function putSignal(port: number, body: string): Promise<{ status: number; text: string }> {
   const headers = { 'content-type': 'application/json' };
-  const response = await fetch(`${getUrl(port)}/v1/signal`, { method: 'PUT', headers, body });
+  const response = await fetchWithToken(trial, `${getUrl(port)}/v1/signal`, { method: 'PUT', headers, body });
   return { status: response.status, text: await response.text() };
 }
 
@@ -112,9 +117,8 @@ it('has no section with commands that this spec omits', () => {
   expect(headings).toEqual([TRIAL, SIGNAL, REQUESTS, SEPARATE]);
 });
 
-it.each([SIGNAL, REQUESTS])('has the same three commands as the guide under "%s"', (heading) => {
+it.each([SIGNAL, REQUESTS])('has the same commands as the guide under "%s"', (heading) => {
   const commands = readGuideCommands('README', heading).map((command) => command.replace('npx ', ''));
-  expect(commands).toHaveLength(3);
   expect(readGuideCommands('reward-signals', heading)).toEqual(commands);
 });
 
@@ -146,6 +150,16 @@ describe(`"${TRIAL}"`, () => {
     expect(getShape(await runRound(round, 1))).toBe(documented);
   });
 
+  it("prints a link that logs in to a node's page", async () => {
+    const [, url, code] = new RegExp(`(${getUrl(8500)})/dashboard/#login=([\\w-]+)`).exec(fleet.text) ?? [];
+    const init = {
+      method: 'POST',
+      headers: { 'content-type': 'application/cbor' },
+      body: Buffer.from(code, 'base64url'),
+    };
+    expect((await fetch(`${url}/v1/session/signed`, init)).status).toBe(204);
+  });
+
   it("prints a command that shows the design's metric", async () => {
     const command = /^ {2}(curl .*)$/m.exec(fleet.text)?.[1];
     expect(await run(String(command))).toMatch(/^secure_agg_failures_total\{/m);
@@ -166,8 +180,11 @@ describe(`"${TRIAL}"`, () => {
   });
 
   describe('when the requests have an unlisted model', () => {
+    const [, invent, send] = readGuideCommands('README', REQUESTS);
+    const report = `${invent}; ${send.replace('requests/token.key', 'fleet/token.key')}`;
+
     it('counts them in each response', async () => {
-      const output = await run(readGuideCommands('README', REQUESTS)[1]);
+      const output = await run(report);
       expect(output.match(/"accepted":1000,"skipped":\{\},"rejected":\[\],"unlisted":1000/g)).toHaveLength(6);
     });
 
@@ -176,7 +193,7 @@ describe(`"${TRIAL}"`, () => {
       expect(output).toContain('models count: large, reasoning, small.');
       const command = /^ {2}(.*secagg names .*)$/m.exec(output)?.[1];
       expect(output).toMatch(/report\s+more\s+traffic[^]*Before\s+the\s+next\s+round/);
-      await run(readGuideCommands('README', REQUESTS)[1]);
+      await run(report);
       expect(await run(String(command))).toContain('gpt-4:code, the model is not in the catalogue');
     });
   });
@@ -201,11 +218,12 @@ describe(`"${SIGNAL}"`, () => {
 });
 
 describe(`"${REQUESTS}"`, () => {
-  const [up, send, round] = readGuideCommands('README', REQUESTS);
+  const [up, invent, send, round] = readGuideCommands('README', REQUESTS);
   afterAll(stopAll);
 
   it("publishes the requests' values", async () => {
     await startTrial(up);
+    await run(invent);
     expect(await run(send)).not.toContain('unlisted');
     const expected = { requests: 6000, 'success %': 100, quality: 0.7, 'mean latency s': 8, 'USD/1M tokens': 30 };
     expectRow(await runRound(round, 1), expected);

@@ -1,12 +1,13 @@
 """Uses the generated clients of a node and a coordinator, and prints what they return as JSON.
 
 Usage: generated_clients.py NODE_URL COORDINATOR_URL
-The packages secagg_node and secagg_coordinator must be importable.
+The packages secagg_node and secagg_coordinator must be importable, and ROUTER_NODE_TOKEN must be set.
 """
 
 import importlib
 import inspect
 import json
+import os
 import pkgutil
 import sys
 
@@ -17,7 +18,7 @@ from secagg_node.api.default import get_signal, get_status, put_vector
 
 PAIR = "gpt-4:general"
 node_url, coordinator_url = sys.argv[1:]
-node = secagg_node.Client(node_url, httpx_args={"trust_env": False})
+node = secagg_node.AuthenticatedClient(node_url, os.environ["ROUTER_NODE_TOKEN"], httpx_args={"trust_env": False})
 coordinator = secagg_coordinator.Client(coordinator_url, httpx_args={"trust_env": False})
 cluster = get_status.sync(client=node).cluster
 

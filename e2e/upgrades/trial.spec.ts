@@ -21,6 +21,9 @@ const children: ChildProcess[] = [];
 let port: number;
 let up: string;
 
+const listNodes = () =>
+  [1, 2, 3].map((offset) => ({ url: `http://127.0.0.1:${port + offset}`, directory: join(cwd, 'fleet') }));
+
 function run(command: string) {
   const env = { ...process.env, ...clock.environment };
   const child = execFile(process.execPath, [CLI, ...command.split(' ')], { cwd, env });
@@ -61,11 +64,18 @@ it('rejects other owners', async () => {
 
 it('publishes a round after its original command, under its original terms', async () => {
   await start(up);
-  const urls = [1, 2, 3].map((offset) => `http://127.0.0.1:${port + offset}`);
   const round = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
-  await sendContributions(clock, urls, 1);
+  await sendContributions(clock, listNodes(), 1);
   await round.closed;
   expect(JSON.parse(round.readOutput())).toMatchObject({ signal: { participant_count: 3 } });
   const { pairs } = new FleetDirectory(join(cwd, 'fleet')).policy().clusters[0].layout ?? {};
   expect(pairs).toEqual({ models: ['m'], tasks: ['general'], max_requests: 100_000, proofs: true });
+});
+
+it('now rejects clients without the token', async () => {
+  for (const { url } of listNodes()) expect((await fetch(`${url}/v1/own-values`)).status).toBe(401);
+});
+
+it('lets a command find that token', async () => {
+  expect(await run(`names ${listNodes()[1].url}`).closed).toEqual([0, null]);
 });

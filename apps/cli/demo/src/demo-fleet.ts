@@ -34,7 +34,7 @@ export class DemoFleet extends ProcessFleet {
   /** Each router's 30-day budget, as rho. */
   readonly budgetRho: number;
   readonly operator: Identity;
-  /** The dashboard login token. */
+  /** The token of the coordinator's login, and of every node. */
   readonly token: string;
   private readonly proxies: Litellm[] = [];
   private readonly removeExitHandlers = cleanUpOnExit((wasInterrupted) => {
@@ -79,7 +79,8 @@ export class DemoFleet extends ProcessFleet {
     });
     this.writeDocuments();
     this.writeStatement();
-    this.token = this.writeLogin('demo', 'operator');
+    this.token = this.nodeToken = this.writeLogin('demo', 'operator');
+    this.write('token.key', this.token, 0o600);
   }
 
   /** Certifies a party and seals its signing key under its store key. */
@@ -113,7 +114,7 @@ export class DemoFleet extends ProcessFleet {
   async startProxy(id: string, options: Omit<LitellmOptions, 'folder'>): Promise<Litellm> {
     // On a busy machine the default of 50 ms would send some calls to the default model.
     const hook = { ROUTER_NODE_URL: await this.launcher.get(id).url, ROUTER_NODE_TIMEOUT_MS: '30000' };
-    const environment = { ...hook, ...options.environment };
+    const environment = { ...hook, ROUTER_NODE_TOKEN: this.token, ...options.environment };
     const proxy = await startLitellm({ ...options, environment, folder: mkdtempSync(this.at('litellm-')) });
     this.proxies.push(proxy);
     return proxy;
@@ -175,6 +176,7 @@ export class DemoFleet extends ProcessFleet {
   private routerSettings() {
     const { options, plan } = this;
     return {
+      tokenFile: this.at('token.key'),
       privacyUnit: 'request',
       maxRoundRho: plan.rho,
       budgetRho: this.budgetRho,

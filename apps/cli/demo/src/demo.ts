@@ -277,18 +277,20 @@ function describeKept({ running, dashboard, cluster }: RunningFleet, fleet: Demo
   const [task] = keys.map((key) => splitKey(key).task);
   const candidates = keys.filter((key) => key.endsWith(`:${task}`)).map((key) => splitKey(key).model);
   const [coordinator, router] = running.map(({ url }) => url);
+  // Other users can read a command's arguments, so curl reads the header from a file.
+  const header = shellQuote(`@${fleet.write('authorization.key', `Authorization: Bearer ${fleet.token}`, 0o600)}`);
   return [
     `the fleet is still running; its configuration, keys and logs are in ${fleet.folder}`,
     ...running.map(({ id, url, pid }) => `  ${id.padEnd(12)} ${url}  pid ${pid}`),
     `stop it with: ${formatKill(running.map(({ pid }) => pid))}`,
     '',
     `dashboard: ${dashboard}`,
-    `log in with: ${fleet.token}`,
     `node dashboard: ${router}/dashboard/`,
+    `log in with: ${fleet.token}`,
     '',
     'try next:',
     `  ${SECAGG} status ${coordinator}`,
-    `  ${CURL} -s ${router}/v1/rank -H ${shellQuote('content-type: application/json')} -d ${shellQuote(JSON.stringify({ task, candidates }))}`,
+    `  ${CURL} -s ${router}/v1/rank -H ${header} -H ${shellQuote('content-type: application/json')} -d ${shellQuote(JSON.stringify({ task, candidates }))}`,
     `  ${SECAGG} audit ${coordinator} --cluster ${cluster} --round ${round} --authority ${shellQuote(`${fleet.folder}/authority.pub`)}`,
   ];
 }

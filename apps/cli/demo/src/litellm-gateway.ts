@@ -78,7 +78,7 @@ export class LitellmGateway {
 
   /** @throws if the node rejects the request */
   async post(path: string, body: unknown): Promise<void> {
-    const headers = { 'content-type': 'application/json' };
+    const headers = { 'content-type': 'application/json', authorization: `Bearer ${this.fleet.token}` };
     const response = await fetch(`${this.nodeUrl}${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
     const text = await response.text();
     if (!response.ok) throw new Error(`the node rejected ${path} with status ${response.status}: ${text}`);

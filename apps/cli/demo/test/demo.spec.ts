@@ -269,6 +269,7 @@ it('runs as the README describes and leaves a working fleet', async () => {
     const page = after('dashboard');
     for (const url of [page, after('node dashboard')])
       expect(await (await fetch(url)).text()).toContain('<title>Secagg</title>');
+    expect((await fetch(new URL('/v1/own-values', after('node dashboard')))).status).toBe(401);
     const { audit, cluster, signal } = JSON.parse(readFileSync(out, 'utf8')) as Out;
     const stranger = new CoordinatorClient({ url: new URL(page).origin });
     const transcript = await stranger.transcript(cluster, 1).finally(() => stranger.close());
@@ -292,6 +293,7 @@ it('runs as the README describes and leaves a working fleet', async () => {
       const tried = await shell(next);
       expect({ next, ...tried }).toMatchObject({ status: 0 });
       expect(tried.stdout).not.toBe('');
+      expect(tried.stdout).not.toContain('bad_token');
     }
   } finally {
     removeKeptFleet(running, output);

@@ -16,6 +16,7 @@ import { joinOnce } from '../joining/join';
 import { getConfigPath, readNodeSettings } from '../node/node-directory';
 import { ignoreHangup, stopsOnHangup } from '../base/hangup';
 import { CommandError, type Output } from '../base/output';
+import { TOKEN_FILE } from '../node/node-token';
 import { withCoordinator } from '../requests/clients';
 import { chooseMonitor, type Monitor } from './monitor';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout, type LocalParty } from './options';
@@ -23,6 +24,7 @@ import { describeRunningFleet } from './preflight';
 import { hasDeclarations } from './signal-options';
 import { formatExecutable, listTrafficCommands } from './summary';
 import { Supervisor } from './supervisor';
+import { shareTrialToken } from './trial-token';
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** Outlasts another command's preflight check, which briefly acquires the lock. */
@@ -49,7 +51,7 @@ export async function runLocalFleet(
         if (stopsOnHangup()) process.on('SIGHUP', () => resolve());
         else ignoreHangup(output.err);
         supervisor = new Supervisor(directory.at('logs'), (text) => output.err(text), reject);
-        startServices(directory, layout, supervisor)
+        startServices(directory, layout, supervisor, output)
           .then(onStarted)
           .then(() => maintainUntil(directory, formatLocalUrl(layout.coordinator), output, stopping.signal))
           .catch(reject);
@@ -67,7 +69,12 @@ export async function runLocalFleet(
 }
 
 /** @returns where the coordinator serves its metrics */
-async function startServices(directory: FleetDirectory, layout: LocalLayout, supervisor: Supervisor): Promise<Monitor> {
+async function startServices(
+  directory: FleetDirectory,
+  layout: LocalLayout,
+  supervisor: Supervisor,
+  output: Output,
+): Promise<Monitor> {
   const { coordinator, nodes, declarations } = layout;
   const url = formatLocalUrl(coordinator);
   const config = resolvePath(directory.at('parties', 'coordinator', 'coordinator.json'));
@@ -77,6 +84,9 @@ async function startServices(directory: FleetDirectory, layout: LocalLayout, sup
     ...monitor.variables,
     ...encodeFleetCommands(commands),
   });
+  const wereOpen = nodes.map(({ id }) => shareTrialToken(directory, id));
+  if (wereOpen.includes(true))
+    output.err(`the nodes now require the token in ${directory.at(TOKEN_FILE)}; give it to your gateways and scripts`);
   for (const node of nodes) await joinIfNeeded(directory, url, node, declarations);
   // Admit the nodes first, so that they need not poll for their certificates. The next pass repeats any warning.
   await withCoordinator(url, { directory }, (client) =>
@@ -104,7 +114,5 @@ async function joinIfNeeded(
   if (!token)
     throw new CommandError(`${file} has no invitation for ${id}; run secagg routers invite ${id} --preapprove`);
   const limits = chooseLocalLimits(directory.policy().clusters[0].layout?.pairs);
-  // A trial is only for evaluation, and its nodes listen on loopback, so its examples need no token.
-  const trial = { port, settings: { ...limits, tokenFile: undefined } };
-  await joinOnce(url, { token }, { dir, ...declarations, ...(!settings && trial) });
+  await joinOnce(url, { token }, { dir, ...declarations, ...(!settings && { port, settings: limits }) });
 }

@@ -1,4 +1,5 @@
 /** Describes a running local fleet, and the commands to try next. */
+import { dirname, resolve } from 'node:path';
 import { detectShell, formatPrintFile, formatWithVariable, shellQuote } from '@secagg/host';
 import { findPairQuota } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../fleet-directory/fleet-directory';
@@ -8,7 +9,10 @@ import { createLoginLink } from '../authority/signing/login-link';
 import { getExecutable } from '../base/own-command';
 import { alignColumns } from '../base/output';
 import { locateExample } from '../base/executables';
-import { ROWS_PER_LOCAL_NODE } from '../node/node-directory';
+import { readOwnToken } from '../node/local-set-up';
+import { readLocalSetUp, ROWS_PER_LOCAL_NODE } from '../node/node-directory';
+import { TOKEN_FILE } from '../node/node-token';
+import { canShowSecrets, formatPageLink } from '../node/page-link';
 import { type Monitor } from './monitor';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout } from './options';
 
@@ -31,22 +35,39 @@ export async function formatLocalFleet(
   const dashboard = isReadable
     ? await createLoginLink(coordinator, findOperatorDirectory('operator', directory))
     : `${coordinator}/dashboard/`;
-  if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, metrics: monitor.metricsUrl, logs, next });
+  const tokenFile = directory.at(TOKEN_FILE);
+  if (json)
+    return JSON.stringify({
+      event,
+      coordinator,
+      nodes,
+      token_file: tokenFile,
+      dashboard,
+      metrics: monitor.metricsUrl,
+      logs,
+      next,
+    });
+  const [{ id: firstId, url: firstUrl }] = nodes;
+  const firstNode = readLocalSetUp(directory.at('nodes', firstId), {});
+  const nodePage = formatPageLink(firstUrl, canShowSecrets({ isReadable }) ? readOwnToken(firstNode) : undefined);
   const indent = (line: string): string => `  ${line}`;
   const steps = layout.declarations?.signalClusterHash
     ? [
-        "Next, send your router's signals to the nodes. Then run this in another terminal in this directory:",
+        "Next, send your router's signals to the nodes, with their token. Then run this in another terminal in this directory:",
         indent(startRound),
       ]
     : ['Next, in another terminal in this directory:', ...next.map(indent)];
   return [
     event,
-    ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['logs', logs]]).map(indent),
+    ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['token', tokenFile], ['logs', logs]]).map(indent),
     // A node's own limit does not apply to signals.
     ...(directory.policy().clusters[0].layout?.input === 'signals' ? [] : [describeLimit(directory)]),
     '',
     `Dashboard (a login link works once, for a minute; \`${formatCommand(directory, 'login link')}\` prints a new one):`,
     indent(dashboard),
+    '',
+    `The page of ${firstId} (\`${formatCommand(directory, 'status URL')}\` prints a login link for any node):`,
+    indent(nodePage),
     '',
     "The coordinator's metrics, such as its count of failures:",
     indent(formatScrape(monitor)),
@@ -90,10 +111,14 @@ export const listTrafficCommands = (directory: FleetDirectory, layout: LocalLayo
 function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): string[] {
   const { layout } = directory.policy().clusters[0];
   if (!layout?.pairs) return [];
+  // The examples find a fleet's token if its directory is in the working directory.
+  const elsewhere = dirname(resolve(directory.path)) === resolve() ? [] : ['--dir', directory.path];
   if (layout.input === 'signals') {
     const pair = `${layout.pairs.models[0]}:${layout.pairs.tasks[0]}`;
     const python = process.platform === 'win32' ? 'python' : 'python3';
-    const send = `${python} ${shellQuote(locateExample('reward-signal.py'))} ${shellQuote(pair)}`;
+    const send = [python, locateExample('reward-signal.py'), pair, ...elsewhere]
+      .map((word) => shellQuote(word))
+      .join(' ');
     if (detectShell() !== 'posix')
       return nodes.map((node) => formatWithVariable('ROUTER_NODE_URL', formatLocalUrl(node), send));
     const ports = nodes.map(({ port }) => port).join(' ');
@@ -104,6 +129,7 @@ function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: Local
   const words = [
     locateExample('traffic.mjs'),
     '--local',
+    ...elsewhere,
     ...(models === EXAMPLE.models ? [] : ['--models', models]),
     ...(hasDefaultPorts ? [] : nodes.map(({ port }) => String(port))),
   ];

@@ -101,16 +101,28 @@ export function findLocalNode(surroundings: Surroundings): SetUp | undefined {
   return joined && isNode(joined) ? joined : undefined;
 }
 
+/** Lists the user's nodes in the selected fleet directory, and in those directly below the working directory. */
+const listTrialNodes = (directory: string, fleet: string): string[] =>
+  [...new Set([resolve(fleet), ...listEntries(directory)])]
+    .filter((path) => isOwnFile(join(path, 'fleet.json')))
+    .flatMap((path) => listOwnNodes(join(path, 'nodes')));
+
 /**
  * Returns the user's node that listens at exactly this URL. Another spelling does not count, because another user can
  * listen on the other addresses of a name such as localhost.
+ * @param fleet the selected fleet directory, which has nodes if it belongs to `fleet up --local`
  */
-export function findNodeAt(surroundings: Surroundings, url: string): SetUp | undefined {
+export function findNodeAt(surroundings: Surroundings, url: string, fleet: string): SetUp | undefined {
   const { directory, variables } = surroundings;
   const configured = readIfValid(() => readLocalSetUp(undefined, variables));
   const inVolume = configured && findDirectoryByData(surroundings, configured);
   const directories = inVolume ? [inVolume] : listOwnNodes(directory);
-  const nodes = [configured, ...directories.map((path) => readIfValid(() => readLocalSetUp(path, variables)))];
+  const nodes = [
+    configured,
+    ...directories.map((path) => readIfValid(() => readLocalSetUp(path, variables))),
+    // A trial's nodes ignore the variables.
+    ...listTrialNodes(directory, fleet).map((path) => readIfValid(() => readLocalSetUp(path, {}))),
+  ];
   const matching = nodes.filter((node) => node && isNode(node) && getServiceUrl(node) === url.replace(/\/$/, ''));
   // Several nodes can have the default port, but only one of them runs.
   return matching.length > 1 ? matching.find((node) => node && isNodeRunning(node)) : matching.at(0);

@@ -101,13 +101,13 @@ export class Target implements Surroundings {
 
   /** Returns the token of the user's node at this URL. No other URL receives a token from a configuration. */
   findNodeToken(url: string): string | undefined {
-    const node = findNodeAt(this.surroundings, url);
+    const node = findNodeAt(this.surroundings, url, this.fleet.path);
     return node && readOwnToken(node);
   }
 
   /** Returns the node whose key signs a request to this URL. A signature is no secret, and is valid only at that node. */
   findSigningNode(url: string | undefined): SetUp | undefined {
-    return (url === undefined ? undefined : findNodeAt(this.surroundings, url)) ?? this.findNode();
+    return (url === undefined ? undefined : findNodeAt(this.surroundings, url, this.fleet.path)) ?? this.findNode();
   }
 
   /** Returns the credentials for a proof, which either a coordinator or a node serves. */

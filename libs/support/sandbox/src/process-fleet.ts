@@ -29,6 +29,8 @@ export abstract class ProcessFleet extends FleetFiles {
   readonly launcher = new Launcher();
   /** The client of the first coordinator, once it has started. */
   api!: CoordinatorClient;
+  /** The token of every node, if they have one. */
+  protected nodeToken: string | undefined;
   private readonly clients = new Map<string, RouterNodeClient>();
 
   constructor(
@@ -57,7 +59,7 @@ export abstract class ProcessFleet extends FleetFiles {
     const url = await service.url;
     // A restarted node listens on a different port.
     void this.clients.get(id)?.close();
-    this.clients.set(id, new RouterNodeClient({ url, connections: 2 }));
+    this.clients.set(id, new RouterNodeClient({ url, token: this.nodeToken, connections: 2 }));
     return service;
   }
 

@@ -126,7 +126,11 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
     const [up, send, round] = commands;
     expect(await serve(up)).not.toContain('reward-signal.py');
     await run(send);
-    const nodes = Array.from({ length: NODES }, (_, index) => `http://127.0.0.1:${firstPort + 1 + index}`);
+    const directory = join(cwd, String(/--dir (\S+)/.exec(up)?.[1]));
+    const nodes = Array.from({ length: NODES }, (_, i) => ({
+      url: `http://127.0.0.1:${firstPort + 1 + i}`,
+      directory,
+    }));
     const [out] = await Promise.all([run(`${round} ${HELD_ROUND_OPTIONS}`), sendContributions(clock, nodes, 1)]);
     const { withheld, ...served } = JSON.parse(out) as PublishedSignal;
     // The estimates of a pair with a withheld value are in `noisy`.

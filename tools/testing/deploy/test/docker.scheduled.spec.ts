@@ -299,7 +299,7 @@ describeWithDocker()('the recipes for Docker Compose', () => {
       expect(log).toContain(`"host":"${fleet.bridgeAddress}"`);
       const report = `docker run --rm --add-host host.docker.internal:host-gateway --entrypoint '' \\
         --env ROUTER_NODE_URL=http://host.docker.internal:${port} --env ROUTER_NODE_TOKEN=${token} \\
-        --volume ${workspace}/examples/traffic.mjs:/traffic.mjs:ro ${image} ${REPORT_TRAFFIC}`;
+        --volume ${workspace}/examples:/examples:ro ${image} ${REPORT_TRAFFIC}`;
       expect(await engine.run(report)).toContain('accepted 1600 requests');
       expect(await engine.run(`docker exec ${name} secagg status || [ $? = 2 ]`)).toContain('node osaka');
     } finally {

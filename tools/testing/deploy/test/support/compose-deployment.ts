@@ -25,7 +25,7 @@ const SUCCESS_RATES = { 'gpt-4o': 0.9, 'gpt-4o-mini': 0.98 };
 const TOOLS = join(homedir(), '.cache/secagg-tools');
 const LITELLM = join(TOOLS, 'litellm-latest/bin/litellm');
 export const HAS_LITELLM = existsSync(LITELLM);
-export const REPORT_TRAFFIC = `sh -c 'node /traffic.mjs --local --models ${MODELS} $ROUTER_NODE_URL'`;
+export const REPORT_TRAFFIC = `sh -c 'node /examples/traffic.mjs --local --models ${MODELS} $ROUTER_NODE_URL'`;
 /** The nodes share the machine with other specs, so they get more time than the default to prepare a contribution. */
 export const EXTRA_ROUND_MS = 20_000;
 /** This member reaches the coordinator through an outgoing proxy. */
@@ -105,7 +105,7 @@ export class ComposeDeployment {
     return this.run(
       member,
       `docker run --rm --network ${this.getNetwork(member)} --env-file gateway.env ${options} --entrypoint '' \\
-        --volume ${workspace}/examples/traffic.mjs:/traffic.mjs:ro ${this.engine.prefix}/secagg ${REPORT_TRAFFIC}`,
+        --volume ${workspace}/examples:/examples:ro ${this.engine.prefix}/secagg ${REPORT_TRAFFIC}`,
     );
   }
 
