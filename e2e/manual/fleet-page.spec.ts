@@ -319,7 +319,8 @@ async function catalogued(): Promise<string[]> {
 /** Checks that status output, logs and errors show the cluster's name. */
 async function clustersHaveNames(): Promise<void> {
   const { hash } = new FleetDirectory(join(folder, 'fleet')).record().clusters.default;
-  const router = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get('8500')}` });
+  const token = findNodeToken(join(folder, 'fleet'));
+  const router = new RouterNodeClient({ url: `http://127.0.0.1:${ports.get('8500')}`, token });
   expect(await router.status()).toMatchObject({ cluster: hash, cluster_name: 'default' });
   await router.close();
   expect(await run('npx secagg status || true')).toMatch(/^cluster {4}default {2}round \d published/m);

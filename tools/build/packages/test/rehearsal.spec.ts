@@ -120,8 +120,10 @@ function holdRounds(routers: number): string {
 /** Runs a command that waits for a round, and checks the round's result against the example traffic. */
 async function finishRound(command: string, round: number, routers: number): Promise<void> {
   const urls = ports.nodes.slice(0, routers).map(toUrl);
-  const nodes =
-    routers === TRIAL_NODES ? urls : urls.map((url, i) => ({ url, directory: resolveOn(MEMBERS[i], MEMBERS[i]) }));
+  const nodes = urls.map((url, i) => ({
+    url,
+    directory: routers === TRIAL_NODES ? resolveOn('operator', 'fleet') : resolveOn(MEMBERS[i], MEMBERS[i]),
+  }));
   const [table] = await Promise.all([run('operator', command), sendContributions(clock, nodes, round)]);
   expect(table).toContain(`Round ${round}, verified: ${routers} routers`);
   const {
