@@ -9,6 +9,7 @@ import litellm
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from .attempt import current_attempt, find_attempt
+from .client_retries import is_client_retry, is_within_retry
 from .diagnostics import never_fail
 from .finish_reasons import follow_streams, record_forwarded_reasons, record_translated_reasons
 from .internals import check_internals, find_internal, replace_internal
@@ -43,12 +44,14 @@ class HookMiddleware:
         path = path.removeprefix(root) if path.startswith(f"{root}/") else path
         hook = _find_hook() if scope.get("method") == "POST" and ROUTES.fullmatch(path) else None
         token = current_request.set(RequestRedaction(scope))
+        retry_token = is_within_retry.set(is_client_retry(scope))
         try:
             if hook:
                 await hook.handle_secagg_request(self._app, scope, receive, send)
             else:
                 await self._app(scope, receive, send)
         finally:
+            is_within_retry.reset(retry_token)
             current_request.reset(token)
 
 

@@ -86,6 +86,7 @@ class Attempt(ResponseObserver):
         self.choice = choice
         # All attempts of one request have the same id.
         self.request_id = request_id
+        self.is_client_retry = False
         self.started_at = time.time()
         # LiteLLM's UserAPIKeyAuth and request data, and the exception that failed the request.
         self.key: Any = None

@@ -15,6 +15,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from .attempt import Attempt, Choice, replay_body, with_content_length
 from .authentication import Authenticator
 from .caller import Caller
+from .client_retries import is_client_retry
 from .denials import Denials
 from .deployments import Candidate, get_models, resolve_alias
 from .diagnostics import never_fail
@@ -217,6 +218,7 @@ class Exchange:
     def _prepare(self, choice: Choice | None) -> tuple[Attempt, Submission]:
         attempt = Attempt(self._scope["path"], choice, self._id)
         attempt.was_redacted = RequestRedaction(self._scope).was_redacted
+        attempt.is_client_retry = is_client_retry(self._scope)
         return attempt, Submission(attempt, self._hook.reporter, self._send, self._departure)
 
     async def _submit(self, submission: Submission, content: bytes, model: str | None = None) -> list[Message]:

@@ -6,7 +6,7 @@ import litellm
 
 from .attempt import FALLBACK_SETTINGS
 from .needs import OUTPUT_LIMITS
-from .values import Json, as_list, as_object, parse_amount
+from .values import Json, as_list, as_object
 
 CALLER_OVERRIDES = ("api_base", "base_url", "user_config", "mock_response", "mock_tool_calls", "mock_timeout")
 CALLER_HEADERS = ("extra_headers", "headers")
@@ -54,12 +54,6 @@ def is_caller_timeout(data: Json, error: Json) -> bool:
     names = [FIRST_OUTPUT_TIMEOUT] if FIRST_OUTPUT_TIMEOUT in str(error.get("error_message")) else CALLER_TIMEOUTS
     fields, headers = _list_request_fields(data), as_object(as_object(data.get("proxy_server_request")).get("headers"))
     return any(name in fields or f"x-litellm-{name.replace('_', '-')}" in headers for name in names)
-
-
-def is_client_retry(data: Json) -> bool:
-    """The SDKs of OpenAI and Anthropic number their own retries in a header."""
-    headers = as_object(as_object(data.get("proxy_server_request")).get("headers"))
-    return (parse_amount(headers.get("x-stainless-retry-count")) or 0) > 0
 
 
 def has_caller_price(data: Json) -> bool:

@@ -8,6 +8,7 @@ from typing import Any
 
 from .attempt import Attempt, Choice
 from .caller import identify_caller
+from .client_retries import is_within_retry
 from .conversation import has_signed_reasoning, list_reply_ids
 from .costs import describe_bill, describe_entry
 from .deployments import describe_served_model, find_model_group
@@ -81,6 +82,8 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     if attempt:
         row["secagg"]["request_id"] = attempt.request_id
         row["secagg"]["has_output_limit"] = has_output_limit(attempt.data)
+    if attempt.is_client_retry if attempt else is_within_retry.get():
+        row["secagg"]["is_client_retry"] = True
     if follows_tool_result(payload):
         row["secagg"]["follows_tool_result"] = True
     if str(row["call_type"]).endswith("create_interaction"):

@@ -29,6 +29,7 @@ const SOURCES: readonly ReportingSource[] = ['hook', 'log', 'spans'];
 const CHAT = '/v1/chat/completions';
 const JSON_OBJECT = { response_format: { type: 'json_object' } };
 const REDACTED = { 'x-litellm-enable-message-redaction': 'true' };
+const RETRY = { 'x-stainless-retry-count': '1' };
 const OWN_KEY = { cost: 0.0002, is_byok: true, cost_details: { upstream_inference_cost: 0.004 } };
 
 const settings = {
@@ -219,7 +220,7 @@ function readRouteTable(): Record<string, string[]> {
       plannedCalls.push(async () => {
         for (const stream of [false, true])
           for (const [outcome, response] of Object.entries({ success: 'Oslo', failure: 503 }))
-            calls.push({ stream, outcome, call: await proxy.call(...build(stream), response) });
+            calls.push({ stream, outcome, call: await proxy.call(...build(stream), response, RETRY) });
       });
 
       // An operator's own route has no span of a model call.
@@ -230,8 +231,16 @@ function readRouteTable(): Record<string, string[]> {
           const counted = calls.filter(({ stream }) => cell === 'counts' || (cell === 'without a stream' && !stream));
           const skipped = calls.filter((call) => !counted.includes(call)).map(({ call }) => call);
           expect(calls.filter(({ call }) => !call.hasReachedProvider)).toEqual([]);
-          for (const { call, outcome } of counted)
-            expect((await readRows(source, call)).map(describeOutcome)).toEqual([outcome]);
+          const marks = new Set<boolean>();
+          for (const { call, outcome } of counted) {
+            const rows = await readRows(source, call);
+            expect(rows.map(describeOutcome)).toEqual([outcome]);
+            marks.add('isClientRetry' in rows[0]);
+          }
+          // LiteLLM omits the mark of a retry on some routes, but then for every outcome.
+          if (source === 'spans' || (source === 'log' && path.startsWith('/azure/')))
+            expect(marks.size).toBeLessThan(2);
+          else expect(marks).not.toContain(false);
           const reasons = skipped.length === 0 ? [] : (await readRows(source, ...skipped)).map(describeOutcome);
           expect(reasons.filter((reason) => reason !== 'unsupported_route')).toEqual([]);
         },
