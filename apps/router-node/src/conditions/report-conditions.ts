@@ -183,6 +183,23 @@ export const failuresWithoutModel = defineCondition<NameCounts>({
   remedies: () => [REPLACE_TRACER],
 });
 
+export const failuresUnattributed = defineCondition<NameCounts>({
+  reason: 'failures_unattributed',
+  summary: 'At least 20 failures count under [a name that has no successes](outcomes.md#the-model-of-a-call).',
+  severity: 'due',
+  detail: (calls) =>
+    `success rates may be too high, because ${sumCalls(calls)} failed calls count under ${formatBusiest(calls)}, ` +
+    'whereas the successes from the same group or tracer count under other names',
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text:
+        "report LiteLLM's calls with the hook, or set gen_ai.request.model in every span; the problem then clears " +
+        'after a day, or when the node restarts',
+    },
+  ],
+});
+
 export const spansEndEarly = defineCondition<NameCounts>({
   reason: 'spans_end_early',
   summary: 'Spans [ended before their calls](sources.md#problems-of-a-tracer), so latencies are too low.',

@@ -232,7 +232,8 @@ const PROVIDER_CODES: Readonly<Record<string, ProviderCodes>> = {
   vllm: { finishReasons: { abort: 'failed', repetition: 'failed' } },
   watsonx: { finishReasons: { not_finished: 'neutral', token_limit: 'limit', time_limit: 'failed' } },
   zai: { finishReasons: { network_error: 'failed', sensitive: 'cut' } },
-  // OpenTelemetry's conventions and the Vercel AI SDK translate the providers' reasons, and add these.
+  // OpenTelemetry's conventions and the Vercel AI SDK translate the providers' reasons, and add these. They disagree
+  // about `interrupted`, so otlp/span-outcome.ts applies this verdict only to the SDK's spans.
   conventions: {
     finishReasons: { tool_call: 'neutral', unknown: 'neutral', error: 'failed', interrupted: 'failed' },
   },

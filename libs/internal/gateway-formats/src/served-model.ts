@@ -9,17 +9,23 @@
  */
 import { type Aliases } from './aliases';
 import { asObject, asText, type JsonObject } from './fields';
-import { isAmbiguousModel } from './normalise-name';
+import { isAmbiguousModel, normaliseName } from './normalise-name';
 import { NAMES } from './otlp/conventions';
 import { type Attributes, findScalar, readStructure } from './otlp/format';
 import { type ReportedRow } from './rows';
 
 /** Each list contains the span attributes that tracers use for one fact, in order of precedence. */
 const PROVIDER_ATTRIBUTES = ['gen_ai.provider.name', 'gen_ai.system', 'llm.provider', 'llm.system'];
-const REQUESTED_MODEL_ATTRIBUTES = ['gen_ai.request.model', 'llm.request.model'];
+const REQUESTED_MODEL_ATTRIBUTES = [
+  'gen_ai.request.model',
+  'llm.request.model',
+  'llm.request.model_name',
+  'ai.model.id',
+];
 const ANSWERING_MODEL_ATTRIBUTES = [
   'gen_ai.response.model',
   'llm.response.model',
+  'llm.response.model_name',
   'ai.response.model',
   'llm.model_name',
 ];
@@ -65,42 +71,41 @@ function readLoggedModel(payload: JsonObject): string | undefined {
   const requestedModel = asText(asObject(payload.hidden_params)?.litellm_model_name);
   // If a provider's own router answers, LiteLLM replaces `model` with that router's choice. A failed call has no such
   // choice, so all calls count under the router's name.
-  const isProviderRouter = requestedModel !== undefined && PROVIDER_ROUTER.test(requestedModel);
-  return isProviderRouter ? requestedModel : asText(payload.model);
+  if (requestedModel !== undefined && PROVIDER_ROUTER.test(requestedModel)) return requestedModel;
+  const model = asText(payload.model);
+  if (model === undefined || requestedModel === undefined) return model ?? requestedModel;
+  // Some versions log the deployment's model for an answer, but the group for a failure. A group that is only another
+  // spelling of that model is retained, because other rows of the group may have no other name.
+  const isOnlyGroup = model === payload.model_group && normaliseName(model) !== normaliseName(requestedModel);
+  return isOnlyGroup ? requestedModel : model;
 }
 
 const isAzureDeployment = (model: string | undefined, provider: unknown): boolean =>
   provider === 'azure' || AZURE_MODEL_PREFIX.test(model ?? '');
 
-/**
- * Returns the models of a span, with the aliases applied. The served model is the one that the span requested, because
- * a failed call names no other. The answering model is the one that the response names.
- */
+/** Returns the label of a span. That is the requested model if the span states it, because a failure names no other. */
+export const readSpanLabel = (attributes: Attributes): string | undefined =>
+  readRequestedModel(attributes) ?? asText(findScalar(attributes, NAMES.model));
+
+/** Returns the model behind a span's label, and the one that its response names, with the aliases applied. */
 export function readSpanModels(
   attributes: Attributes,
   aliases: Aliases,
-): Pick<ReportedRow, 'servedModel' | 'answeringModel'> {
+): Pick<ReportedRow, 'servedModel' | 'answeringModel' | 'lacksRequestedModel'> {
   const provider = findScalar(attributes, PROVIDER_ATTRIBUTES);
-  const label = asText(findScalar(attributes, NAMES.model));
-  const requestedModel = readRequestedModel(attributes) ?? label;
-  const answeringModel = resolveName(readAnsweringModel(attributes), provider, aliases);
-
-  if (requestedModel === undefined || !isUntaggedOllamaModel(requestedModel, provider, aliases))
-    return { servedModel: resolveName(requestedModel, provider, aliases), answeringModel };
+  const label = readSpanLabel(attributes);
+  const lacksRequestedModel = readRequestedModel(attributes) === undefined || undefined;
+  if (label === undefined || !isUntaggedOllamaModel(label, provider, aliases)) {
+    const answeringModel = resolveName(readAnsweringModel(attributes), provider, aliases);
+    return { servedModel: resolveName(label, provider, aliases), answeringModel, lacksRequestedModel };
+  }
 
   // The name may lack a tag only because it is a LiteLLM group. LiteLLM's span then also names the deployment's model.
-  const ollamaModel = asText(attributes.get('litellm.provider.model')) ?? requestedModel;
-  const servedModel = resolveName(ollamaModel, provider, aliases);
-
-  // The served model can now differ from a label that is the requested model. If the row also had an answering model,
-  // the node's store would assume that the label came from the response. A later alias of the label would then rename
-  // the failed calls, but not the successful ones.
-  if (label === requestedModel) return { servedModel };
-  return { servedModel, answeringModel };
+  const ollamaModel = asText(attributes.get('litellm.provider.model')) ?? label;
+  return { servedModel: resolveName(ollamaModel, provider, aliases), lacksRequestedModel };
 }
 
-/** Returns the model that a span requested, without applying the aliases. */
-export function readRequestedModel(attributes: Attributes): string | undefined {
+function readRequestedModel(attributes: Attributes): string | undefined {
   const statedModel = asText(findScalar(attributes, REQUESTED_MODEL_ATTRIBUTES));
   if (statedModel !== undefined) return statedModel;
 

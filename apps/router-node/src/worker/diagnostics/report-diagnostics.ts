@@ -4,12 +4,14 @@ import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { UnknownNames } from '@secagg/gateway-formats/unknown-names';
 import { HookVersions } from './hook-versions';
 import { MisnamedModels } from './name-warnings';
+import { SplitOutcomes } from './split-outcomes';
 import { TracerProblems } from './tracer-problems';
 
 export class ReportDiagnostics {
   readonly unknownNames = new UnknownNames();
   readonly misnamed = new MisnamedModels();
   readonly tracers = new TracerProblems();
+  readonly splitOutcomes = new SplitOutcomes();
   readonly hooks = new HookVersions();
 
   /** Records any report of a call, even a duplicate. */
@@ -26,6 +28,7 @@ export class ReportDiagnostics {
     this.unknownNames.add(row);
     this.tracers.addCall(row, nowMs);
     this.misnamed.note(row, matcher, nowMs);
+    this.splitOutcomes.add(row, nowMs);
   }
 
   /** Returns a function that restores the present state, for use after a rollback. */

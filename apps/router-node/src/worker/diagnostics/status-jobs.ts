@@ -85,7 +85,7 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
   const { tables, writer, verified, waitingNames, expired, options, aliases, now } = parts;
   const { observations, claims, discards, periods } = tables;
   const { counts } = writer.rows;
-  const { unknownNames, misnamed, tracers, hooks } = writer.rows.diagnostics;
+  const { unknownNames, misnamed, tracers, splitOutcomes, hooks } = writer.rows.diagnostics;
   // The stored totals count a claim's rows as waiting until they are assigned.
   const totals = observations.counts();
   const unassigned = observations.waiting.countUnassigned(totals.waiting);
@@ -112,6 +112,7 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
     notes: [
       ...hooks.check(now()),
       ...tracers.check(now(), tables.account.state.lastArrivalMs),
+      ...splitOutcomes.check(now()),
       ...notes,
       ...checkStoreLimits(tables.buckets.signed, tables.sample.sampler, options.config),
     ],

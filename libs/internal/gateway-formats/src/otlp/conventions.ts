@@ -16,6 +16,7 @@ export const CONTEXT_PREFIX = 'ai.settings.context.';
 const REQUEST_MODEL = [
   'gen_ai.request.model',
   'llm.request.model',
+  'llm.request.model_name',
   'llm.model_name',
   'langfuse.observation.model.name',
   'ai.model.id',
@@ -24,7 +25,7 @@ const REQUEST_MODEL = [
 /** In each list, the first attribute that the span has is used. */
 export const NAMES = {
   requestModel: REQUEST_MODEL,
-  model: [...REQUEST_MODEL, 'gen_ai.response.model', 'llm.response.model'],
+  model: [...REQUEST_MODEL, 'gen_ai.response.model', 'llm.response.model', 'llm.response.model_name'],
   provider: [
     'gen_ai.provider.name',
     'gen_ai.system',

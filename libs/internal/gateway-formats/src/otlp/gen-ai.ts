@@ -5,14 +5,14 @@ import { asList, asObject, asText, type JsonObject, readCall, toRequesterId, toR
 import { type Names } from '../names';
 import { listSubstitutes } from '../nested-spans';
 import { idsOfSpan, isCallId, type Row, type SkippedRow, type SkipReason, type SpanId, type SpanPlace } from '../rows';
-import { readRequestedModel, readSpanModels } from '../served-model';
+import { readSpanLabel, readSpanModels } from '../served-model';
 import { type FormatSettings } from '../settings';
 import { NAMES, SCOPE_ATTRIBUTE, withMetadataPrefixes } from './conventions';
 import { EVALUATION, type Evaluations, invalid, scoreRow, type SpanScores } from './evaluations';
 import { type Attributes, findScalar, hexId, readAttributes } from './format';
 import { addDerivedAttributes, findSpanRules } from './instrumentations';
 import { readPrompt } from './span-content';
-import { hasError, readFailure } from './span-ending';
+import { hasError, isInterrupted, readFailure, readFinishReasons } from './span-ending';
 import { findUnknownOperation, isModelCall } from './span-operation';
 import { isUnanswered, judgeSpan } from './span-outcome';
 import { endsBeforeEvents, extendStart, hasTimes, readTimes } from './span-times';
@@ -89,7 +89,7 @@ function observationRow(
   if ('skip' in outcome) return skipSpan(span, attributes, outcome.skip);
   const { success, evidence, unknownReasons, unknownErrorType } = outcome;
   const { tokens, costUsd } = usage;
-  const model = asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes) ?? null;
+  const model = readSpanLabel(attributes) ?? null;
   const tracer = asText(attributes.get(SCOPE_ATTRIBUTE));
   const place = readPlace(span, attributes);
   if (model === null && !success)
@@ -124,7 +124,7 @@ function observationRow(
   const isError = !success && hasError(span, attributes);
   const loggedAs = response ?? (isError ? callId : undefined);
   const owner = isCallId(toRequestId(loggedAs), callId, isError) ? keyHash : undefined;
-  const { servedModel, answeringModel } = readSpanModels(attributes, names.aliases);
+  const { servedModel, answeringModel, lacksRequestedModel } = readSpanModels(attributes, names.aliases);
   return {
     kind: 'observation',
     observation,
@@ -137,6 +137,7 @@ function observationRow(
     call,
     servedModel,
     answeringModel,
+    lacksRequestedModel,
     endedAtMs,
     dropped,
     taskOrigin,
@@ -191,12 +192,13 @@ function readRequester(attributes: Attributes, { requesterAttribute }: GenAiSett
 export function describeFailedSpan(span: JsonObject, settings: GenAiSettings) {
   const attributes = readAttributes(span.attributes);
   return {
-    model: asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes),
+    model: readSpanLabel(attributes),
     requester: readRequester(attributes, settings),
     error: readFailure(span, attributes),
     // A span that records nothing of the response can also belong to a stream that had started.
     hasResponded:
       findSpanRules(attributes).mayHaveResponded(attributes) ||
+      isInterrupted(readFinishReasons(attributes)) ||
       isUnanswered({ span, attributes, usage: readUsage(attributes) }),
   };
 }

@@ -54,6 +54,7 @@ export const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
   'Vercel AI SDK 5 and 6': {
     isTested: true,
     matches: (attributes) => attributes.has('ai.operationId'),
+    isInterruptedByProvider: true,
     // The reason `other` is also used for any unknown reason, but then the span has usage.
     isBroken: (call, finishReasons) =>
       finishReasons.includes('other') &&
@@ -70,6 +71,7 @@ export const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     scopes: [AI_SDK_SCOPE],
     // An application may give its own tracer the same name.
     matches: (attributes) => attributes.has('gen_ai.provider.name'),
+    isInterruptedByProvider: true,
     isStopped: lacksOutput,
     readAttempt: (span, _, times) => linkByParent(span, times),
     recordsOnlyLastCause: true,

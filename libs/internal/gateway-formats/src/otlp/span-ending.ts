@@ -53,6 +53,10 @@ export function readFailure(span: JsonObject, attributes: Attributes): ReportedE
   };
 }
 
+/** The conventions use this reason for a stream that ended before the model did, and without an error. */
+export const isInterrupted = (finishReasons: readonly unknown[] | undefined): boolean =>
+  finishReasons?.includes('interrupted') === true;
+
 /** Returns undefined if the instrumentation does not record finish reasons. */
 export function readFinishReasons(attributes: Attributes): readonly unknown[] | undefined {
   for (const name of FINISH_REASON_LISTS) {

@@ -126,3 +126,36 @@ describe('a span whose tool arguments are unfinished JSON', () => {
     ['it has no finish reason', respond(UNFINISHED, null)],
   ])('is a success if %s', (_, values) => expect(outcome({ ...flattened, ...values })).toBe(true));
 });
+
+describe('a span in the latest conventions', () => {
+  const usage = { 'gen_ai.usage.input_tokens': 100, 'gen_ai.usage.output_tokens': 80 };
+  const interrupted = { 'gen_ai.response.finish_reasons': ['interrupted'] };
+  const message = (part: object, reason = 'stop') => ({
+    ...usage,
+    'gen_ai.output.messages': [{ role: 'assistant', parts: [part], finish_reason: reason }],
+  });
+  const stopped = { skip: 'client_gone' };
+
+  it.each<[string, object, unknown]>([
+    ['skips an interrupted stream', interrupted, stopped],
+    ['skips an interrupted message', message({ type: 'text', content: 'The' }, 'interrupted'), stopped],
+    ['counts an interruption with an error as a failure', { ...interrupted, 'error.type': '500' }, false],
+    ['skips a cached response', { ...usage, 'gen_ai.response.cached': 'true' }, { skip: 'cache_hit' }],
+    ['counts a response that is not cached', { ...usage, 'gen_ai.response.cached': 'false' }, true],
+  ])('%s', (_, values, expected) => expect(outcome(values)).toEqual(expected));
+
+  it.each([
+    { 'ai.operationId': 'ai.streamText.doStream' },
+    { 'otel.scope.name': 'gen_ai', 'gen_ai.provider.name': 'x' },
+  ])("counts the AI SDK's interruption as a failure in %j", (source) =>
+    expect(outcome({ ...source, ...interrupted, ...usage })).toBe(false),
+  );
+
+  it.each([
+    { type: 'reasoning', content: 'ErYECkYIARgC' },
+    { type: 'reasoning', content: '' },
+    { type: 'reasoning' },
+    { type: 'redacted_thinking', data: 'ErYECkYIARgC' },
+    { type: 'redacted_thinking', content: '' },
+  ])('counts an answer with only %j as a failure', (part) => expect(outcome(message(part))).toBe(false));
+});

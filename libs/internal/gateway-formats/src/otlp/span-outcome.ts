@@ -34,7 +34,7 @@ import {
   readRequestExpectations,
   requestsBackground,
 } from './span-content';
-import { hasError, readFailure, readFinishReasons } from './span-ending';
+import { hasError, isInterrupted, readFailure, readFinishReasons } from './span-ending';
 import { type CallSpan, hasZeroOutput, lacksUsage, MAX_TOKENS_OF_EMPTY_ANSWER } from './span-rules';
 
 export type SpanOutcome =
@@ -83,9 +83,10 @@ function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettin
   // Some instrumentations record the finish reason only inside the answer.
   const recorded = reasons.length > 0 ? reasons : listFinishReasons(answer);
   if (recorded.some(isUnfinished)) return { skip: 'call_type' };
+  if (isInterrupted(recorded) && !rules.isInterruptedByProvider) return { skip: 'client_gone' };
   const status = findFinishStatus(recorded);
   if (status !== undefined) return judgeError({ codes: [status] }, attributes, settings);
-  // The conventions give the reason `error` to every answer that did not finish, even if the caller stopped it.
+  // Earlier conventions give the reason `error` to every answer that did not finish, even if the caller stopped it.
   if (recorded.includes('error') && classifyError(readFailure(span, attributes), settings).skip === 'client_gone')
     return { skip: 'client_gone' };
   const isStated = recorded.some(Boolean) || rules.isBroken?.(call, reasons) === true;
@@ -124,8 +125,9 @@ export function isUnanswered(call: CallSpan): boolean {
 const isQueued = (call: CallSpan, rules: SpanRules): boolean =>
   rules.isQueued?.(call) === true || (!call.usage.output && requestsBackground(call.attributes));
 
-/** LiteLLM's two span formats indicate a cached response differently. */
+/** The conventions and LiteLLM's two span formats each indicate a cached response differently. */
 const isCacheHit = (attributes: Attributes): boolean =>
+  isTrue(attributes.get('gen_ai.response.cached')) ||
   isTrue(attributes.get('litellm.cache_hit')) ||
   asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key) !== undefined;
 
@@ -219,10 +221,12 @@ function omitFailedChoices(reasons: readonly unknown[], attributes: Attributes):
 
 /**
  * OpenLLMetry records only the text of a `/v1/responses` call, so a tool call appears as one empty text part. The
- * number of output tokens shows that the model did answer.
+ * number of output tokens shows that the model did answer. An empty part of another type, such as redacted reasoning, is
+ * no placeholder.
  */
 function isPlaceholder(answer: unknown, attributes: Attributes, { output = 0 }: Usage): boolean {
   const parts = asList(answer).flatMap((message) => asList(asObject(message)?.parts));
-  const reasoning = readReasoningTokens(attributes);
-  return parts.length === 1 && asObject(parts[0])?.content === '' && output - reasoning > MAX_TOKENS_OF_EMPTY_ANSWER;
+  const { type, content } = asObject(parts[0]) ?? {};
+  const isEmptyText = parts.length === 1 && type === 'text' && content === '';
+  return isEmptyText && output - readReasoningTokens(attributes) > MAX_TOKENS_OF_EMPTY_ANSWER;
 }

@@ -39,6 +39,8 @@ export interface Instrumentation {
   readonly isCancelled?: (span: JsonObject, attributes: Attributes) => boolean;
   /** Returns true if a span without an error states that the caller stopped the call. */
   readonly isMarkedAsStopped?: (attributes: Attributes) => boolean;
+  /** True if the finish reason `interrupted` means that the provider, and not the caller, ended the stream. */
+  readonly isInterruptedByProvider?: boolean;
   /** Returns true if the finish reasons of a span without an error are placeholders for a stopped call. */
   readonly hasPlaceholderReasons?: (call: CallSpan, finishReasons: readonly unknown[]) => boolean;
   /** Returns true if the caller stopped a call that has neither an error nor a finish reason. */

@@ -22,16 +22,16 @@ export interface ServedCount {
 
 export interface ServedColumns {
   readonly servedKey: string | null;
-  /** 1 if the row's own key names the model that answered, as in a successful OpenInference span. */
+  /** 1 if the row's own key names the model that answered, as in an OpenInference span that an earlier release stored. */
   readonly keyIsAnswer: 0 | 1;
 }
 
 export const NO_SERVED_KEY: ServedColumns = { servedKey: null, keyIsAnswer: 0 };
 
-export function readServedColumns(row: ReportedRow): ServedColumns {
-  const servedKey = findServedKey(row);
-  return { servedKey, keyIsAnswer: servedKey !== null && row.answeringModel !== undefined ? 1 : 0 };
-}
+export const readServedColumns = (row: ReportedRow): ServedColumns => ({
+  servedKey: findServedKey(row),
+  keyIsAnswer: 0,
+});
 
 /** Returns null if the report names no other model than its label, or one that cannot form a key. */
 function findServedKey({ servedModel, observation: { model, task } }: ReportedRow): string | null {

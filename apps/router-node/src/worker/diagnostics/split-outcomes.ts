@@ -1,0 +1,65 @@
+/**
+ * Detects failures that count under another name than the same model's successes. The node cannot move them, because
+ * one request must never change how another is counted. The names are the sender's text, so only the status shows them.
+ */
+import { type Condition } from '@secagg/conditions';
+import { normaliseName } from '@secagg/gateway-formats/normalise-name';
+import { type ReportedRow } from '@secagg/gateway-formats/rows';
+import { toTracerName } from '@secagg/gateway-formats/unknown-names';
+import { DAY_MS } from '@secagg/schema/internal';
+import { failuresUnattributed } from '../../conditions/report-conditions';
+
+const MIN_FAILURES = 20;
+const MAX_ORIGINS = 100;
+const MAX_NAMES = 100;
+
+/** The calls of one LiteLLM group, or of one tracer that does not state the requested model. */
+interface Origin {
+  readonly answered: Set<string>;
+  readonly failed: Map<string, { readonly calls: number; readonly atMs: number }>;
+}
+
+/** Returns undefined if the row's name cannot depend on its outcome. */
+function findOrigin(row: ReportedRow): string | undefined {
+  const { observation, servedModel } = row;
+  const isSpan = row.hasUntestedTracer !== undefined;
+  if (isSpan) return row.lacksRequestedModel && `tracer:${toTracerName(row.tracer)}`;
+  // A failure that names another model than its group has been attributed to a deployment.
+  if (servedModel === undefined || (!observation.success && servedModel !== observation.model)) return undefined;
+  return `group:${observation.model}`;
+}
+
+export class SplitOutcomes {
+  /** A rollback retains the counts, which can only make the finding appear a little earlier. */
+  private readonly origins = new Map<string, Origin>();
+
+  add(row: ReportedRow, atMs: number): void {
+    const key = findOrigin(row);
+    if (key === undefined || (!this.origins.has(key) && this.origins.size >= MAX_ORIGINS)) return;
+    const origin: Origin = this.origins.get(key) ?? { answered: new Set(), failed: new Map() };
+    this.origins.set(key, origin);
+    const { answered, failed } = origin;
+    const name = row.servedModel ?? row.observation.model;
+    if (row.observation.success) {
+      if (answered.size < MAX_NAMES) answered.add(name);
+    } else if (failed.has(name) || failed.size < MAX_NAMES) {
+      failed.set(name, { calls: (failed.get(name)?.calls ?? 0) + 1, atMs });
+    }
+  }
+
+  /** Finds the names that have only failures, although their origin has successes under other names. */
+  check(nowMs: number): Condition[] {
+    const findings = new Map<string, number>();
+    for (const { answered, failed } of this.origins.values()) {
+      // A full list may lack the name of a success.
+      if (answered.size === 0 || answered.size === MAX_NAMES) continue;
+      for (const [name, { calls, atMs }] of failed) {
+        if (calls < MIN_FAILURES || Math.abs(nowMs - atMs) >= DAY_MS || answered.has(name)) continue;
+        // Rounds match the spellings of one model, such as its name with and without a date.
+        const normalised = normaliseName(name);
+        if (![...answered].some((other) => normaliseName(other) === normalised)) findings.set(name, calls);
+      }
+    }
+    return findings.size > 0 ? [failuresUnattributed(Object.fromEntries(findings))] : [];
+  }
+}
