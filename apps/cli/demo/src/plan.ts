@@ -45,8 +45,9 @@ export function makePlan(
     sendDelayMs,
     durationMs: sendDelayMs + collectingMs,
     /** The number of rows whose latency or cost exceeds its bound. */
-    rowsPastBounds: rows.filter((row) => row.latency_s > bounds.latency || (costPerToken(row) ?? 0) > bounds.cost)
-      .length,
+    rowsPastBounds: rows.filter(
+      (row) => (row.latency_s ?? 0) > bounds.latency || (costPerToken(row) ?? 0) > bounds.cost,
+    ).length,
     /** The largest rounding error of each mean without noise: half of its field's integer unit. */
     resolution: Object.fromEntries(
       buildSignedFields(layout).flatMap(({ name, scale }) =>

@@ -87,7 +87,7 @@ function chooseFields(
     return { input: 'requests', measures: hasSpeed ? [...measures, 'speed'] : measures };
   }
   // The tightest bounds that clip no row give the finest resolution. With noise, bounds must not depend on the data.
-  const latency = rows.reduce((max, row) => Math.max(max, row.latency_s), 1);
+  const latency = rows.reduce((max, row) => Math.max(max, row.latency_s ?? 0), 1);
   const cost = rows.reduce((max, row) => Math.max(max, costPerToken(row) ?? 0), MIN_COST_BOUND_USD_PER_TOKEN);
   return {
     input: 'signals',

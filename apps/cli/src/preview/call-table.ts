@@ -44,7 +44,7 @@ export class CallTable {
     const values = this.values[chunk];
     const start = position * WIDTH;
     values[start + OUTCOME] = 2 * this.countNames(observation) + Number(observation.success);
-    values[start + LATENCY] = observation.latency_s;
+    values[start + LATENCY] = observation.latency_s ?? NaN;
     values[start + QUALITY] = observation.quality ?? NaN;
     values[start + COST] = observation.cost_usd ?? NaN;
     values[start + TOKENS] = observation.tokens ?? NaN;
@@ -74,7 +74,7 @@ export class CallTable {
       model,
       task,
       success: values[start + OUTCOME] % 2 === 1,
-      latency_s: values[start + LATENCY],
+      latency_s: omitNaN(values[start + LATENCY]),
       quality: omitNaN(values[start + QUALITY]),
       cost_usd: omitNaN(values[start + COST]),
       tokens: omitNaN(values[start + TOKENS]),

@@ -98,8 +98,8 @@ function formatTable({ pairs, rounds }: Preview, { result, plan }: SimulatedWeek
 
 function explainReason({ measure, reason }: Missing, { minimums }: Preview): string {
   const subject = measure === undefined ? 'The pair' : `The measure ${measure}`;
-  // Every logged call has a latency, but the layout counts it only if the call succeeded.
-  if (reason === 'not_logged' && measure === 'latency') return `${subject} has no successful call to describe`;
+  // The layout counts a latency only if the call succeeded.
+  if (reason === 'not_logged' && measure === 'latency') return `${subject} has no successful call with a latency`;
   if (reason === 'not_logged') return `${subject} is not in the logs`;
   if (reason === 'no_requests') return `${subject} has no requests`;
   if (reason === 'noise' || reason === 'no_samples') return `${subject} is withheld, because it is mostly noise`;

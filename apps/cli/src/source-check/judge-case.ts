@@ -75,12 +75,12 @@ function describeCalls(run: CaseRun): string {
 
 /** A span may include the client's own work, so only the duration of the whole command is an upper bound. */
 function checkLatency({ latency_s: latencyS }: RewardObservation, { durationMs }: CaseRun): Check {
-  const latencyMs = latencyS * 1000;
+  const latencyMs = (latencyS ?? NaN) * 1000;
   const format = (ms: number): string => (ms / 1000).toFixed(2);
   return {
     check: 'latency',
     expected: `${format(ANSWER_MS)} to ${format(Math.max(ANSWER_MS, durationMs))} s`,
-    counted: `${format(latencyMs)} s`,
+    counted: latencyS === undefined ? 'none' : `${format(latencyMs)} s`,
     ...decide(
       latencyMs >= ANSWER_MS - TOLERANCE_MS && latencyMs <= durationMs + TOLERANCE_MS,
       'Start the span before the request, and end it after the last part of the response.',

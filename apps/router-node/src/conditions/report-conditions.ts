@@ -1,5 +1,6 @@
 /** Declares the conditions of the reports that a gateway sends. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
+import { type Distortion, type Rejections } from '@secagg/gateway-formats/daily-rejections';
 import { type Losses } from '@secagg/gateway-formats/recent-losses';
 import { formatNames } from '@secagg/schema/internal';
 
@@ -22,6 +23,10 @@ const LOSS_REMEDIES = new Map<string, Remedy>([
   ['duplicate', { actor: 'gateway_owner', text: 'give each batch its own Idempotency-Key' }],
 ]);
 
+const listLossRemedies = ({ causes }: Pick<Losses, 'causes'>): Remedy[] => [
+  ...new Set(causes.map((cause) => LOSS_REMEDIES.get(cause) ?? CORRECT_REPORTS)),
+];
+
 export const reportsLost = defineCondition<Losses>({
   reason: 'reports_lost',
   summary:
@@ -30,7 +35,25 @@ export const reportsLost = defineCondition<Losses>({
     'minute.',
   severity: 'due',
   detail: ({ reports, lost, causes }) => `${lost} of the latest ${reports} reports were lost: ${formatNames(causes)}`,
-  remedies: ({ causes }) => [...new Set(causes.map((cause) => LOSS_REMEDIES.get(cause) ?? CORRECT_REPORTS))],
+  remedies: listLossRemedies,
+});
+
+function describeDistortion({ model, counted, reported }: Distortion): string {
+  const [from, to] = [reported, counted].map((rate) => `${(100 * rate).toFixed(1)}%`);
+  return `; this changes the success rate of ${model === undefined ? 'all models' : formatNames([model])} from ${from} to ${to}`;
+}
+
+export const reportsRejected = defineCondition<Rejections>({
+  reason: 'reports_rejected',
+  summary:
+    "The node rejected more than 1% of the last day's reports, or at least five rejections changed a success rate by " +
+    'more than half a point. The check needs 20 reports. It clears when the rejections are a day old, or when the ' +
+    'node restarts.',
+  severity: 'due',
+  detail: ({ reports, rejected, causes, distortion }) =>
+    `${rejected} of the last day's ${reports} reports were rejected: ${formatNames(causes)}` +
+    (distortion ? describeDistortion(distortion) : ''),
+  remedies: listLossRemedies,
 });
 
 export const scoresUnmatched = defineCondition<{ unmatched: number; scores: number }>({
@@ -202,11 +225,11 @@ export const failuresUnattributed = defineCondition<NameCounts>({
 
 export const spansEndEarly = defineCondition<NameCounts>({
   reason: 'spans_end_early',
-  summary: 'Spans [ended before their calls](sources.md#problems-of-a-tracer), so latencies are too low.',
-  severity: 'due',
+  summary: 'Spans [ended before their calls](sources.md#problems-of-a-tracer), which have no latency.',
+  severity: 'note',
   detail: (calls) =>
-    `latencies are too low, because ${sumCalls(calls)} of the spans from ${formatBusiest(calls)} ended before the ` +
-    'call did; such a call counts with its outcome and a latency of 0',
+    `${sumCalls(calls)} of the spans from ${formatBusiest(calls)} ended before the call did; such a call counts ` +
+    'with its outcome, but without a latency or a speed',
   remedies: () => [REPLACE_TRACER],
 });
 

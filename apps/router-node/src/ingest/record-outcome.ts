@@ -8,7 +8,7 @@ import { type ValueLog } from './values';
 
 export interface OutcomeRecorders {
   readonly values: ValueLog;
-  readonly reports: Pick<Reports, 'add'>;
+  readonly reports: Pick<Reports, 'add' | 'addOutcomes'>;
   readonly rejectedBatches: RejectedBatches;
   /** Updates the gauges, and passes the summaries of the new rows to the features. */
   readonly onIngested: (state: IngestState) => void;
@@ -38,6 +38,7 @@ export function recordOutcome(
   if (source !== 'scores') rejectedBatches.recordToken(true);
   let latestWarnings: string[] = [];
   for (const commitNotes of notes) {
+    if (commitNotes.outcomes) reports.addOutcomes(commitNotes.outcomes);
     const warnings = values.add(commitNotes);
     if (warnings.length > 0) latestWarnings = warnings;
   }

@@ -29,6 +29,7 @@ import { checkPeriods } from '../conditions/period-problems';
 import {
   laterAttempts,
   reportsLost,
+  reportsRejected,
   scoresUnmatched,
   skippedEvaluations,
   unknownErrorTypes,
@@ -87,6 +88,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
   const policy = state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster);
   const missingPeriods = config.localFleet ? undefined : describeMissingPeriods(policy);
   const losses = router.reports.findLosses();
+  const rejections = router.reports.findRejections();
   return [
     ...[...features].reverse().flatMap((feature) => feature.listAlarms?.(status) ?? []),
     // A wrong clock can make the fleet's documents appear to be expired, so show it first.
@@ -99,6 +101,7 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     // The warning about vector rounds has the same reason, and is more precise.
     ...(router.vectors.findExhaustedBudget() ? [] : checkBudget(router.budgetForecast, status, state?.restoredAtMs)),
     ...(losses ? [reportsLost(losses)] : []),
+    ...(rejections && (rejections.distortion || !losses) ? [reportsRejected(rejections)] : []),
     ...listNumberConditions(participant, committee),
     ...checkLastRejection(status, participant, findings.account),
     ...checkMembership(status),

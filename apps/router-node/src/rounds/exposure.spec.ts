@@ -94,3 +94,16 @@ it.each([
   expect(exposure.listProblems().map(({ reason }) => reason)).toEqual(reasons);
   if (reasons.length > 0) expect(roundsExcluded).toHaveBeenLastCalledWith(3);
 });
+
+it.each([
+  [true, ['a:x without latency']],
+  [false, []],
+])('names requests without a latency only if they succeeded: %s', (success, names) => {
+  const layout = createSignedRoundLayout(['a:x'], createSignedLayout({ pairs: { models: ['a'], maxRequests: 2500 } }));
+  const [exposure, random] = [create(), unsafeSeededRandom('untimed')];
+  const own: Rows = [[{ ...request, success, latency_s: undefined }, 2000]];
+  exposure.recordContribution(1, readRequestCounts(layout, sumRows(layout, own, 0, random).sums));
+  const total = sumRows(layout, [...own, [request, 9000]], 0, random);
+  exposure.recordResult({ round: 1 as never, round_time_ms: START_MS, layout }, true, total);
+  expect(exposure.listProblems().map(({ detail }) => detail.split('requests of ')[1])).toEqual(names);
+});

@@ -168,7 +168,7 @@ describe.each<[string, Partial<PairLimits>, number]>([
   it('lets a zeroed request admit at most one other score', () => {
     const bound = squaredNorm + (maxRows === 1 ? 0 : SQUARED_EXCHANGE - SQUARED_SCORE);
     for (const { observation } of requests)
-      expect(getSquaredDistance(all, chooseWithZeroed(observation.latency_s))).toBeLessThanOrEqual(bound);
+      expect(getSquaredDistance(all, chooseWithZeroed(observation.latency_s!))).toBeLessThanOrEqual(bound);
   });
 });
 

@@ -157,10 +157,10 @@ describe.each(recordedSources)('the recording of $Source', ({ Source: title, Lib
       .flatMap(({ responses }) => (title === 'smolagents' ? responses.slice(-1) : responses))
       .filter((response) => typeof response !== 'string');
     expect(status).toHaveProperty('reports.rejected', rejected > 0 ? { 'invalid: model': rejected } : {});
-    const untimed = observations.filter(({ latency_s: latency }) => latency === 0);
+    const untimed = observations.filter(({ latency_s: latency }) => latency === undefined);
     expect(untimed).toEqual(observations.filter(({ model }) => title === 'LlamaIndex' && model.endsWith('-stream')));
     const timeouts = observations.filter(({ model }) => model.startsWith('timeout') || model === 'stalled-stream');
-    if (title !== 'LlamaIndex') expect(timeouts.filter(({ latency_s: s }) => s < TIMEOUT_MS / 2000)).toEqual([]);
+    if (title !== 'LlamaIndex') expect(timeouts.filter(({ latency_s: s = 0 }) => s < TIMEOUT_MS / 2000)).toEqual([]);
     for (const unknown of ['finish_reasons', 'operations'])
       expect(status).toHaveProperty(`reports.unknown_${unknown}`, {});
     const unknownType = UNKNOWN_ERROR_TYPES[title];

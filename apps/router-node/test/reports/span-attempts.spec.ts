@@ -197,7 +197,12 @@ describe.each<[string, string, number, (position: number) => object]>([
   ['untested_tracers', 'note', 20, (i) => createSpan(i, undefined)],
   ['failures_without_model', 'due', 20, (i) => createSpan(i, 'Overloaded', { 'gen_ai.request.model': '' })],
   ['spans_without_response', 'due', 20, (i) => createSpan(i, undefined, { 'gen_ai.response.finish_reasons': '[]' })],
-  ['spans_end_early', 'due', 1, (i) => ({ ...createSpan(i, undefined), events: [{ timeUnixNano: Date.now() * 1e6 }] })],
+  [
+    'spans_end_early',
+    'note',
+    1,
+    (i) => ({ ...createSpan(i, undefined), events: [{ timeUnixNano: Date.now() * 1e6 }] }),
+  ],
 ])('the condition %s', (reason, severity, minimum, create) => {
   it(`appears at span ${minimum}, and only in the status`, async () => {
     const listDue = async () => (await node.call('GET', '/v1/status')).json?.due;

@@ -72,6 +72,34 @@ describe('after a period without an accepted request', () => {
   });
 });
 
+describe("when only a model's successes are invalid", () => {
+  const toAttributes = (values: object) =>
+    Object.entries(values).map(([key, stringValue]) => ({ key, value: { stringValue } }));
+  const times = { startTimeUnixNano: '1800000000000000000', endTimeUnixNano: '1800000001000000000' };
+  const createSpan = (success: boolean) => ({
+    ...(success ? {} : { ...times, status: { code: 2 } }),
+    attributes: toAttributes({ 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'rare' }),
+  });
+  const createPayload = (success: boolean) => ({
+    model_group: 'rare',
+    ...(success ? { status: 'success' } : { status: 'failure', startTime: 1.8e9, endTime: 1.8e9 }),
+  });
+
+  it.each<[string, (success: boolean) => object]>([
+    ['/v1/observations', (success) => ({ model: 'rare', task: 't1', success, ...(success && { tokens: -1 }) })],
+    ['/v1/ingest/litellm', (success) => [createPayload(success)]],
+    ['/v1/traces', (success) => ({ resourceSpans: [{ scopeSpans: [{ spans: [createSpan(success)] }] }] })],
+  ])('reports the distorted rate from %s after valid reports', async (path, create) => {
+    for (const success of [false, true, true, true, true, true])
+      await node.call('POST', path, JSON.stringify(create(success)), getHeaders(OLD));
+    await report(OLD, `[${new Array(600).fill(ROW).join()}]`);
+    const detail: unknown = expect.stringContaining('the success rate of "rare" from 83.3% to 0.0%');
+    expect((await readStatus()).due).toContainEqual(
+      expect.objectContaining({ reason: 'reports_rejected', severity: 'due', detail }),
+    );
+  });
+});
+
 describe('after a report with a wrong token', () => {
   const listTokenProblems = async () => (await readStatus()).due.filter(({ detail }) => detail.includes('token'));
   beforeEach(() => report(STRANGER));

@@ -80,6 +80,6 @@ export class PairStore {
     });
     const [[ids]] = read.mock.calls;
     read.mockRestore();
-    return { ...data, latencies: [...observations.read(ids)].map((row) => row.latency_s) };
+    return { ...data, latencies: [...observations.read(ids)].map((row) => row.latency_s ?? NaN) };
   }
 }

@@ -102,6 +102,12 @@ describe('when a model is unhealthy', () => {
     gateway.report('first', undefined, {}, 5);
     expect(gateway.outageFailures).toMatchObject([{ model: 'first', task: 'code', count: 25, sum: 12.5 }]);
   });
+
+  it('counts the failures that have no latency separately', () => {
+    gateway.report('first', 'error', { latencyMs: undefined }, 20);
+    gateway.report('first', undefined, {}, 5);
+    expect(gateway.outageFailures).toMatchObject([{ count: 25, untimed: 20, sum: 2.5 }]);
+  });
 });
 
 describe('when a model that routing did not use fails', () => {

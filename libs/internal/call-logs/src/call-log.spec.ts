@@ -222,3 +222,12 @@ describe('when the file changes between passes', () => {
       await expect(collectCalls(log)).rejects.toThrow('has become shorter');
     }));
 });
+
+it.each<[string, string, string | undefined]>([
+  ['an empty cell', 'model,task,success,latency_s\nm,t,0,', undefined],
+  ['an ignored column', 'model,task,success\nm,t,0', 'latency_s='],
+  ['a missing key', '{"model":"m","task":"t","success":false}', undefined],
+])('counts a call without a latency, as a node does, after %s', async (_, content, columns) => {
+  const { calls } = await readLog(content, columns);
+  expect(calls.map(({ observation }) => observation)).toEqual([{ model: 'm', task: 't', success: false }]);
+});

@@ -121,15 +121,23 @@ export function matchColumns(names: readonly string[], map: ColumnMap | undefine
 }
 
 /** Returns the required fields that have no column. */
-export function listMissingFields(columns: Columns): string[] {
-  const hasLatency = LATENCY_FIELDS.some((field) => field in columns) || ('start' in columns && 'end' in columns);
-  return [...['model', 'success'].filter((field) => !(field in columns)), ...(hasLatency ? [] : ['latency_s'])];
+export const listMissingFields = (columns: Columns): string[] =>
+  ['model', 'success'].filter((field) => !(field in columns));
+
+/** A row can lack its latency, but a header without one more likely has a column with an unknown name. */
+function needsLatencyColumn(columns: Columns, map: ColumnMap | undefined): boolean {
+  const isIgnored = (field: Field): boolean =>
+    map?.entries.some(([name, column]) => name === field && !column) === true;
+  const isSettled = LATENCY_FIELDS.some((field) => field in columns || isIgnored(field));
+  return !isSettled && !('start' in columns && 'end' in columns);
 }
 
 /** Explains how to supply the missing fields. The result continues the file's name. */
 export function explainMissingFields(missing: readonly string[], place: string): string {
   const option = missing.map((field) => `${field}=COLUMN`).join(',');
-  const unit = missing.includes('latency_s') ? ', with latency_ms for milliseconds' : '';
+  const unit = missing.includes('latency_s')
+    ? ', with latency_ms for milliseconds, or latency_s= if there is none'
+    : '';
   return `has no column for ${missing.join(', ')} in ${place}; add or rename columns, or pass --columns ${option}${unit}`;
 }
 
@@ -141,7 +149,7 @@ export function selectHeader(candidates: readonly HeaderCandidate[], map: Column
   let closest: { readonly line: number; readonly missing: readonly string[]; readonly width: number } | undefined;
   for (const candidate of candidates) {
     const columns = matchColumns(candidate.names, map);
-    const missing = listMissingFields(columns);
+    const missing = [...listMissingFields(columns), ...(needsLatencyColumn(columns, map) ? ['latency_s'] : [])];
     const usedColumns = Object.values(columns);
     if (missing.length === 0) return { ...candidate, usedColumns };
     if (usedColumns.length > (closest?.width ?? 1)) closest = { ...candidate, missing, width: usedColumns.length };

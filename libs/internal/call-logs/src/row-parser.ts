@@ -71,9 +71,7 @@ export class RowParser {
     add('latency_s', this.readLatency() ?? this.readElapsedTime());
     add('quality', this.readQuality());
     add('cost_usd', this.readCost());
-    for (const field of COUNT_FIELDS) if (field !== 'input_tokens') add(field, this.readCount(field));
-    const input = this.readCount('input_tokens');
-    if (input !== undefined && typeof fields.output_tokens === 'number') fields.tokens ??= input + fields.output_tokens;
+    for (const field of COUNT_FIELDS) add(field, this.readCount(field));
     for (const field of ID_FIELDS) add(field, this.readText(field));
     const timeMs = this.readTime('end') ?? this.readTime('time') ?? this.readTime('start') ?? this.readTime('date');
     return { observation: parseObservation(fields), timeMs: timeMs === undefined ? undefined : Math.round(timeMs) };

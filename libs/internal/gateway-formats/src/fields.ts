@@ -24,6 +24,8 @@ interface ReportedCall {
   readonly name: ReturnType<Names['of']>;
   readonly success: boolean;
   readonly times: CallTimes;
+  /** True if the times do not cover the call, which then has no latency. */
+  readonly hasUnknownLatency?: boolean;
   readonly requester: string | undefined;
   /** A value is undefined if it was not reported, and NaN if it is not a number. Costs are capped at the limit. */
   readonly given: { readonly [Name in OptionalValue]?: number | undefined };
@@ -35,12 +37,13 @@ type CallFields = Required<Pick<ReportedRow, 'observation' | 'endedAtMs' | 'drop
  * Converts a call to the fields that every source's row has, dropping any impossible optional value.
  * @throws SecaggError `invalid` if the call does not form a valid observation
  */
-export function readCall({ name, success, times, requester, given }: ReportedCall): CallFields {
+export function readCall({ name, success, times, hasUnknownLatency, requester, given }: ReportedCall): CallFields {
   const { model, task, origin } = name;
   const { values, dropped } = usableValues(given);
   const latency_s = Math.round((times.end - times.start) * 1e6) / 1e6;
   const endedAtMs = Math.round(1000 * times.end);
-  const reported = { model, task, success, latency_s, ...values, ...(requester === undefined ? {} : { requester }) };
+  const latency = hasUnknownLatency ? undefined : { latency_s };
+  const reported = { model, task, success, ...latency, ...values, ...(requester === undefined ? {} : { requester }) };
   // Only the names and latency can still be invalid. Full validation is much slower, so run it only to get the error.
   const isGood = model !== null && latency_s <= 1e6 && !task.includes(':') && isKey(joinKey(model, task));
   const observation = isGood ? (reported as RewardObservation) : parseObservation(reported);

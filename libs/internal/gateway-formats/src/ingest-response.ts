@@ -3,6 +3,7 @@ import { type IngestAnswer } from '@secagg/client';
 import { type IncomingRow, type ReportedRow, type RowOutcome, type SkipReason } from './rows';
 import { countValues, FieldCounts, listCounts, MAX_KEYS, type ValueBounds, type ValueNotes } from './value-counts';
 import { type SecaggError } from '@secagg/schema';
+import { type CallResult, OutcomeCounts } from './outcome-counts';
 import { TaskCounts } from './report-counts';
 
 /** The maximum number of rejected rows that are listed. Further ones are only counted. */
@@ -14,6 +15,7 @@ export class IngestResponseBuilder {
   private readonly rejected: IngestAnswer['rejected'] = [];
   private notListed = 0;
   private unlisted = 0;
+  private outcomes: OutcomeCounts | undefined;
   private tasks: TaskCounts | undefined;
   private readonly clipped = new FieldCounts(MAX_KEYS);
   private readonly dropped = new FieldCounts(MAX_KEYS);
@@ -54,10 +56,21 @@ export class IngestResponseBuilder {
     const notes = countValues(accepted, bounds);
     for (const count of listCounts(notes.clipped)) this.clipped.add(...count);
     for (const count of listCounts(notes.dropped)) this.dropped.add(...count);
-    return notes;
+    const counts = this.outcomes ?? new OutcomeCounts();
+    this.outcomes = undefined;
+    for (const { observation } of accepted)
+      counts.addCall('accepted', { model: observation.model, success: Boolean(observation.success) });
+    return { ...notes, outcomes: counts.list() };
   }
 
-  reject(index: number, { code, message, details }: SecaggError): void {
+  /** True if a call has been rejected since the last call of `settle`. */
+  get hasUnsettledCalls(): boolean {
+    return this.outcomes !== undefined;
+  }
+
+  /** @param call the model and the outcome that the report shows, if any */
+  reject(index: number, { code, message, details }: SecaggError, call?: CallResult): void {
+    if (call) (this.outcomes ??= new OutcomeCounts()).addCall('rejected', call);
     if (this.rejected.length >= MAX_LISTED) this.notListed += 1;
     else
       this.rejected.push({ index, code, message, ...(typeof details.path === 'string' ? { path: details.path } : {}) });

@@ -3,6 +3,8 @@ import { parseObservation, type RewardObservation, SecaggError } from '@secagg/s
 import { type Aliases } from './aliases';
 import { asObject } from './fields';
 import { readJsonRows } from './json/json-rows';
+import { type CallResult } from './outcome-counts';
+import { describeRejectedCall } from './rejected-calls';
 import { catchRowProblem } from './row-problems';
 import { idsOfPlain, type IncomingRow, MAX_BATCH } from './rows';
 import { readObservationUsage } from './token-usage';
@@ -16,7 +18,9 @@ export const toIncomingRow = (observation: RewardObservation) =>
     ...(observation.id === undefined ? {} : { ids: idsOfPlain(observation.id) }),
   }) as const satisfies IncomingRow;
 
-type ParsedObservation = { readonly observation: RewardObservation } | { readonly problem: SecaggError };
+type ParsedObservation =
+  | { readonly observation: RewardObservation }
+  | { readonly problem: SecaggError; readonly call?: CallResult | undefined };
 
 /**
  * Parses one observation, an array of them, or one per line. Each row is validated independently, and blank lines are
@@ -56,7 +60,8 @@ function addTask(value: unknown, task: string | undefined): unknown {
 
 function tryParse(value: unknown, aliases: Aliases | undefined): ParsedObservation {
   const result = catchRowProblem(() => parseAliasedObservation(value, aliases));
-  return result instanceof SecaggError ? { problem: result } : { observation: result };
+  if (!(result instanceof SecaggError)) return { observation: result };
+  return { problem: result, call: describeRejectedCall('observations', value, aliases) };
 }
 
 function parseAliasedObservation(value: unknown, aliases: Aliases | undefined): RewardObservation {

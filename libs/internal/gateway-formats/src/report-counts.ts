@@ -3,6 +3,8 @@ import { type IngestAnswer, type RouterNodeStatus } from '@secagg/client';
 import { type TaskOrigin } from './names';
 import { type IngestSource, type RouterNodeMetrics } from '@secagg/metrics';
 import { type SecaggError } from '@secagg/schema';
+import { DailyRejections, type Rejections } from './daily-rejections';
+import { type ModelOutcomes } from './outcome-counts';
 import { type Losses, MIN_REPORTS, MIN_SHARE, RecentLosses } from './recent-losses';
 import { SKIP_REASONS, type SkipReason } from './rows';
 
@@ -42,6 +44,7 @@ export class Reports {
   private readonly rejected = new Map<string, number>();
 
   private readonly recent: RecentLosses;
+  private readonly daily: DailyRejections;
   /** The stale reports since start-up that the store has found, and those of them that belong to an added batch. */
   private readonly stale = { found: 0, added: 0 };
 
@@ -50,6 +53,7 @@ export class Reports {
     now: () => number,
   ) {
     this.recent = new RecentLosses(now);
+    this.daily = new DailyRejections(now);
   }
 
   /** Starts a source's counters at zero. Otherwise, a rate would miss the first batch with each outcome. */
@@ -79,16 +83,19 @@ export class Reports {
       if (!UNRELATED.has(reason)) reports += count;
     }
     const byCode = new Map<string, number>();
+    const causes = new Map<string, number>();
     for (const { code, path } of rejected) {
       add(byCode, code, 1);
-      add(lost, this.countRejected(code, path, 1), 1);
+      add(causes, this.countRejected(code, path, 1), 1);
     }
     if (more > 0) {
       add(byCode, 'not_listed', more);
       add(this.rejected, 'other', more);
-      add(lost, 'other', more);
+      add(causes, 'other', more);
     }
     for (const [code, count] of byCode) rowsTaken(source, 'rejected', code, count);
+    for (const [cause, count] of causes) add(lost, cause, count);
+    this.daily.add(reports, causes);
     const stale = Math.min(accepted, this.stale.found - this.stale.added);
     this.stale.added += stale;
     if (stale > 0) add(lost, 'stale', stale);
@@ -104,7 +111,15 @@ export class Reports {
     const count = typeof details.reports === 'number' ? details.reports : 1;
     const reason = this.countRejected(code, typeof details.path === 'string' ? details.path : undefined, count);
     this.metrics.rowsTaken(source, 'rejected', code, count);
-    this.recent.add(count, new Map([[reason, count]]));
+    for (const window of [this.recent, this.daily]) window.add(count, new Map([[reason, count]]));
+  }
+
+  addOutcomes(outcomes: readonly ModelOutcomes[]): void {
+    this.daily.addOutcomes(outcomes);
+  }
+
+  findRejections(): Rejections | undefined {
+    return this.daily.find();
   }
 
   findLosses(): Losses | undefined {

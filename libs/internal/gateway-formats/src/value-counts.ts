@@ -1,6 +1,7 @@
 /** Counts the reported values that a round will clip, and those that were dropped as unusable. */
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
 import { BOUNDED_MEASURES, costPerToken, findMeasureBound, joinKey, toRecord } from '@secagg/schema/internal';
+import { type ModelOutcomes } from './outcome-counts';
 import { type OptionalValue } from './rows';
 
 /** How the report of clipped values names each bounded measure, and the usual cause of values above the bound. */
@@ -61,6 +62,8 @@ export interface ValueNotes {
   readonly bounded: Readonly<Partial<Record<ValueField, number>>>;
   readonly sums: readonly PairSum[];
   readonly successes: readonly ModelSuccesses[];
+  /** The accepted calls, and those that the batch has rejected since its previous notes. */
+  readonly outcomes?: readonly ModelOutcomes[];
 }
 
 export function countValues(

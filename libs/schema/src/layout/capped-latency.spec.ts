@@ -26,7 +26,7 @@ function computeLimitedMean(latencies: readonly number[]): number {
   return getMean(latencies.map((latency) => Math.min(latency, 8 * median)));
 }
 
-function encode(name: keyof typeof LAYOUTS, latencies: readonly number[], failures = 0) {
+function encode(name: keyof typeof LAYOUTS, latencies: readonly (number | undefined)[], failures = 0) {
   const layout = { keys: [KEY], fields: buildSignedFields(LAYOUTS[name]), max_requests_per_router: 1e5 } as RoundLayout;
   const rows = latencies.map((latency_s) => ({ model: 'm', task: 'general', success: true, latency_s }));
   const failed = Array.from({ length: failures }, () => ({ ...rows[0], success: false }));
@@ -135,4 +135,22 @@ it('covers requests just below the cap, which are divided with a knot above it',
   const latencies = [...drawLatencies(2.5, 0, 90_000), ...drawLatencies(19, 0, 10_000)];
   const { value, high } = present('speed', latencies).shown;
   expect([value < 0.97 * getMean(latencies), getMean(latencies) < high]).toEqual([true, true]);
+});
+
+describe('when some successes have no latency', () => {
+  const latencies = drawLatencies(2, 0.4, 10_000);
+  const addUntimed = (count: number) => encode('speed', [...latencies, ...new Array<undefined>(count).fill(undefined)]);
+
+  it('counts them only as successes', () => {
+    const [{ layout, vector }, timed] = [addUntimed(5000), addUntimed(0)];
+    const changed = layout.fields.filter((_, f) => vector[f] !== timed.vector[f]);
+    expect(changed.map(({ name }) => name)).toEqual(['samples', 'successes']);
+  });
+
+  it.each([300, 5000, 50_000])('bounds the mean of the others despite %i of them', (count) => {
+    const { value, low, high } = addNoise(addUntimed(count)).shown;
+    const expected = computeLimitedMean(latencies);
+    expect(Math.abs(value / expected - 1)).toBeLessThan(0.1);
+    expect([low < expected, expected < high, high < 1.5 * expected]).toEqual([true, true, true]);
+  });
 });

@@ -27,6 +27,8 @@ const MAX_UPPER_FACTOR = 2;
 const MAX_NOISE_SHARE = 0.8;
 /** A shorter mean, in seconds, is judged as if it had this length, so that the fastest models retain their values. */
 const NEGLIGIBLE_MEAN = 0.1;
+/** If the knots lack this many standard errors of requests, some requests had no latency. */
+const UNTIMED_ERRORS = 3;
 
 export function findLatencyCap({ shares }: HistogramEstimate): LatencyCap {
   const knots = KNOTS.latency;
@@ -48,6 +50,9 @@ export function estimateCappedLatency({ counts, error }: KnotTotals): CappedLate
  * Estimates how far the mean of all requests exceeds that of the visible ones, from every knot. The knots add up to a
  * count that the round also measures directly, so their noisy difference is a control variate with the mean 0 (P.
  * Glasserman, "Monte Carlo Methods in Financial Engineering", 2003, section 4.1).
+ *
+ * Requests without a latency give that difference a positive mean, so it is not used if it clearly shows them. Its
+ * coefficient is never negative, so that fewer such requests can only widen the interval.
  */
 function estimateHiddenExcess(
   { knots, mean, count }: CappedLatency,
@@ -56,7 +61,10 @@ function estimateHiddenExcess(
 ): { readonly value: number; readonly error: number } {
   if (error === 0) return { value: 0, error: 0 };
   const distances = knots.map((knot) => knot - mean);
-  const coefficient = distances.reduce((sum, distance) => sum + distance) / (knots.length + (timed.error / error) ** 2);
+  const variance = knots.length + (timed.error / error) ** 2;
+  const untimed = counts.reduce((rest, requests) => rest - requests, timed.value);
+  const hasUntimed = untimed > UNTIMED_ERRORS * error * Math.sqrt(variance);
+  const coefficient = hasUntimed ? 0 : Math.max(0, distances.reduce((sum, distance) => sum + distance) / variance);
   const weights = distances.map((distance) => distance - coefficient);
   const excess = weights.reduce((sum, weight, i) => sum + weight * counts[i], coefficient * timed.value);
   return {
@@ -77,7 +85,7 @@ function boundDivisionLoss({ cap, shares }: CappedLatency): number {
 
 /**
  * Returns the 95% interval of the capped mean, where `high` is null if only a lower bound is known.
- * @param timed the number of requests in the histogram, according to the round's other fields
+ * @param timed the most requests that the histogram can have, according to the round's other fields
  */
 export function boundCappedLatency(
   capped: CappedLatency,

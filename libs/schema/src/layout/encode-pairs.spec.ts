@@ -27,7 +27,7 @@ function createSignal(...pairs: RewardObservation[][]): RequestSignal {
     const entry = {
       total_samples: rows.length,
       success_rate: rows.filter(({ success }) => success).length / rows.length,
-      avg_latency: rows.reduce((sum, row) => sum + row.latency_s, 0) / rows.length,
+      avg_latency: rows.reduce((sum, row) => sum + row.latency_s!, 0) / rows.length,
     };
     return [`${rows[0].model}:t`, entry] as const;
   });

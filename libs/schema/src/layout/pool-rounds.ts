@@ -218,7 +218,7 @@ export function readTotal(
   return { value: total.sums[offset] / scale, error: getFieldNoise(total, offset) / scale, centre: centre / scale };
 }
 
-/** Returns the number of requests in a pair's histogram of latency, according to the fields outside that histogram. */
+/** Returns the most requests that a pair's histogram of latency can have, according to the fields outside that histogram. */
 export function countTimedRequests({ fields }: PoolableRound['layout'], total: PooledSums): NoisyCount {
   const samples = readTotal(fields, total, 'samples');
   if (!omitsFailedLatencies(fields)) return samples;

@@ -6,7 +6,7 @@ import { MAX_SIGNAL_SKEW_MS } from './declarations';
 import { signalKey } from './key';
 import { StatisticsByKey } from './key-statistics';
 import { BOUNDED_MEASURES, toRecord } from './measures';
-import { parseObservation, type RewardObservation } from './observation';
+import { parseObservation, requireLatency, type RewardObservation } from './observation';
 import { type RequestSignal } from './request-signal';
 
 /**
@@ -72,7 +72,7 @@ export class SignalAccumulator {
    * Set `ranking_id` to `private` if the router chose the model from its own results, as a bandit, a circuit breaker or
    * a fallback does. One outcome can move many such requests, so the noise would not hide it. A request with a
    * `ranking_id` or `fallback_of` counts only in the signal's `routed_samples`, which never enters a round.
-   * @throws SecaggError `invalid`, with the offending field in `details.path`
+   * @throws SecaggError `invalid`, with the offending field in `details.path`. Here, `latency_s` is required.
    */
   add(observation: RewardObservation): void {
     const valid = parseObservation(observation);
@@ -80,6 +80,7 @@ export class SignalAccumulator {
       this.routed++;
       return;
     }
+    requireLatency(valid);
     const statistics = this.statistics.of(signalKey(valid.model, valid.task));
     statistics.add((measure) => {
       const value = measure.read(valid);

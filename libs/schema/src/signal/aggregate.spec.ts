@@ -47,7 +47,7 @@ describe('signalFromObservations', () => {
           expect(result.reward_signals[key]).toEqual({
             total_samples: of.length,
             success_rate: average(of.map((row) => (row.success ? 1 : 0))),
-            avg_latency: average(of.map((row) => row.latency_s)),
+            avg_latency: average(of.map((row) => row.latency_s!)),
             quality_score: average(of.flatMap((row) => (row.quality === undefined ? [] : [row.quality]))),
             cost_efficiency: average(
               of.flatMap((row) => (row.cost_usd !== undefined && row.tokens ? [row.cost_usd / row.tokens] : [])),

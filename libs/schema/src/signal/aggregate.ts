@@ -2,7 +2,7 @@ import { checkArray, checkIterable, checkObject } from '../bytes';
 import { SecaggError } from '../problems';
 import { signalKey } from './key';
 import { StatisticsByKey } from './key-statistics';
-import { type RewardObservation } from './observation';
+import { requireLatency, type RewardObservation } from './observation';
 import { type FederatedRewardSignal } from './signal';
 
 /**
@@ -19,6 +19,7 @@ export type SignalHeader = Pick<FederatedRewardSignal, 'aggregation_round' | 'cl
  * the same weight regardless of its length. Without observations, the signal has no entries.
  *
  * The signal includes routed requests, so use `SignalAccumulator` instead for the privacy unit `request`.
+ * @throws `invalid` if an observation has no latency.
  * @example
  * ```ts
  * import { aggregateRewardSignals, createClusterHash, parseObservation, signalFromObservations } from '@secagg/schema';
@@ -39,6 +40,7 @@ export function signalFromObservations(
   const statistics = new StatisticsByKey();
   for (const observation of observations) {
     checkObject('observation', observation);
+    requireLatency(observation);
     statistics.of(signalKey(observation.model, observation.task)).add(({ read }) => read(observation), 1);
   }
   return {

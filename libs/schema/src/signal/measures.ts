@@ -40,7 +40,7 @@ export const MEASURES = [
     name: 'latency',
     policyName: 'latency',
     plural: 'latencies',
-    read: ({ latency_s: latency }): number => latency,
+    read: ({ latency_s: latency }): number | undefined => latency,
     isRate: false,
     isLowerBetter: true,
     factor: 1,

@@ -1,4 +1,6 @@
 import { SecaggError } from '../problems';
+import { SignalAccumulator } from './accumulator';
+import { signalFromObservations } from './aggregate';
 import { signalKey, splitSignalKey } from './key';
 import { parseObservation } from './observation';
 import { costPerToken } from './request-values';
@@ -78,9 +80,41 @@ it.each([
   ['model', undefined, 'observation model: is missing'],
   ['success', undefined, 'observation success: is missing'],
   ['success', 'yes', 'observation success: must be true, false, 1 or 0'],
-  ['latency_s', null, 'observation latency_s: is missing'],
 ])('explains why %s = %s is invalid', (field, value, message) => {
   expect(() => parseObservation({ ...valid, [field]: value })).toThrow(new SecaggError('invalid', message));
+});
+
+describe('with input_tokens', () => {
+  it.each<[string, object, number | undefined]>([
+    ['adds the output', { output_tokens: 120 }, 270],
+    ['retains a stated total', { output_tokens: 120, tokens: 300 }, 300],
+    ['derives no total without the output', {}, undefined],
+    ['includes a cache that is part of the input', { output_tokens: 120, cache_read_tokens: 100 }, 270],
+    ['adds a cache that exceeds the input', { output_tokens: 120, cache_read_tokens: 1000 }, 1270],
+  ])('%s', (_, counts, tokens) => {
+    const reported = { ...valid, ...counts, input_tokens: 150, cost_usd: 1 };
+    expect(parseObservation(reported)).toEqual({ ...valid, ...counts, cost_usd: 1, tokens });
+    expect(costPerToken(reported)).toBe(tokens && 1 / tokens);
+  });
+
+  it('rejects a total above the limit', () => {
+    expect(() => parseObservation({ ...valid, input_tokens: 1e9, output_tokens: 1 })).toThrow('observation tokens');
+  });
+});
+
+describe('without a latency', () => {
+  const untimed = { model: 'm', task: 't', success: true };
+  const header = { aggregation_round: 1, cluster_hash: '', timestamp: '' };
+
+  it.each([untimed, { ...untimed, latency_s: null }])('accepts %j', (observation) => {
+    expect(parseObservation(observation)).toStrictEqual(untimed);
+  });
+
+  it('builds no signal, because its mean would weigh other requests more', () => {
+    const problem = 'a signal needs the latency of every request';
+    expect(() => new SignalAccumulator().add(untimed)).toThrow(problem);
+    expect(() => signalFromObservations([untimed], header)).toThrow(problem);
+  });
 });
 
 describe('costPerToken', () => {

@@ -29,7 +29,7 @@ function chooseRow(choices: Choices, id: number): Row[] {
     ...PAIR,
     success: choices.flag(),
     quality: choices.optionalShare(),
-    latency_s: choices.pick([0, 1, 2, 1e5, 9 * choices.fraction()]),
+    latency_s: choices.pick([undefined, 0, 1, 2, 1e5, 9 * choices.fraction()]),
     tokens: 1e6,
     cost_usd: cost && 1000 * cost,
     output_tokens: choices.pick([undefined, 128, 512, 1e6]),

@@ -14,7 +14,7 @@ interface LoadOptions {
   readonly limit?: { readonly rows: number; readonly why: string };
 }
 
-export type PricedObservation = RewardObservation & { readonly cost_usd: number; readonly tokens: number };
+export type PricedObservation = RewardObservation & Readonly<Record<'latency_s' | 'cost_usd' | 'tokens', number>>;
 
 /** @throws Error with a one-line message that starts with the path */
 export async function loadLog(
@@ -48,11 +48,12 @@ export async function readObservations(path: string, limit?: LoadOptions['limit'
   return observations;
 }
 
-/** Like {@link readObservations}, but a row without its cost or its tokens is an error. */
+/** Like {@link readObservations}, but a row without its latency, its cost or its tokens is an error. */
 export async function readPricedObservations(path: string, limit?: LoadOptions['limit']): Promise<PricedObservation[]> {
   return (await readObservations(path, limit)).map((observation, i) => {
-    const { cost_usd, tokens } = observation;
-    if (cost_usd !== undefined && tokens !== undefined) return { ...observation, cost_usd, tokens };
+    const { latency_s, cost_usd, tokens } = observation;
+    if (latency_s === undefined) throw new Error(`${path}: call ${i + 1} has no latency_s`);
+    if (cost_usd !== undefined && tokens !== undefined) return { ...observation, latency_s, cost_usd, tokens };
     throw new Error(`${path}: call ${i + 1} has no ${cost_usd === undefined ? 'cost_usd' : 'tokens'}`);
   });
 }

@@ -43,21 +43,24 @@ export function readRequestCounts(layout: Layout, vector: ArrayLike<number>): Re
   const allRequests = listTerms(layout.fields, ['samples']);
   if (allRequests.length === 0) return [];
   const groups = [countRequests(layout, vector, allRequests)];
-  for (const measure of listOptionalMeasures(layout.fields)) {
+  for (const measure of CONTINUOUS_MEASURE_NAMES) {
     // A linear measure has a field for its count. The count of a histogram is the sum of its knots.
     const withMeasure = listTerms(layout.fields, [`${measure}_samples`, `${measure}_knot`]);
     if (withMeasure.length === 0) continue;
-    const withoutMeasure = [...allRequests, ...withMeasure.map(negateTerm)];
+    // No router sends the latency of failures to this layout, so only a success without one sets a router apart.
+    const isOfSuccesses = measure === 'latency' && omitsFailedLatencies(layout.fields);
+    const eligible = isOfSuccesses ? listSuccessTerms(layout.fields, allRequests) : allRequests;
+    const withoutMeasure = [...eligible, ...withMeasure.map(negateTerm)];
     groups.push({ without: measure, ...countRequests(layout, vector, withoutMeasure) });
   }
   return groups;
 }
 
-/** Lists the measures whose absence can distinguish one router from the others. */
-function listOptionalMeasures(fields: readonly FieldSpec[]): readonly string[] {
-  if (!omitsFailedLatencies(fields)) return CONTINUOUS_MEASURE_NAMES;
-  // In this layout, the requests without a latency are the failures, whose latency every router omits.
-  return CONTINUOUS_MEASURE_NAMES.filter((measure) => measure !== 'latency');
+/** Returns the terms that count the successes. Their field is centred, so each request adds the centre back. */
+function listSuccessTerms(fields: readonly FieldSpec[], allRequests: readonly Term[]): Term[] {
+  const [successes] = listTerms(fields, ['successes']);
+  const centre = fields[successes.offset].centre_units * successes.weight;
+  return [successes, ...allRequests.map(({ offset, weight }) => ({ offset, weight: centre * weight }))];
 }
 
 /** Returns the terms that add up the fields with these names, in units of requests. */

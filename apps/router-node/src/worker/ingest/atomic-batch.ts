@@ -90,7 +90,7 @@ export class AtomicBatches {
     const validRows: ReportedRow[] = [];
     for (const [index, report] of parsed.entries()) {
       if ('observation' in report) validRows.push(toIncomingRow(report.observation));
-      else response.reject(index, report.problem);
+      else response.reject(index, report.problem, report.call);
     }
     return { validRows, reports: parsed.length, response };
   }

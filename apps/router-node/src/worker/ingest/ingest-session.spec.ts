@@ -70,6 +70,7 @@ it('reports the outcome of each row separately', async () => {
     {
       clipped: { latency_s: { 'm:t': 1 } },
       dropped: {},
+      outcomes: [{ model: 'm', accepted: { calls: 2, successes: 2 }, rejected: { calls: 0, successes: 0 } }],
       bounded: { latency_s: 2 },
       successes: [{ model: 'm', priced: 0, unpriced: 2 }],
       sums: [expect.objectContaining({ count: 2 })],

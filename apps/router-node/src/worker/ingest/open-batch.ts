@@ -7,6 +7,8 @@ import { type Names } from '@secagg/gateway-formats/names';
 import { type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
 import { FailureWithoutModelError, findRejectedPlace, type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
+import { type CallResult } from '@secagg/gateway-formats/outcome-counts';
+import { describeRejectedCall } from '@secagg/gateway-formats/rejected-calls';
 import { catchRowProblem } from '@secagg/gateway-formats/row-problems';
 import {
   type CallAttempt,
@@ -90,7 +92,8 @@ export class OpenBatches {
       return features.readReport(report);
     };
     const read = openReader(start, settings, yieldToEventLoop);
-    return new IngestSession(read, map, store, bounds, readNotes, source === 'traces');
+    const describeRejected = (value: unknown) => describeRejectedCall(source, value, settings.names.aliases);
+    return new IngestSession(read, map, store, bounds, readNotes, source === 'traces', describeRejected);
   }
 }
 
@@ -127,6 +130,7 @@ export class IngestSession {
     private readonly bounds: ValueBounds,
     private readonly readNotes?: (value: unknown, row: Row) => ByFeature | undefined,
     private readonly hasSpans = false,
+    private readonly describeRejected?: (value: unknown) => CallResult | undefined,
   ) {}
 
   /**
@@ -202,7 +206,7 @@ export class IngestSession {
   private rejectRow(parsed: ParsedRow, error: SecaggError): void {
     const { index } = parsed;
     if (error instanceof FailureWithoutModelError) this.withoutModel.push({ index, error });
-    else this.answer.reject(index, error);
+    else this.answer.reject(index, error, 'value' in parsed ? this.describeRejected?.(parsed.value) : undefined);
     const place = this.hasSpans && 'value' in parsed ? findRejectedPlace(parsed.value) : undefined;
     if (place?.parent !== undefined) this.skippedChildren.push({ reason: 'rejected', place });
   }
@@ -241,6 +245,7 @@ export class IngestSession {
       await this.store.withdraw?.(attempts);
     }
     await this.settleFailuresWithoutModel();
+    if (this.answer.hasUnsettledCalls) this.notes.push(this.answer.settle([], [], this.bounds));
     // Skipped rows settle only if every write succeeded, because the store cannot recognise them in a retry.
     this.settled.splice(start, 0, ...this.skipped.splice(0));
     for (const count of this.deferredCounts.splice(0)) count();

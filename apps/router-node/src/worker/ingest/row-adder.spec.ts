@@ -140,7 +140,7 @@ describe('with a requester limit', () => {
   it('does not let a busy requester displace the others', () => {
     open(100, 2);
     report(0, 5000, (index) => ({ requester: index % 100 === 0 ? `user ${index}` : 'busy' }));
-    const kept = readWaiting(store, ['m:t']).map(({ latency_s }) => latency_s);
+    const kept = readWaiting(store, ['m:t']).map(({ latency_s }) => latency_s!);
     expect(kept.filter((index) => index % 100 === 0)).toHaveLength(50);
     expect(kept).toHaveLength(52);
   });

@@ -100,7 +100,7 @@ function report(side: number, row: RewardObservation, asPayload: boolean): Promi
   const endTime = Math.floor(Date.now() / 1000) + (isRecommended ? 120 : 1);
   return post(side, '/v1/ingest/litellm', {
     ...{ id: row.id, model_group: row.model, request_tags: [`task:${row.task}`] },
-    ...{ startTime: endTime - row.latency_s, endTime, secagg: { ranking_id: row.ranking_id } },
+    ...{ startTime: endTime - (row.latency_s ?? 0), endTime, secagg: { ranking_id: row.ranking_id } },
     ...(row.success ? { status: 'success' } : { status: 'failure', error_information: { error_code: 500 } }),
   });
 }

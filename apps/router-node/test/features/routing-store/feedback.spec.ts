@@ -125,3 +125,19 @@ describe('when a failure is removed with its outage and then withdrawn as a dupl
     }
   });
 });
+
+describe('when an outage with untimed failures is removed', () => {
+  it('retains the mean latency of the other calls', () => {
+    const tables = openRoutingTables({ dataDir: directory(), hash: (text) => text });
+    try {
+      const success = statisticsOf({ success: true, latency_s: 2 });
+      const stored = addStatistics(success, statisticsOf({ success: false }), 3);
+      tables.own.addByCaller('m:t', new Map([['', stored]]), HOUR_MS);
+      const failures = { count: 3, untimed: 3, sum: 0, squares: 0 };
+      removeOutageFailures(tables.own, [{ model: 'm', task: 't', hourMs: HOUR_MS, ...failures }]);
+      expect(tables.own.statisticsAt('m:t', HOUR_MS)).toEqual(success);
+    } finally {
+      tables.close();
+    }
+  });
+});

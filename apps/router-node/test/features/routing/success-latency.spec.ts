@@ -61,7 +61,7 @@ describe('regressions', () => {
   });
 
   it('include slower successes', () => {
-    const slower = rows.map((row) => ({ ...row, latency_s: 4 * row.latency_s }));
+    const slower = rows.map((row) => ({ ...row, latency_s: 4 * row.latency_s! }));
     expect(listAlarms(after, sumRound(signed, slower))).toEqual(['latency']);
   });
 });

@@ -115,7 +115,7 @@ function readSpan(row: Row, span: JsonObject, settings: GenAiSettings): CallDeta
 function toLocalFailure(outcome: CallOutcome, names: Names): CallDetails | undefined {
   // Only the model's name is needed. Passing a task avoids the cost of task detection.
   const model = modelSchema.safeParse(names.of(outcome.model, 'general').model).data;
-  const isUsable = model !== undefined && outcome.failure !== undefined && outcome.latencyMs >= 0;
+  const isUsable = model !== undefined && outcome.failure !== undefined && (outcome.latencyMs ?? 0) >= 0;
   return isUsable ? { localFailure: { ...outcome, model } } : undefined;
 }
 

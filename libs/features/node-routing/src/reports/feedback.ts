@@ -47,7 +47,7 @@ export function collectFeedback(rows: readonly SettledRow<CallDetails>[]): Routi
       task: observation.task,
       caller: call?.caller ?? observation.requester,
       failure: observation.success ? undefined : (note?.failure ?? 'error'),
-      latencyMs: observation.latency_s * 1000,
+      latencyMs: observation.latency_s === undefined ? undefined : observation.latency_s * 1000,
       endedAtMs: note?.endedAtMs,
       requestId: note?.requestId,
       firstContentMs: note?.firstContentMs,

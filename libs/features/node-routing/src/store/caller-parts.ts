@@ -45,7 +45,8 @@ export function removeFailures(parts: CallerParts, change: OwnStatistics, caller
     const removed = Math.min(remaining, countFailures(statistics));
     const share = addStatistics(noOwnStatistics, change, removed / -change.count);
     // Set the counts directly, because the scaled ones have rounding errors.
-    addToPart(parts, part, { ...share, count: -removed, latency: { ...share.latency, count: -removed } });
+    const timed = removed * (change.latency.count / change.count);
+    addToPart(parts, part, { ...share, count: -removed, latency: { ...share.latency, count: -timed } });
     remaining -= removed;
   }
 }
@@ -60,7 +61,11 @@ function clampStatistics(statistics: OwnStatistics): OwnStatistics {
   return {
     ...statistics,
     count: count + excess,
-    latency: { count: latency.count + excess, sum: Math.max(0, latency.sum), squares: Math.max(0, latency.squares) },
+    latency: {
+      count: Math.max(0, latency.count + excess),
+      sum: Math.max(0, latency.sum),
+      squares: Math.max(0, latency.squares),
+    },
     success_latency: clampSuccessLatency(statistics.success_latency),
   };
 }

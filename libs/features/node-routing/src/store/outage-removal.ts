@@ -11,7 +11,7 @@ export function removeOutageFailures(
   own: Pick<OwnRequests, 'removeFailures' | 'statisticsAt'>,
   failures: readonly OutageFailures[],
 ): void {
-  for (const { model, task, hourMs, callerKey, ...latency } of failures) {
+  for (const { model, task, hourMs, callerKey, untimed = 0, ...latency } of failures) {
     const key = joinKey(model, task);
     const stored = own.statisticsAt(key, hourMs);
     // The store may contain fewer failures than were recorded here, for example if it was cleared during the outage.
@@ -19,7 +19,7 @@ export function removeOutageFailures(
     if (count <= 0) continue;
     const share = count / latency.count;
     const removed = {
-      count: -count,
+      count: share * untimed - count,
       sum: -Math.min(share * latency.sum, stored.latency.sum),
       squares: -Math.min(share * latency.squares, stored.latency.squares),
     };

@@ -39,9 +39,10 @@ export class AnswerTimes {
   /** The wait of each caller's latest abandoned call, until that caller receives an answer. */
   private readonly abandoned = new BoundedMap<number>(MAX_CALLERS);
 
-  add({ caller, task, latencyMs, endedAtMs, firstContentMs: contentMs = latencyMs }: Call): void {
+  add({ caller, task, latencyMs, endedAtMs, isUntimed, firstContentMs: contentMs = latencyMs }: Call): void {
     const abandonedMs = this.abandoned.get(caller ?? '') ?? 0;
     this.abandoned.delete(caller ?? '');
+    if (isUntimed) return;
     this.samples.push({ caller, task, latencyMs, endedAtMs, contentMs, abandonedMs });
     if (this.samples.length > MAX_SAMPLES) this.samples.shift();
   }

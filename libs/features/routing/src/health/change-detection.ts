@@ -9,7 +9,10 @@
 import { type CallOutcome } from './outcomes';
 
 /** A call as a breaker sees it. */
-export interface Call extends Pick<CallOutcome, 'task' | 'failure' | 'latencyMs' | 'firstContentMs' | 'callerKey'> {
+export interface Call extends Pick<CallOutcome, 'task' | 'failure' | 'firstContentMs' | 'callerKey'> {
+  /** For a call that was not timed, this is 0, which only places its start. */
+  readonly latencyMs: number;
+  readonly isUntimed?: boolean;
   /**
    * True if the call is in the local statistics and no `OutageLedger` has recorded it yet. Two breakers can hold the
    * same call, and this flag prevents it from being subtracted twice.

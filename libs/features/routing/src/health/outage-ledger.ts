@@ -16,13 +16,13 @@ export class OutageLedger {
   ) {}
 
   add(call: Call): void {
-    const { failure, task, isInPriors, latencyMs, reportedAtMs } = call;
+    const { failure, task, isInPriors, latencyMs, isUntimed = false, reportedAtMs } = call;
     if (!failure || !isInPriors || task === undefined) return;
     call.isInPriors = false;
     const hourMs = reportedAtMs - (reportedAtMs % HOUR_MS);
     const key = `${hourMs}:${task}`;
     if (this.entries.size >= MAX_ENTRIES && !this.entries.has(key)) return;
-    const { count = 0, sum = 0, squares = 0 } = this.entries.get(key) ?? {};
+    const { count = 0, sum = 0, squares = 0, untimed = 0 } = this.entries.get(key) ?? {};
     const seconds = latencyMs / 1000;
     this.entries.set(key, {
       model: this.model,
@@ -32,6 +32,7 @@ export class OutageLedger {
       count: count + 1,
       sum: sum + seconds,
       squares: squares + seconds * seconds,
+      ...((isUntimed || untimed > 0) && { untimed: untimed + Number(isUntimed) }),
     });
   }
 

@@ -11,7 +11,8 @@ export interface CallOutcome {
   readonly caller?: string | undefined;
   /** Undefined if the call succeeded. */
   readonly failure?: FailureCause | undefined;
-  readonly latencyMs: number;
+  /** Undefined if the call was not timed. */
+  readonly latencyMs?: number | undefined;
   /** If undefined, the call is assumed to have finished when it was reported. */
   readonly endedAtMs?: number | undefined;
   /** Identifies the attempt, so that a replayed report is ignored. */
@@ -50,6 +51,8 @@ export interface OutageFailures {
   readonly count: number;
   readonly sum: number;
   readonly squares: number;
+  /** The number of these failures that had no latency. Absent if it is 0. */
+  readonly untimed?: number | undefined;
 }
 
 /**

@@ -105,8 +105,8 @@ function observationRow(
   const { observation, endedAtMs, dropped, taskOrigin } = readCall({
     name: names.of(model, task, { messages: readPrompt(attributes) }),
     success,
-    // Every observation needs a latency. With 0, the call counts as not timed, and has no speed.
-    times: hasUnknownLatency ? { start: times.end, end: times.end } : times,
+    times,
+    hasUnknownLatency,
     requester: readRequester(attributes, settings),
     // Exporters report a cost of 0 if they do not know the price.
     given: { quality, cost_usd: cost === 0 && hasTokens ? undefined : cost, tokens },

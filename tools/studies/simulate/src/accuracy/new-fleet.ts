@@ -78,7 +78,7 @@ function measurePair(
   const absolute = (name: Value, truth: number, whole = truth): number =>
     getRms(rounds.map((round) => (round[name] ?? truth + whole) - truth));
   const percent = (name: Value, truth: number): number => (truth > 0 ? (100 * absolute(name, truth)) / truth : NaN);
-  const latencies = rows.map((row) => row.latency_s);
+  const latencies = rows.flatMap((row) => row.latency_s ?? []);
   const latency = getMean(latencies);
   const bound = findMeasureBound(layout.fields, 'latency') ?? Infinity;
   const isCovered = ({ avg_latency: value, standard_errors: errors }: (typeof rounds)[number]): boolean =>

@@ -25,13 +25,15 @@ export interface SourceErrors {
 
 type Profile = TrafficSource['profiles'][number];
 
-export const getMeanLatency = (profile: Profile): number => getMean(profile.map(({ latency_s }) => latency_s));
+const listLatencies = (profile: Profile): number[] => profile.flatMap(({ latency_s }) => latency_s ?? []);
+
+export const getMeanLatency = (profile: Profile): number => getMean(listLatencies(profile));
 
 /** The error of a mean of n independent requests is their standard deviation divided by the root of n. */
 export function listOwnErrors(profiles: readonly Profile[]): OwnError[] {
   const variations = profiles.map((profile) => {
     const mean = getMeanLatency(profile);
-    return getRms(profile.map(({ latency_s }) => latency_s / mean - 1));
+    return getRms(listLatencies(profile).map((latency) => latency / mean - 1));
   });
   return OWN_REQUESTS.map((requests) => ({
     requests,

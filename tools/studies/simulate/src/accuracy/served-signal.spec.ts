@@ -39,7 +39,7 @@ function computeTruth(
   repetitions: number,
   hasHistograms: boolean,
 ): Required<RewardSignal> {
-  const timed = requests.filter(({ success }) => success || !hasHistograms).map(({ latency_s }) => latency_s);
+  const timed = requests.filter(({ success }) => success || !hasHistograms).flatMap(({ latency_s }) => latency_s ?? []);
   const median = Float64Array.from(timed).sort()[timed.length >> 1];
   return {
     total_samples: repetitions * requests.length,

@@ -82,7 +82,9 @@ function computeStatistics(rows: Rows, quality: number): Statistics {
     return total / requests;
   };
   const successes = rows.filter(([{ success }]) => success);
-  const latencies = successes.map(([{ latency_s }, count]) => [latency_s, count] as const);
+  const latencies = successes.flatMap(([{ latency_s }, count]) =>
+    latency_s === undefined ? [] : [[latency_s, count] as const],
+  );
   const speeds = rows
     .flatMap(([row, count]) => {
       const speed = computeSpeed(row);
@@ -97,7 +99,7 @@ function computeStatistics(rows: Rows, quality: number): Statistics {
     cost_efficiency: average(costPerToken),
     avg_latency: average(({ success, latency_s }) => (success ? latency_s : undefined)),
     limited_latency: average(({ success, latency_s }) =>
-      success ? Math.min(latency_s, MAX_MEDIANS * median) : undefined,
+      success && latency_s !== undefined ? Math.min(latency_s, MAX_MEDIANS * median) : undefined,
     ),
     latency_p50: median,
     latency_p95: findRank(latencies, 0.95),

@@ -35,7 +35,7 @@ function groupProfiles(rows: readonly RewardObservation[]): TrafficSource['profi
     const key = joinKey(row.model, row.task);
     if (!pairs.get(key)?.push(row)) pairs.set(key, [row]);
   }
-  return [...pairs.values()].map((profile) => profile.sort((a, b) => a.latency_s - b.latency_s));
+  return [...pairs.values()].map((profile) => profile.sort((a, b) => (a.latency_s ?? 0) - (b.latency_s ?? 0)));
 }
 
 export async function readTrafficSource(directory: string): Promise<TrafficSource> {

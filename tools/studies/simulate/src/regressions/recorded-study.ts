@@ -154,7 +154,9 @@ function replayWorkloads(
   const detectDoubling = (start: number): boolean[] => {
     const doubled = Array.from({ length: start + 2 * SLOTS_PER_DAY }, (_, slot): Rows => {
       const rows = traffic[slot % clientRounds];
-      return slot < start ? rows : rows.map(([row, count]) => [{ ...row, latency_s: 2 * row.latency_s }, count]);
+      return slot < start
+        ? rows
+        : rows.map(([row, count]) => [{ ...row, latency_s: row.latency_s && 2 * row.latency_s }, count]);
     });
     const raised = listNewAlarms(replay(fleet, models, 'latency', doubled)).filter(
       ({ detected }) => detected.round >= Math.floor(start / slotsPerRound),
