@@ -620,3 +620,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: secagg-router-node, instance: r }
             exp_annotations: { summary: The latest fleet result on r is 5d 1h 0m 0s old. }
+
+  - name: reports a node that misses three daily rounds, but not one that misses two
+    interval: 1h
+    input_series:
+      - { series: 'secure_agg_failures_total{instance="slow", reason="slot_missed"}', values: '0x2 1x23 2x23 3x8' }
+      - { series: 'secure_agg_failures_total{instance="busy", reason="slot_missed"}', values: '0x2 1x23 2x32' }
+    alert_rule_test:
+      - { alertname: SecaggSlotMissed, eval_time: 50h, exp_alerts: [] }
+      - alertname: SecaggSlotMissed
+        eval_time: 52h
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: slow, reason: slot_missed }
+            exp_annotations: { summary: 'slow is skipping rounds because its contributions are not ready in time.' }

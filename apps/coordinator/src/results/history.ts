@@ -8,7 +8,7 @@ import { NO_SUMMARY, type SummaryStore } from '../store/summary-store';
 import { readMemberChanges } from './member-changes';
 import { type StoredSummary } from './round-summaries';
 
-/** The default schedule and retention leave 1,464 rounds. More could take longer to read than a page waits. */
+/** The default retention leaves 1,464 rounds at four a day. More could take longer to read than a page waits. */
 const MAX_ROUNDS = 1500;
 /** A year's history takes about a megabyte. */
 const MAX_CACHED_PAIRS = 16;

@@ -252,7 +252,8 @@ groups:
           summary: The latest fleet result on {{ $labels.instance }} is {{ $value | humanizeDuration }} old.
 
       - alert: SecaggSlotMissed
-        expr: increase(secure_agg_failures_total{reason="slot_missed"}[6h]) > 2
+        # The window covers three daily rounds. `increase` extrapolates, so two misses can slightly exceed 2.
+        expr: increase(secure_agg_failures_total{reason="slot_missed"}[73h]) > 2.5
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.instance }} is skipping rounds because its contributions are not ready in time.'

@@ -11,7 +11,7 @@ import { clusterName, coordinatorUrl } from '../../fleet-directory/fleet-lookup'
 import { addWarnings, CommandError, type CommandResult } from '../../base/output';
 import { signAndPublish } from '../publishing/publish';
 import { withCoordinator } from '../../requests/clients';
-import { findSignedCluster, haveSameNames } from '../policy/configured-terms';
+import { findLocalPlan, findSignedCluster, haveSameNames } from '../policy/configured-terms';
 import { countClusterRouters } from '../signing/period-minimum';
 import { type Capacity, describeDisk, estimateCapacity, findCapacityProblem, type Load } from '../policy/capacity';
 import { hasPairs, type PairCluster } from '../policy/pair-cluster';
@@ -122,7 +122,8 @@ function signNames(
   if (field === 'tasks' && !names.includes(GENERAL_TASK))
     throw new CommandError(`cannot remove the task ${GENERAL_TASK}, because requests without a task count under it`);
   if (names.length === 0) throw new CommandError('cannot remove the last model; add another one first');
-  const load = { routers: countClusterRouters(directory, before), plannedKeys };
+  const intervalMs = findLocalPlan(directory, before.cluster)?.trigger?.everyMs;
+  const load = { routers: countClusterRouters(directory, before), plannedKeys, intervalMs };
   checkQuotasFit(directory, before, { [field]: names }, load);
 
   const { terms } = planTerms(directory.policy(), before.cluster, { [field]: names }, { nowMs: directory.now() });

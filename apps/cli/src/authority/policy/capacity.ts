@@ -44,7 +44,7 @@ export interface Load {
   readonly routers: number;
   /** The keys of the coordinator's plan. Its watched pairs add to the signed ones. */
   readonly plannedKeys: readonly string[];
-  /** Defaults to the cluster's period. */
+  /** The time between rounds. Defaults to the schedule that `secagg fleet init` configures for the cluster's period. */
   readonly intervalMs?: number;
 }
 
@@ -104,10 +104,14 @@ function estimateNodeBytes(signed: SignedPairs, keys: number): number | undefine
   return places * PEAK_ROWS_PER_PLACE * PLACE_BYTES;
 }
 
+/** `--every-s` sets both the period and the interval. Without it, rounds are further apart than the period. */
+const inferInterval = ({ periods }: PairCluster): number =>
+  periods && periods.min_ms !== DEFAULT_ROUND_PLAN.periodMs ? periods.min_ms : DEFAULT_ROUND_PLAN.intervalMs;
+
 /** @throws UsageError if a round cannot contain all the routers */
 export function estimateCapacity(terms: SizeTerms, cluster: PairCluster, load: Load): Capacity {
   const { models, tasks } = cluster.layout.pairs;
-  const intervalMs = load.intervalMs ?? cluster.periods?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs;
+  const intervalMs = load.intervalMs ?? inferInterval(cluster);
   const routers = Math.max(load.routers, cluster.min_participants_per_group);
   const keys = models.length * tasks.length + load.plannedKeys.filter(isWatchKey).length;
   const bytes = estimateContributionBytes(terms, cluster, keys);

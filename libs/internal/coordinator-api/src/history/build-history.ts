@@ -17,7 +17,7 @@ import {
 import { type HistoryPoint, type MeasureHistory, type PairHistory } from './schema';
 import { countPeriods, groupByTime, type Step, type TimeGroup } from './time-groups';
 
-/** A chart cannot separate more single rounds than this. A month has 120 rounds by default. */
+/** A chart cannot separate more single rounds than this. */
 const MAX_SINGLE_ROUNDS = 150;
 /** Single rounds are precise if the margin of a rate is within two points, and any other within a tenth of its value. */
 const PRECISE_RATE_MARGIN = 0.02;
