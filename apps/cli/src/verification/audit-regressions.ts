@@ -53,11 +53,11 @@ export function verifyReport(summaries: RoundSummary[], given: RegressionReport,
   const report = buildRegressionReport(summaries, state);
   // If a release before 0.8.0 raised an alarm, the coordinator reports the start of the alarm's window.
   const episodes = state.episodes.map((episode) => ({ ...episode, estimate: undefined }));
-  const sentences = new Set(served.regressions.map(describeRegression));
+  const sentences = new Set(served.regressions.map(describeFinding));
   const regressions = buildRegressionReport(summaries, { ...state, episodes }).regressions.map((earlier, i) =>
-    sentences.has(describeRegression(earlier)) ? earlier : report.regressions[i],
+    sentences.has(describeFinding(earlier)) ? earlier : report.regressions[i],
   );
-  const [expected, actual] = [{ ...report, regressions }, served].map(listFindings);
+  const [expected, actual] = [{ ...report, regressions }, served].map((entry) => listFindings(entry, describeFinding));
   if (expected.join() === actual.join()) return report;
   throw new SecaggError(
     'invalid',
@@ -65,10 +65,14 @@ export function verifyReport(summaries: RoundSummary[], given: RegressionReport,
   );
 }
 
+/** Omits the mark of clipping, which the summaries that an earlier release stored cannot show. */
+const describeFinding: typeof describeRegression = (regression) =>
+  describeRegression({ ...regression, clipped: false });
+
 /** The sentences contain rounded numbers, so the last bits of another JavaScript engine do not matter. */
-const listFindings = ({ regressions, baseline, latest }: RegressionReport): string[] => [
+const listFindings = ({ regressions, baseline, latest }: RegressionReport, describe = describeRegression): string[] => [
   `Rounds used: ${baseline.rounds}${latest ? `, up to round ${latest.round}` : ''}.`,
-  ...(regressions.length === 0 ? ['No regression was found.'] : regressions.map(describeRegression).sort()),
+  ...(regressions.length === 0 ? ['No regression was found.'] : regressions.map(describe).sort()),
 ];
 
 /** Audits every retained transcript up to the latest listed round, including those that the coordinator did not list. */

@@ -2,12 +2,18 @@ import { type PublishedSignal, serveSignal } from '@secagg/coordinator-api';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { auditTranscript } from '@secagg/protocol';
 import { LocalFleet, type OpenedRound, publishedResult, runCommittee } from '@secagg/protocol/internal';
-import { RegressionFollower } from '@secagg/regressions';
+import { RegressionFollower, summariseWithinLimit } from '@secagg/regressions';
 import { transcriptMessage } from '@secagg/schema';
 import { accumulate, createSignedLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { findUsualInterval, RegressionReports } from './regression-reports';
+import { encodeSummary } from './round-summaries';
+
+jest.mock('@secagg/regressions', () => {
+  const actual = jest.requireActual<{ summariseWithinLimit: () => unknown }>('@secagg/regressions');
+  return { ...actual, summariseWithinLimit: jest.fn(actual.summariseWithinLimit) };
+});
 
 it.each([
   ['a pause after the first round', [0, 53], 0],
@@ -85,6 +91,17 @@ describe("if a round's summary lacks its sums", () => {
   const stored = publishedResult(
     auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound,
   ) as unknown as PublishedSignal;
+
+  it('finds them for a catalogue that is too large to test', async () => {
+    const unused = { round: 1, timeMs: nowMs, participants: 0, unused: 'too_large', keys: [], columns: {} } as const;
+    jest.mocked(summariseWithinLimit).mockReturnValueOnce(unused);
+    const opened = auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound;
+    const text = encodeSummary(opened, publishedResult(opened));
+    const summaries = { listRounds: async () => [1], read: async () => text, readCheckpoint: jest.fn() };
+    const reports = new RegressionReports({ store: { summaries } } as never, { warn: jest.fn() });
+    expect(await reports.listLatestRounds(config.cluster, 1)).toEqual([{ round: 1 }]);
+    expect((await reports.findRound(config.cluster, 1))?.source?.kind).toBe('sums');
+  });
 
   it('recomputes them once, and again after a failed read', async () => {
     const read = jest

@@ -73,14 +73,14 @@ export class RegressionReports implements Part {
   /** Returns a round with its sums if they are stored, without waiting for the report. */
   async findRound(cluster: string, round: number): Promise<StoredRound | undefined> {
     const cached = this.cached.get(cluster)?.summaries.get(round);
-    if (typeof cached === 'object') return cached.poolable;
+    if (typeof cached === 'object' && !cached.unused) return cached.poolable;
     const text = await this.runtime.store.summaries.read(roundKey(cluster, round));
     return text === undefined || text === NO_SUMMARY ? undefined : (JSON.parse(text) as StoredSummary).poolable;
   }
 
   /**
    * Returns the round of a cluster's latest result. Only its sums have the histograms and the counts of clipped values,
-   * so they are recomputed from the transcript if the catalogue was too large to store them.
+   * so they are recomputed from the transcript if an earlier release did not store them.
    */
   async findServedRound(
     cluster: string,
@@ -167,7 +167,10 @@ export class RegressionReports implements Part {
       if (text === undefined) return 'unavailable';
       await store.write(key, text);
     }
-    return text === NO_SUMMARY ? 'unusable' : (JSON.parse(text) as StoredSummary);
+    if (text === NO_SUMMARY) return 'unusable';
+    const summary = JSON.parse(text) as StoredSummary;
+    // The sums of a catalogue that is too large to test would take too much memory, so readers load them as needed.
+    return summary.unused ? { ...summary, poolable: undefined } : summary;
   }
 }
 

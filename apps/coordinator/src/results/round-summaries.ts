@@ -15,7 +15,7 @@ import { type RuntimeState } from '../state/runtime-state';
 import { NO_SUMMARY } from '../store/summary-store';
 
 export interface StoredSummary extends RoundSummary {
-  /** Absent for a robust round, for a catalogue that is too large, and if an earlier release wrote the summary. */
+  /** Absent for a robust round. Earlier releases omitted it always, or for a catalogue that is too large to test. */
   readonly poolable?: PoolableRound;
 }
 
@@ -23,7 +23,7 @@ export function encodeSummary(opened: OpenedRound, result: PublishedResult): str
   const evidence = roundEvidence(opened, result);
   if (!evidence) return NO_SUMMARY;
   const summary = summariseWithinLimit(evidence);
-  if (summary.unused || evidence.source.kind !== 'sums') return JSON.stringify(summary);
+  if (evidence.source.kind !== 'sums') return JSON.stringify(summary);
   const { kind, sums, noiseVariance } = evidence.source;
   const poolable = { ...evidence, source: { kind, sums: Array.from(sums), noiseVariance } };
   return JSON.stringify({ ...summary, poolable } satisfies StoredSummary);

@@ -13,7 +13,7 @@ import { type FromOthers, type PairSums } from './pooling-types';
 import { type PriorOptions } from './prior';
 import { poolQuality, type QualityEvidence, type ScoredPair } from './quality';
 import { refineRareFailures } from './rare-failures';
-import { createReader, readCellFromResult } from './round-cells';
+import { createReader, readCellFromResult, toRatio } from './round-cells';
 import { RatioPool } from './round-pooling';
 import { type RoundWeight, type RoundWeights, weighAge, weighRounds } from './round-weights';
 import { gatherScores, listScoredRounds, type ScoredRound, weighScore } from './score-evidence';
@@ -165,6 +165,6 @@ function readSuccesses({ source }: RoundEvidence): [string, NoisyRatio][] {
   const read = createReader(source, 'success');
   if (!read) return [];
   return source.layout.keys.flatMap((key, index) =>
-    isClosed(source.layout, source.sums, index) ? [] : [[key, read(index)]],
+    isClosed(source.layout, source.sums, index) ? [] : [[key, toRatio(read(index))]],
   );
 }

@@ -7,6 +7,7 @@
  */
 import { clamp, findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
 import { fitBeta } from './beta';
+import { resolveClipping } from './clipped-evidence';
 import { type NoisyRatio, type Summary } from './evidence';
 import { type HistogramMeasureName, type RangeEvidence, resolveHistograms } from './histogram-evidence';
 import { combineEvidence } from './likelihood';
@@ -61,11 +62,13 @@ export function estimatePositiveMean(
   cells: readonly WeightedCell[],
   assumedVariation: number,
 ): Prior['latency_s'] {
-  const { cells: resolved, ranges } = resolveHistograms(cells, measure);
+  const histograms = resolveHistograms(cells, measure);
+  const { cells: resolved, ranges: openRanges, lowerBound } = resolveClipping(histograms.cells, measure);
+  const ranges = [...histograms.ranges, ...openRanges];
   const ratios = poolRatios(resolved, measure);
   if (own.count === 0) {
     if (ratios.length + ranges.length === 0) return null;
-    if (measure === 'latency' && isLatencyWithheld(resolved)) return null;
+    if (measure === 'latency' && lowerBound === undefined && isLatencyWithheld(resolved)) return null;
   }
 
   const dispersion = estimateDispersion(own, assumedVariation);
@@ -79,11 +82,18 @@ export function estimatePositiveMean(
   };
 
   // The router's own measurements can exceed the bound used in rounds.
-  const high = Math.max(findBound(cells, measure), count > 0 ? (10 * sum) / count : 0);
+  const ends = openRanges.map((range) => range.high);
+  const high = Math.max(findBound(cells, measure), count > 0 ? (10 * sum) / count : 0, ...ends);
   const low = hasHistogram(cells, measure) ? KNOTS[measure][1] / 16 : high * MIN_FRACTION;
   const { mean, variance } = computeMoments(logDensity, Math.log(low), Math.log(high), Math.exp);
   // `shape` and `rate` describe the Gamma distribution with these moments.
-  return { mean, standard_deviation: Math.sqrt(variance), shape: (mean * mean) / variance, rate: mean / variance };
+  const gamma = {
+    mean,
+    standard_deviation: Math.sqrt(variance),
+    shape: (mean * mean) / variance,
+    rate: mean / variance,
+  };
+  return lowerBound === undefined ? gamma : { ...gamma, lower_bound: lowerBound };
 }
 
 /**
@@ -91,10 +101,11 @@ export function estimatePositiveMean(
  * of the posterior reach both ends. Outside, the density falls with the sampling error of the range's requests.
  */
 const weighRanges = (ranges: readonly RangeEvidence[], logMean: number, dispersion: number): number =>
-  ranges.reduce((sum, { low, high, requests }) => {
+  ranges.reduce((sum, { low, high, requests, isOpen }) => {
     const nearest = clamp(logMean, Math.log(low), Math.log(high));
+    const distance = isOpen && logMean > nearest ? 0 : logMean - nearest;
     // The first term converts the prior, which is flat in log μ, to one that is flat in μ.
-    return sum + nearest / ranges.length - (Math.max(1, requests) * (logMean - nearest) ** 2) / (2 * dispersion);
+    return sum + nearest / ranges.length - (Math.max(1, requests) * distance ** 2) / (2 * dispersion);
   }, 0);
 
 /** Returns φ, the squared coefficient of variation. It approaches the observed value as the own requests grow. */

@@ -4,12 +4,14 @@
  */
 import { type KeyDetails, type RoundLayout, type Withheld } from '@secagg/schema';
 import {
+  type ClippedCount,
+  createMeanReader,
   DEFAULT_WITHHOLD_BELOW,
-  getDenominator,
   isClosed,
   isMeasureClosed,
   isPlaceholder,
   keyIndex,
+  type MeanSums,
 } from '@secagg/schema/internal';
 import {
   type CellEvidence,
@@ -22,8 +24,8 @@ import {
 } from './evidence';
 
 /** Reads one measure of the pair at an index of the catalogue. The caller must skip closed pairs and measures. */
-type RatioReader = (index: number) => NoisyRatio;
-type MeasureReaders = readonly { readonly measure: Measure; readonly read: RatioReader }[];
+type MeasureReader = (index: number) => MeanSums;
+type MeasureReaders = readonly { readonly measure: Measure; readonly read: MeasureReader }[];
 
 /** The name under which a result publishes the mean of each measure. */
 const PUBLISHED_NAMES = {
@@ -36,37 +38,24 @@ const PUBLISHED_NAMES = {
 const readersByRound = new WeakMap<SummedRound, MeasureReaders>();
 const withheldByList = new WeakMap<readonly Withheld[], ReadonlyMap<string, Withheld>>();
 
+/** Returns the reader of one measure, or undefined if the round lacks the measure. */
+export const createReader = (round: SummedRound, measure: Measure): MeasureReader | undefined =>
+  createMeanReader(round, measure === 'success' ? 'successes' : measure);
+
 /**
- * Returns the reader of one measure, or undefined if the round lacks the measure.
- *
  * A round adds up `value - centre`, with noise that is independent of the noise on the count N. Therefore:
  *
  *     S         = centred sum + centre × N
  *     var(S)    = var(centred sum) + centre² var(N)
  *     cov(S, N) = centre × var(N)
  */
-export function createReader(round: SummedRound, measure: Measure): RatioReader | undefined {
-  const { layout, sums, own, noiseVariance, noiseByKey } = round;
-  const { fields } = layout;
-  const sumName = measure === 'success' ? 'successes' : measure;
-  const countName = getDenominator(sumName, fields);
-  const sumOffset = fields.findIndex(({ name }) => name === sumName);
-  const countOffset = fields.findIndex(({ name }) => name === countName);
-  if (sumOffset < 0 || countOffset < 0) return undefined;
-  const sumScale = fields[sumOffset].scale;
-  const countScale = fields[countOffset].scale;
-  const centre = fields[sumOffset].centre_units / sumScale;
-  const readUnits = (position: number): number => sums[position] - (own?.[position] ?? 0);
-  return (index) => {
-    const start = index * fields.length;
-    const count = readUnits(start + countOffset) / countScale;
-    const sum = readUnits(start + sumOffset) / sumScale + centre * count;
-    const variance = noiseByKey?.[index] ?? noiseVariance;
-    const countVariance = variance / (countScale * countScale);
-    const sumVariance = variance / (sumScale * sumScale) + centre * centre * countVariance;
-    return { sum, count, sumVariance, countVariance, covariance: centre * countVariance };
-  };
-}
+export const toRatio = ({ centredSum, centredVariance, centre, count, countVariance }: MeanSums): NoisyRatio => ({
+  sum: centredSum + centre * count,
+  count,
+  sumVariance: centredVariance + centre * centre * countVariance,
+  countVariance,
+  covariance: centre * countVariance,
+});
 
 /** Returns the readers of a round's measures. They are cached because every model–task pair uses them. */
 function getReaders(round: SummedRound): MeasureReaders {
@@ -88,8 +77,13 @@ export function readCellFromSums(round: SummedRound, key: string): MeasuredCell 
   const index = keyIndex(layout as RoundLayout, key);
   if (index < 0 || isClosed(layout, sums, index)) return undefined;
   const ratios: Partial<Record<Measure, NoisyRatio>> = {};
-  for (const { measure, read } of getReaders(round))
-    if (!isMeasureClosed(layout, sums, index, measure)) ratios[measure] = read(index);
+  let clipped: Partial<Record<Measure, ClippedCount>> | undefined;
+  for (const { measure, read } of getReaders(round)) {
+    if (isMeasureClosed(layout, sums, index, measure)) continue;
+    const mean = read(index);
+    ratios[measure] = toRatio(mean);
+    if (mean.clipped) (clipped ??= {})[measure] = mean.clipped;
+  }
   // Every layout has a successes field, and its denominator is the sample count.
   const { count, countVariance } = ratios.success as NoisyRatio;
 
@@ -100,7 +94,7 @@ export function readCellFromSums(round: SummedRound, key: string): MeasuredCell 
   const isWithheld = Math.round(published) < 1 || published < DEFAULT_WITHHOLD_BELOW * Math.sqrt(countVariance);
 
   const samples = { value: count, variance: countVariance };
-  const cell: MeasuredCell = { kind: 'measured', samples, ratios, isWithheld };
+  const cell: MeasuredCell = { kind: 'measured', samples, ratios, isWithheld, ...(clipped && { clipped }) };
   const hasHistogram = layout.fields.some(({ name }) => name.endsWith('_knot'));
   return hasHistogram ? { ...cell, histogramStart: start } : cell;
 }

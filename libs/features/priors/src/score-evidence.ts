@@ -1,17 +1,10 @@
 /** Adds up the quality scores of one model–task pair across rounds and local requests. */
-import { type FieldSpec, type RoundLayout } from '@secagg/schema';
-import {
-  clamp,
-  DEFAULT_WITHHOLD_BELOW,
-  estimateScoreBias,
-  isMeasureClosed,
-  keyIndex,
-  TOTALS,
-} from '@secagg/schema/internal';
+import { type RoundLayout } from '@secagg/schema';
+import { clamp, DEFAULT_WITHHOLD_BELOW, isMeasureClosed, keyIndex, TOTALS } from '@secagg/schema/internal';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence } from './evidence';
 import { isExact } from './likelihood';
 import { type PriorOptions } from './prior';
-import { createReader, readCellFromResult } from './round-cells';
+import { createReader, readCellFromResult, toRatio } from './round-cells';
 import { capCohortMass, RatioPool } from './round-pooling';
 import { weighAge } from './round-weights';
 
@@ -71,7 +64,7 @@ export function listScoredRounds(
     });
 }
 
-function createScoreReader({ cluster, source }: RoundEvidence): ScoredRound['read'] | undefined {
+function createScoreReader({ source }: RoundEvidence): ScoredRound['read'] | undefined {
   if (source.kind === 'result')
     return (key) => {
       const cell = readCellFromResult(source, key);
@@ -80,12 +73,11 @@ function createScoreReader({ cluster, source }: RoundEvidence): ScoredRound['rea
   const read = createReader(source, 'quality');
   if (!read) return undefined;
   const { layout, sums } = source;
-  const { scale } = layout.fields.find(({ name }) => name === 'quality_samples') as FieldSpec;
   return (key) => {
     const index = keyIndex(layout as RoundLayout, key);
     if (index < 0 || isMeasureClosed(layout, sums, index, 'quality')) return undefined;
-    // A total does not show how close each of its rounds was to the threshold.
-    return removeCount(read(index), cluster === TOTALS ? 0 : estimateScoreBias(layout, source, index) / scale);
+    const scores = read(index);
+    return removeCount(toRatio(scores), scores.excess);
   };
 }
 

@@ -42,7 +42,8 @@ export function describeRegression(regression: Regression): string {
   const interval = (value < 0 ? [-high, -low] : [low, high]).map(format).join(' to ');
   const since = `with an estimated start in round ${start.round} on ${start.time.slice(0, 10)}`;
   const note = stale ? ', but recent rounds have too little data to confirm this' : '';
-  return `${subject} ${value < 0 ? 'fell' : 'rose'} by ${amount}${rival} (95% interval: ${interval}), ${since}${describeMembers(regression)}${describeScoreLimit(regression)}${note}.`;
+  const clipping = regression.clipped ? '; the rise may be larger, because routers clipped some latencies' : '';
+  return `${subject} ${value < 0 ? 'fell' : 'rose'} by ${amount}${rival} (95% interval: ${interval}), ${since}${describeMembers(regression)}${describeScoreLimit(regression)}${note}${clipping}.`;
 }
 
 /** Describes each collapse of a model's traffic in one sentence. */

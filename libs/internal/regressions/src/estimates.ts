@@ -4,7 +4,7 @@
  * One task in one round is often mostly noise, so an estimate adds as many rounds as a useful interval needs. A model's
  * total also adds its tasks.
  */
-import { clamp, type RegressionReport } from '@secagg/schema/internal';
+import { clamp, isLowerBound, type RegressionReport } from '@secagg/schema/internal';
 import { type Table } from './series';
 import { type RoundTime } from './summary';
 import {
@@ -71,6 +71,7 @@ function estimateMean(table: Table, points: Points, from: number, to: number): E
     from: formatRound(table.rounds[from]),
     to: formatRound(table.rounds[to - 1]),
     rounds: to - from,
+    ...(isLowerBound(totals.clipped) && { is_lower_bound: true }),
   };
 }
 

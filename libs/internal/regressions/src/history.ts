@@ -15,6 +15,7 @@ export function toPairSeries({ measure, current, trend }: Omit<Series, 'detectab
     values: trend.map(({ value }) => shorten(value)),
     lows: trend.map(({ low }) => shorten(low)),
     highs: trend.map(({ high }) => shorten(high)),
+    ...(trend.some((period) => period.is_lower_bound) && { has_lower_bounds: true }),
   };
   return { measure, current, history };
 }

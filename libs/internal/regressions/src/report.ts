@@ -1,8 +1,8 @@
 /** Builds the report that nodes and the coordinator serve. It depends on no clock. */
-import { clamp, compareKeys, type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { clamp, isLowerBound, compareKeys, type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { findCollapse } from './collapse';
 import { measureCurrentFall } from './current-fall';
-import { type Episode, getChangedRound, readHealthyStrata } from './episode';
+import { belongsTo, type Episode, findPosition, getChangedRound, readHealthyStrata } from './episode';
 import { estimateSeries, formatRound, poolStrata, type Series } from './estimates';
 import { listPairs } from './pairs';
 import { findDetectableChange, toPoints } from './plan';
@@ -45,6 +45,15 @@ function formatEpisode(episode: Episode, fall = (episode.estimate ?? episode).fa
   };
 }
 
+/** Returns true if the mean of a regression's recent rounds is only a lower bound. */
+function isClipped(episode: Episode, tables: readonly Table[]): boolean {
+  const table = tables.find((candidate) => belongsTo(episode, candidate));
+  if (table?.measure !== 'latency') return false;
+  const from = findPosition(table, (episode.estimate ?? episode).start.round);
+  const strata = table.readStrata(episode.model, episode.task ?? undefined);
+  return isLowerBound(addTotals(strata.map(({ points }) => addTotals(points, from))).clipped);
+}
+
 function countRequests(points: readonly Totals[] = []): RegressionReport['all_models']['requests'] {
   const { count, countVariance } = addTotals(points);
   const value = Math.max(0, Math.round(count));
@@ -60,6 +69,8 @@ function buildSeries(table: PooledTable, model: string, episodes: readonly Episo
     .map(getChangedRound);
   const estimates = points && estimateSeries(table, points, Math.max(0, ...changes));
   if (!estimates) return [];
+  // A rise above the bound does not change a clipped mean.
+  if (estimates.current.is_lower_bound) return [{ measure, ...estimates, detectable_change: null }];
   const detectable = findDetectableChange(table, readHealthyStrata(table, model, episodes));
   return [{ measure, ...estimates, detectable_change: detectable }];
 }
@@ -148,7 +159,8 @@ export function buildRegressionReport(
       .filter(({ end }) => !end)
       .map((episode) => {
         const fall = measureCurrentFall(episode, episodes, tables);
-        return fall ? formatEpisode(episode, fall) : { ...formatEpisode(episode), stale: true };
+        const regression = fall ? formatEpisode(episode, fall) : { ...formatEpisode(episode), stale: true };
+        return isClipped(episode, tables) ? { ...regression, clipped: true } : regression;
       }),
     ended: episodes.flatMap(({ end, ...episode }) =>
       end && end.reason !== 'new_level' ? { ...formatEpisode(episode), end: formatRound(end), reason: end.reason } : [],

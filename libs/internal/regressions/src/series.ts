@@ -103,7 +103,7 @@ function indexRounds(summaries: readonly RoundSummary[], latestKeys: readonly st
 function readPoint(column: Column, index: number, isReversed = false): Totals | undefined {
   const count = index < 0 ? null : column.counts[index];
   if (count === null) return undefined;
-  const { countVariance, sumVariance } = column;
+  const { countVariance, sumVariance, clipped } = column;
   const centre = isReversed ? 1 - column.centre : column.centre;
   const centredSum = isReversed ? -column.sums[index] : column.sums[index];
   const centredVariance = typeof sumVariance === 'number' ? sumVariance : sumVariance[index];
@@ -113,6 +113,7 @@ function readPoint(column: Column, index: number, isReversed = false): Totals | 
     sumVariance: centredVariance + centre ** 2 * countVariance,
     countVariance,
     covariance: centre * countVariance,
+    ...(clipped && { clipped: { count: clipped.counts[index], variance: clipped.variance } }),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Reduces a published round to the plain JSON that the rule needs, independent of the layout's fixed-point units. */
 import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schema';
 import {
-  estimateScoreBias,
+  createMeanReader,
   findHistogram,
   findScoreLimit,
   getDenominator,
@@ -9,6 +9,7 @@ import {
   isMeasureClosed,
   isPlaceholder,
   isWatchKey,
+  type MeanSums,
   omitsFailedLatencies,
   readKnotCounts,
   separatesComparisons,
@@ -36,8 +37,10 @@ export interface Column {
   readonly counts: readonly (number | null)[];
   readonly sumVariance: number | readonly number[];
   readonly countVariance: number;
+  /** The number of each key's values that the routers clipped. Absent if the round or an earlier release has none. */
+  readonly clipped?: { readonly counts: readonly number[]; readonly variance: number };
 }
-type Values = Pick<Column, 'sums' | 'counts' | 'sumVariance' | 'countVariance'>;
+type Values = Pick<Column, 'sums' | 'counts' | 'sumVariance' | 'countVariance' | 'clipped'>;
 
 /** The latency histogram of every key. Its knots are selected later, because that depends on the other rounds. */
 export interface KnotColumn extends Pick<Column, 'settings' | 'bound' | 'countVariance'> {
@@ -77,24 +80,25 @@ interface Evidence extends RoundTime {
 const shorten = (value: number): number => Math.round(value * 1e5) / 1e5 + 0;
 
 function readSums(layout: Layout, source: Sums, field: FieldSpec, { name }: MeasureNames): Values {
-  const { keys, fields } = layout;
   const { sums, noiseVariance } = source;
-  const sumOffset = fields.indexOf(field);
-  const countOffset = fields.findIndex((count) => count.name === getDenominator(name, fields));
-  const { scale, as_presence: isSelected } = fields[countOffset];
-  // Uncorrected, a pair whose scores approach the threshold would seem to lose quality.
-  const excess = keys.map((_, k) => (isSelected ? estimateScoreBias(layout, source, k) / scale : 0));
+  const read = createMeanReader({ layout, sums, noiseVariance }, name) as (k: number) => MeanSums;
+  const means = layout.keys.map((_, k) => read(k));
+  const bound = field.bound_units / field.scale;
   const sumVariance = noiseVariance / field.bound_units ** 2;
+  const isSelected = name === 'quality' && layout.fields.some((count) => count.as_presence);
+  const { countVariance, clipped } = read(0);
   return {
-    sums: keys.map((_, k) => shorten(sums[k * fields.length + sumOffset] / field.bound_units)),
-    counts: keys.map((_, k) =>
-      isMeasureClosed(layout, sums, k, name)
-        ? null
-        : shorten(sums[k * fields.length + countOffset] / scale - excess[k]),
+    sums: means.map(({ centredSum }) => shorten(centredSum / bound)),
+    // Uncorrected, a pair whose scores approach the threshold would seem to lose quality.
+    counts: means.map(({ count, excess }, k) =>
+      isMeasureClosed(layout, sums, k, name) ? null : shorten(count - excess),
     ),
     // The correction is uncertain by about its own size, and a mean is at most one half from the centre.
-    sumVariance: isSelected ? excess.map((scores) => shorten(sumVariance + scores ** 2 / 4)) : sumVariance,
-    countVariance: noiseVariance / scale ** 2,
+    sumVariance: isSelected ? means.map(({ excess }) => shorten(sumVariance + excess ** 2 / 4)) : sumVariance,
+    countVariance,
+    ...(clipped && {
+      clipped: { counts: means.map((mean) => shorten(mean.clipped?.count ?? 0)), variance: clipped.variance },
+    }),
   };
 }
 

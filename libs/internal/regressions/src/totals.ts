@@ -1,5 +1,5 @@
 /** Noisy totals, which can be added over rounds and tasks. Each request's value is scaled to the range from 0 to 1. */
-import { clamp, type Regression } from '@secagg/schema/internal';
+import { clamp, type ClippedCount, type Regression } from '@secagg/schema/internal';
 
 export type Measure = Regression['measure'];
 
@@ -12,6 +12,8 @@ export interface Totals {
   covariance: number;
   /** An allowance for the slow requests that a histogram's noise hides, in the units of `sum`. */
   hiddenSum?: number;
+  /** The values that the routers lowered to the bound, if the rounds count them. */
+  clipped?: ClippedCount;
   /** One round's requests at each latency knot, which are 0 unless the knot is selected. */
   knotCounts?: readonly number[];
 }
@@ -30,6 +32,7 @@ export const INTERVAL_ERRORS = 1.96;
 
 /** Adds the items from position `from` up to, but not including, `to`. Their noise is independent. */
 export function addTotals(items: Points, from = 0, to = items.length): Totals {
+  let clipped: ClippedCount | undefined;
   const totals = { sum: 0, count: 0, sumVariance: 0, countVariance: 0, covariance: 0, hiddenSum: 0 };
   for (let i = from; i < to; i++) {
     const item = items[i];
@@ -40,8 +43,13 @@ export function addTotals(items: Points, from = 0, to = items.length): Totals {
     totals.countVariance += item.countVariance;
     totals.covariance += item.covariance;
     totals.hiddenSum += item.hiddenSum ?? 0;
+    if (item.clipped)
+      clipped = {
+        count: (clipped?.count ?? 0) + item.clipped.count,
+        variance: (clipped?.variance ?? 0) + item.clipped.variance,
+      };
   }
-  return totals;
+  return clipped ? { ...totals, clipped } : totals;
 }
 
 /** Returns true if the count is at least one request, and at least this many standard errors. */

@@ -1,9 +1,8 @@
 /** Marks the means of signals that are only lower bounds, because the routers clipped some of their values. */
 import { BOUNDED_MEASURES } from '../signal/measures';
 import { type DecodedSums, type KeyDetails, type Withheld } from './decode';
-import { getDenominator } from './fields';
-import { type PoolableRound, type PooledSums, readTotal } from './pool-rounds';
-import { THRESHOLD_DEVIATIONS } from './presence';
+import { createMeanReader, isLowerBound } from './mean-sums';
+import { type PoolableRound, type PooledSums } from './pool-rounds';
 
 /**
  * Adds `clipped` to the details of a pair whose count of clipped values stands out from the noise. A cost then leaves
@@ -25,9 +24,9 @@ export function markClippedMeans<Result extends DecodedSums>(
       const pair = Object.hasOwn(details, key) ? details[key] : undefined;
       const value = pair?.unclamped[mean];
       if (!pair || value === undefined || (name === 'latency' && pair.latency_withheld)) continue;
-      const clipped = readTotal(fields, total, `${name}_clipped`);
-      if (clipped.value <= THRESHOLD_DEVIATIONS * clipped.error) continue;
-      const share = Math.min(1, clipped.value / readTotal(fields, total, getDenominator(name, fields)).value);
+      const sums = createMeanReader({ ...total, layout: { keys: [key], fields } }, name)?.(0);
+      if (!sums?.clipped || !isLowerBound(sums.clipped)) continue;
+      const share = Math.min(1, sums.clipped.count / sums.count);
       const raise = `${bound.flag} in the policy, and ${bound.option} or request_bounds.${bound.declared} at each router`;
       details[key] = { ...pair, clipped: { ...pair.clipped, [mean]: { share, raise } } };
       if (name === 'latency') continue;

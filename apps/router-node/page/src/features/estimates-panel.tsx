@@ -76,5 +76,8 @@ function readEstimate(prior: Prior, measure: TrendMeasure): Estimate | undefined
     avg_latency: prior.latency_s,
     cost_efficiency: prior.cost_usd_per_token,
   }[measure];
-  return moments ? toEstimate(measure, [moments.mean, moments.standard_deviation]) : undefined;
+  if (!moments) return undefined;
+  const estimate = toEstimate(measure, [moments.mean, moments.standard_deviation]);
+  const lowerBound = 'lower_bound' in moments ? moments.lower_bound : undefined;
+  return lowerBound === undefined ? estimate : { ...estimate, atLeast: toEstimate(measure, [lowerBound, 0]).value };
 }

@@ -28,6 +28,8 @@ interface Stored {
   readonly layout: SummedRound['layout'];
   readonly noiseVariance?: number;
   readonly noiseByKey?: readonly number[];
+  /** The number of rounds in a total. Absent in the totals that an earlier release stored. */
+  readonly rounds?: number;
   readonly result?: Omit<ResultRound, 'kind' | 'own'>;
 }
 
@@ -47,7 +49,7 @@ export class RoundHistory {
       epsilon,
       drawnEpsilon,
       ...(source.kind === 'sums'
-        ? { noiseVariance: source.noiseVariance, noiseByKey: source.noiseByKey }
+        ? { noiseVariance: source.noiseVariance, noiseByKey: source.noiseByKey, rounds: source.rounds }
         : {
             result: {
               signals: source.signals,
@@ -155,7 +157,14 @@ export class RoundHistory {
 }
 
 function parseRound(cluster: string, round: number, [timeMs, ofUse, body, sums]: readonly unknown[]): KnownRound {
-  const { result, noiseVariance = 0, noiseByKey, routers: _routers, ...stored } = JSON.parse(body as string) as Stored;
+  const {
+    result,
+    noiseVariance = 0,
+    noiseByKey,
+    rounds,
+    routers: _routers,
+    ...stored
+  } = JSON.parse(body as string) as Stored;
   return {
     cluster,
     round,
@@ -170,6 +179,7 @@ function parseRound(cluster: string, round: number, [timeMs, ofUse, body, sums]:
           sums: toFloats(sums as Uint8Array),
           noiseVariance,
           ...(noiseByKey && { noiseByKey }),
+          ...(rounds && { rounds }),
         },
   };
 }

@@ -12,7 +12,6 @@ import {
   expiryOf,
   type FleetAgreement,
   preferOwnEstimates,
-  PRIOR_MODEL_VERSION,
   type PriorProblem,
   type RoundSource,
   type TaskChoice,
@@ -166,7 +165,7 @@ export class PriorCache {
 
   private buildMetadata(
     kind: PriorsPack['kind'],
-    { own, rounds, totals }: End,
+    { own, rounds, totals, modelVersion }: End,
     nowMs: number,
   ): Omit<PriorsPack, 'priors'> {
     const ageLimitMs = this.options.age_limit_hours * HOUR_MS;
@@ -177,7 +176,7 @@ export class PriorCache {
     const newestMs = isPrivate && own.requests > 0 ? nowMs : times.length === 0 ? undefined : Math.max(...times);
     return {
       schema_version: 1,
-      model_version: PRIOR_MODEL_VERSION,
+      model_version: modelVersion,
       kind,
       fleet: this.fleet() ?? null,
       cluster: this.config.cluster,

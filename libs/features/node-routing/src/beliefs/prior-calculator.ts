@@ -16,6 +16,7 @@ import {
   choicesOf,
   type FleetAgreement,
   getNoiseVariance,
+  findModelVersion,
   MEASURES,
   type RoundSource,
   type TaskChoice,
@@ -58,6 +59,7 @@ export interface PriorsPart {
     readonly reporters: readonly string[];
     readonly rounds: readonly RoundSource[];
     readonly totals: readonly RoundSource[];
+    readonly modelVersion: number;
     readonly choices: readonly TaskChoice[];
     /** Undefined before the first round. */
     readonly agreement: FleetAgreement | undefined;
@@ -178,6 +180,7 @@ export class PriorCalculator {
       reporters: [...ownEvidence.bounded.reporters],
       rounds: rounds.map(toRoundSource),
       totals: totals.map(toRoundSource),
+      modelVersion: findModelVersion(rounds),
       choices: choicesOf(privatePriors, listPriorsWithoutFleet(privatePriors, ownEvidence)),
       agreement: catalogue.agreement,
     };

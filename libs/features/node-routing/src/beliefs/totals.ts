@@ -129,6 +129,7 @@ function toEvidence(total: Total, nowMs: number): KnownRound {
       layout,
       sums: Float64Array.from(total.sums),
       noiseVariance: noiseOf(total),
+      rounds: rounds.length,
       ...(noiseByKey && { noiseByKey }),
     } as const,
   };

@@ -96,7 +96,7 @@ export function qualifyMean(
     return { ...mean, range: { low: Math.max(0, mean.value - 2 * mean.error), high: mean.value + 2 * mean.error } };
   const flagged = { ...mean, ...getLimitFlag(shown) };
   if (shown ? shown.high < Infinity : measure !== 'avg_latency') return flagged;
-  return { ...flagged, atLeast: Math.max(0, mean.value - 2 * mean.error) };
+  return { ...flagged, atLeast: mean.atLeast ?? Math.max(0, mean.value - 2 * mean.error) };
 }
 
 /** Lists the pairs that remained encrypted, either as a whole or in this measure. */
