@@ -232,7 +232,7 @@ describe('when the store is full', () => {
         .filter(({ observation }) => observation.model === model)
         .sort((a, b) => a.draw - b.draw)
         .slice(0, count)
-        .map(({ observation }) => observation.latency_s);
+        .map(({ observation }) => observation.latency_s!);
     // The unlisted names have the other 24 of the 95 retained rows.
     expect(new Set(run(requests).latencies)).toEqual(
       new Set([lowest('a', 24), lowest('b', 24), lowest('c', 23)].flat()),

@@ -70,8 +70,8 @@ it('has declarations that compile without any other package', async () => {
       const node: RouterNode = await startRouterNode({ configFile: 'a.json', port: 0 }, { logger: console });
       // @ts-expect-error The setting is misspelt.
       await startCoordinator({ prot: 0 });
-      // @ts-expect-error The latency is missing.
-      await node.observe({ model: 'a', task: 'code', success: true });
+      // @ts-expect-error The outcome is missing.
+      await node.observe({ model: 'a', task: 'code', latency_s: 1 });
       return (await node.rank({ task: 'code', candidates: ['a'] })).ranking[0].model;
     }`;
   const files = ['types.mts', 'types.cts'];
