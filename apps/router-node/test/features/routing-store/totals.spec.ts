@@ -152,7 +152,11 @@ it('stores the noise of only those rounds that opened a pair', async () => {
     rounds: [{ ...rounds[0], closed: Uint8Array.of(0b010) }, rounds[1]],
   };
   await follow(database, [], 2, (after) => (after === 0 ? total : undefined));
-  expect(history.get(TOTALS, NOW_MS)?.source).toMatchObject({ layout: { keys: layout.keys }, noiseByKey: [15, 30] });
+  expect(history.get(TOTALS, NOW_MS)?.source).toMatchObject({
+    layout: { keys: layout.keys },
+    noiseByKey: [15, 30],
+    rounds: 2,
+  });
   database.close();
 });
 
