@@ -1,21 +1,33 @@
 /** Creates a service's user and directory, and works there as that user, whose links root must never follow. */
 import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { CommandError } from '../base/output';
-import { type Role } from '../system/layout';
+import { FORMER_USER, type Role } from '../system/layout';
 import { type Plan } from './plan';
 import { type Account, findId, getAccount, type Machine } from '../system/machine';
+import { showUnit } from '../system/unit-variables';
 
-export function planAccount(plan: Plan, role: Role): void {
+export function planUser(plan: Plan, { user }: Role): void {
+  const { machine } = plan;
+  if (findId(machine, 'group', user) === undefined) plan.run('groupadd', '--system', user);
+  if (findId(machine, 'passwd', user) === undefined)
+    plan.run('useradd', '--system', '--gid', user, '--home-dir', '/nonexistent', '--shell', '/usr/sbin/nologin', user);
+}
+
+export function planDirectory(plan: Plan, role: Role): void {
   const { machine } = plan;
   const { user, directory } = role;
   const uid = findId(machine, 'passwd', user);
-  if (findId(machine, 'group', user) === undefined) plan.run('groupadd', '--system', user);
-  if (uid === undefined)
-    plan.run('useradd', '--system', '--gid', user, '--home-dir', '/nonexistent', '--shell', '/usr/sbin/nologin', user);
   const owner = findOwner(machine, role);
   if (!owner) plan.add([`create ${directory} (mode 0700)`], () => mkdirSync(machine.at(directory), { mode: 0o700 }));
   // systemd does the same at a start. The final slash follows a link to another disk, but no link inside is followed.
   if (!owner || owner.uid !== uid) plan.run('chown', '-R', '-h', `${user}:${user}`, `${directory}/`);
+}
+
+/** Returns the user as which the service runs after the installation. The operator may have chosen another one. */
+export function findUnitUser(machine: Machine, { service, user }: Role): string {
+  const unit = showUnit(machine, service, ['LoadState', 'User']);
+  const present = unit?.LoadState?.[0] === 'loaded' ? unit.User?.[0] || 'root' : user;
+  return present === FORMER_USER ? user : present;
 }
 
 /** Returns undefined if the service's directory does not exist. */

@@ -12,7 +12,6 @@ import { type CommonRequest } from './preparation';
 import { planProfileCleanup } from './private-ca';
 import { planRemoval } from './removal';
 import { checkLocation, checkSystem } from './requirements';
-import { warnOfSharedUser } from './shared-user';
 import { type Machine } from '../system/machine';
 import { isStarted } from '../system/systemd';
 import { reportTls } from './tls-report';
@@ -47,7 +46,6 @@ export const install = (machine: Machine, request: InstallRequest, isDryRun: boo
     else if (request.role === 'coordinator') planCoordinator(plan, request);
     else if (request.role === 'maintainer') planMaintainer(plan, request);
     else planUpgrade(plan, request);
-    warnOfSharedUser(plan, request.role);
     if (request.role && !request.start && !isStarted(machine, ROLES[request.role].service))
       plan.next = {
         purpose:

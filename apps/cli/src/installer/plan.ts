@@ -39,6 +39,8 @@ export class Plan {
   tlsRenewal?: 'certbot' | 'manual';
   /** The output of `join`, once that step has run. */
   node?: Joined;
+  /** The monitor tokens that the plan writes, by role. */
+  readonly monitorTokens = new Map<string, Uint8Array>();
   private readonly changes: Change[] = [];
 
   constructor(readonly machine: Machine) {}
@@ -85,8 +87,11 @@ export class Plan {
     if (!this.exists(path)) return this.write(path, content, newMode);
     if (this.hasContent(path, content)) return;
     const file = realpathSync(this.machine.at(path));
-    const { mode, uid, gid } = statSync(file);
-    this.add([`edit ${path} to ${purpose}`], () => writeSystemFile(file, content, mode & 0o777, { uid, gid }));
+    this.add([`edit ${path} to ${purpose}`], () => {
+      // An earlier step may have changed the owner.
+      const { mode, uid, gid } = statSync(file);
+      writeSystemFile(file, content, mode & 0o777, { uid, gid });
+    });
   }
 
   remove(path: string): void {

@@ -1,7 +1,7 @@
 /** The steps that every role needs, and that work without a fleet. */
 import { accessSync, constants, existsSync, lstatSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { planAccount } from './accounts';
+import { planDirectory, planUser } from './accounts';
 import { EXECUTABLE, LINK, listUnits, type Role, SETTINGS_DIRECTORY, SYSTEM_LINK } from '../system/layout';
 import { type Plan } from './plan';
 import { CA_FILE, planPrivateCa } from './private-ca';
@@ -17,10 +17,11 @@ export interface CommonRequest {
   readonly ca?: string;
 }
 
-export function planPreparation(plan: Plan, role: Role, { ca }: CommonRequest): void {
+/** @param planMigration adds the steps that need the new units, and must precede a change of the directory's owner */
+export function planPreparation(plan: Plan, role: Role, { ca }: CommonRequest, planMigration?: () => void): void {
   const { machine } = plan;
   checkAccess(machine, role);
-  planAccount(plan, role);
+  planUser(plan, role);
   planLink(plan);
   if (!plan.exists(SETTINGS_DIRECTORY))
     plan.add([`create ${SETTINGS_DIRECTORY} (mode 0755)`], () => makePublicDirectory(machine.at(SETTINGS_DIRECTORY)));
@@ -31,6 +32,8 @@ export function planPreparation(plan: Plan, role: Role, { ca }: CommonRequest): 
       "the service does not inherit this shell's NODE_EXTRA_CA_CERTS; if it needs that file, pass --ca",
     );
   planUnits(plan, listUnits(role));
+  planMigration?.();
+  planDirectory(plan, role);
 }
 
 /** Puts the command on the `PATH`. */

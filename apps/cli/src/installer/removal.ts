@@ -8,6 +8,7 @@ import {
   PREFIX,
   type Role,
   type RoleName,
+  ROUTER_NODE_DIRECTORY,
   SETTINGS_DIRECTORY,
 } from '../system/layout';
 import { type Plan } from './plan';
@@ -16,7 +17,7 @@ import { readProperty } from '../system/systemd';
 import { isInstalled, locateUnit, planSavedEdits } from './units';
 
 const OTHER_FILES: Readonly<Record<RoleName, Readonly<Record<string, string>>>> = {
-  node: { router_node_data: '/var/lib/secagg-router-node' },
+  node: { router_node_data: ROUTER_NODE_DIRECTORY },
   coordinator: { backups: BACKUP_DIRECTORY, tls_keys: TLS_DIRECTORY },
   maintainer: {},
 };

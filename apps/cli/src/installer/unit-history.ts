@@ -1,4 +1,14 @@
 /** How the shipped units have changed, so that an earlier release's unit does not look edited. */
+import { FORMER_USER, listUnits, MONITOR_TOKENS, ROLES } from '../system/layout';
+
+const FORMER_ACCOUNT = new RegExp(String.raw`^([ \t]*(?:User|Group)[ \t]*=[ \t]*)${FORMER_USER}(?=\s*$)`, 'gm');
+const FORMER_TOKEN = new RegExp(String.raw`(?<=SECAGG_MONITOR_TOKEN_FILE=["']?)${MONITOR_TOKENS.node}(?![^\s"'])`, 'g');
+
+/** Replaces the user and the token that the coordinator shared with the node until 0.19.0, in a unit or a drop-in. */
+export const replaceSharedNames = (unit: string, text: string): string =>
+  listUnits(ROLES.coordinator).includes(unit)
+    ? text.replace(FORMER_ACCOUNT, `$1${ROLES.coordinator.user}`).replace(FORMER_TOKEN, MONITOR_TOKENS.coordinator)
+    : text;
 
 /** The lines that a later release has replaced. If you change a shipped line, add its former text here. */
 export const FORMER_LINES: ReadonlySet<string> = new Set([

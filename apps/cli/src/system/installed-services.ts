@@ -2,11 +2,13 @@
 import { existsSync, lstatSync } from 'node:fs';
 import {
   COORDINATOR_SETTINGS,
+  FORMER_USER,
   JOIN_VARIABLES,
   type Role,
   ROLES,
+  ROUTER_NODE_DIRECTORY,
+  ROUTER_NODE_SETTINGS,
   ROUTER_NODE_UNIT,
-  SETTINGS_DIRECTORY,
   UNIT_DIRECTORY,
 } from './layout';
 import { getLocalMachine } from './local-machine';
@@ -41,8 +43,8 @@ const LAYOUTS: readonly Layout[] = [
     ...ROLES.node,
     service: ROUTER_NODE_UNIT,
     otherUnits: [],
-    directory: '/var/lib/secagg-router-node',
-    evidence: `${SETTINGS_DIRECTORY}/router-node.json`,
+    directory: ROUTER_NODE_DIRECTORY,
+    evidence: ROUTER_NODE_SETTINGS,
   },
 ];
 
@@ -62,7 +64,7 @@ export function listServices(host: Host): Service[] {
   const found = LAYOUTS.filter((layout) => hasFiles(host, layout)).flatMap((layout) => {
     const unit = showUnit(host, layout.service, ['LoadState', 'User', 'Group', ...VARIABLE_PROPERTIES]);
     const isLoaded = unit?.LoadState?.[0] === 'loaded';
-    const user = isLoaded ? unit.User?.[0] || 'root' : layout.user;
+    const user = isLoaded ? unit.User?.[0] || 'root' : findDefaultUser(host, layout);
     const account = findAccount(host, user, isLoaded ? unit.Group?.[0] : undefined);
     return account ? { ...layout, directory: host.at(layout.directory), user, account, unit } : [];
   });
@@ -78,6 +80,10 @@ export const readUnitStates = (host: Host, { service, otherUnits }: Role): Recor
   Object.fromEntries(
     [service, ...otherUnits].map((unit) => [unit, showUnit(host, unit, ['ActiveState'])?.ActiveState?.[0]]),
   );
+
+/** A coordinator that 0.19.0 or an earlier release has removed leaves its directory to the former user. */
+const findDefaultUser = (host: Host, { name, user }: Role): string =>
+  name === 'coordinator' && !findAccount(host, user, undefined) ? FORMER_USER : user;
 
 function findAccount(host: Host, user: string, group: string | undefined): Account | undefined {
   const lookUp = (database: string, name: string): string[] => host.run(['getent', database, name]).stdout.split(':');

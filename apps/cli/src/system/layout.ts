@@ -13,18 +13,25 @@ export const SYSTEM_LINK = '/usr/bin/secagg';
 export const SETTINGS_DIRECTORY = '/etc/secagg';
 export const COORDINATOR_SETTINGS = `${SETTINGS_DIRECTORY}/coordinator.json`;
 export const JOIN_VARIABLES = `${SETTINGS_DIRECTORY}/join.env`;
-export const MONITOR_TOKEN = `${SETTINGS_DIRECTORY}/monitor.key`;
+export const MONITOR_TOKENS = {
+  coordinator: `${SETTINGS_DIRECTORY}/coordinator-monitor.key`,
+  node: `${SETTINGS_DIRECTORY}/monitor.key`,
+};
 export const UNIT_DIRECTORY = '/etc/systemd/system';
 export const BACKUP_SERVICE = 'secagg-backup.service';
 export const BACKUP_TIMER = 'secagg-backup.timer';
 /** Runs a node whose keys the operator has distributed without an invitation. */
 export const ROUTER_NODE_UNIT = 'secagg-router-node.service';
+export const ROUTER_NODE_DIRECTORY = '/var/lib/secagg-router-node';
+export const ROUTER_NODE_SETTINGS = `${SETTINGS_DIRECTORY}/router-node.json`;
+/** The coordinator's user until 0.19.0, which is now only the node's. */
+export const FORMER_USER = 'secagg';
 
 export const ROLE_NAMES = ['node', 'coordinator', 'maintainer'] as const;
 export type RoleName = (typeof ROLE_NAMES)[number];
 
-export interface Role {
-  readonly name: RoleName;
+export interface Role<Name extends RoleName = RoleName> {
+  readonly name: Name;
   readonly user: string;
   readonly directory: string;
   readonly service: string;
@@ -32,10 +39,10 @@ export interface Role {
   readonly otherUnits: readonly string[];
 }
 
-export const ROLES: Readonly<Record<RoleName, Role>> = {
+export const ROLES: { readonly [Name in RoleName]: Role<Name> } = {
   coordinator: {
     name: 'coordinator',
-    user: 'secagg',
+    user: 'secagg-coordinator',
     directory: '/var/lib/secagg-coordinator',
     service: 'secagg-coordinator.service',
     otherUnits: [BACKUP_TIMER, BACKUP_SERVICE],

@@ -7,13 +7,15 @@ import { type Account, type Machine } from './machine';
 const MAX_LINKS = 40;
 
 /** The user of a service, and the directory that it owns. */
-interface Owner {
+export interface Owner {
   readonly directory: string;
   readonly account: Account;
 }
 
 export interface Control<Service> {
   readonly service: Service;
+  /** The first entry that the service's user controls. */
+  readonly entry: string;
   /** The same path, without the links that precede the service's part, which its user may be unable to follow. */
   readonly path: string;
 }
@@ -39,7 +41,7 @@ export function findControl<Service extends Owner>(
     const service =
       unprivileged.find((known) => known.directory === entry || resolveDirectory(known) === entry) ??
       unprivileged.find(isOwnedBy);
-    if (service) return { service, path: [entry, ...names].join('/') };
+    if (service) return { service, entry, path: [entry, ...names].join('/') };
     if (stats?.isSymbolicLink()) {
       if (++links > MAX_LINKS) return undefined;
       const target = readlinkSync(entry);

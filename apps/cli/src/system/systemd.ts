@@ -35,6 +35,10 @@ export const isEnabled = (machine: Machine, unit: string): boolean =>
 export const readUnitVariables = (machine: Machine, unit: string, ignoredFile?: string): Record<string, string> =>
   computeVariables(showVariables(machine, unit), openOn(machine), ignoredFile);
 
+/** Returns the `EnvironmentFile` from which the service receives a variable. */
+export const findVariableFile = (machine: Machine, unit: string, name: string): string | undefined =>
+  readVariableFiles(showVariables(machine, unit), openOn(machine)).findLast(([, assigned]) => name in assigned)?.[0];
+
 function showVariables(machine: Machine, unit: string): Properties {
   const properties = showUnit(machine, unit, VARIABLE_PROPERTIES);
   if (properties) return properties;
@@ -78,8 +82,7 @@ function adviseOnSetting(machine: Machine, unit: string, cause: string): string 
   const variables = readUnitVariables(machine, unit);
   const name = [...cause.matchAll(/\((SECAGG_\w+)\)/g)].map(([, found]) => found).find((found) => variables[found]);
   if (name === undefined) return undefined;
-  const files = readVariableFiles(showVariables(machine, unit), openOn(machine));
-  const file = files.findLast(([, assigned]) => name in assigned)?.[0];
+  const file = findVariableFile(machine, unit, name);
   if (file !== undefined) return `${file} sets ${name}, which overrides the configuration file, so change it there`;
   const example = name.endsWith('_PORT') ? Number(variables[name]) + 1 : 'VALUE';
   return (

@@ -6,6 +6,8 @@ import { needsLinux } from '@secagg/test-support/platform';
 import { createCertificate, createDirectory, createFleet, SITE, TestMachine } from './test-machine';
 
 const SETTINGS = '/etc/secagg/coordinator.json';
+const TOKEN = '/etc/secagg/coordinator-monitor.key';
+const OWNER = 'secagg-coordinator:secagg-coordinator';
 
 needsLinux(describe, 'systemd')('installing the coordinator', () => {
   let fleet: string;
@@ -32,9 +34,9 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
       monitorHost: '127.0.0.1',
     });
     expect(machine.readJson(SETTINGS)).not.toHaveProperty('limits');
-    expect(new Set(Object.values(machine.listAccess('/etc/secagg')))).toEqual(new Set(['secagg:secagg 600']));
-    expect(machine.listAccess('/var/lib')).toEqual({ 'secagg-coordinator': 'secagg:secagg 700' });
-    expect(machine.listFiles()['/etc/secagg/monitor.key']).toMatch(/^600 [\da-f]{64}\n$/);
+    expect(new Set(Object.values(machine.listAccess('/etc/secagg')))).toEqual(new Set([`${OWNER} 600`]));
+    expect(machine.listAccess('/var/lib')).toEqual({ 'secagg-coordinator': `${OWNER} 700` });
+    expect(machine.listFiles()[TOKEN]).toMatch(/^600 [\da-f]{64}\n$/);
   });
 
   it.each([true, false])('serves the site with a private key (nginx was running: %s)', async (isRunning) => {
@@ -50,11 +52,11 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
 
   it('retains the owner and the mode of settings that it edits', async () => {
     await machine.install('coordinator', [source]);
-    machine.run(['chown', 'root:secagg', SETTINGS]);
+    machine.run(['chown', 'root:secagg-coordinator', SETTINGS]);
     machine.run(['chmod', '640', SETTINGS]);
     await machine.install('coordinator', [], site);
     expect(machine.read(SETTINGS)).toContain('trustedProxies');
-    expect(machine.listAccess('/etc/secagg')['coordinator.json']).toBe('root:secagg 640');
+    expect(machine.listAccess('/etc/secagg')['coordinator.json']).toBe('root:secagg-coordinator 640');
   });
 
   it('rejects the whole fleet directory', () => machine.expectRejected('has authority.key', 'coordinator', [fleet]));
@@ -150,14 +152,17 @@ needsLinux(describe, 'systemd')('installing the coordinator', () => {
 
     it('restarts the running service', async () => {
       await machine.install('coordinator');
-      expect(machine.systemd.processes.get('secagg-coordinator.service')).toMatchObject({ user: 'secagg', run: 2 });
+      expect(machine.systemd.processes.get('secagg-coordinator.service')).toMatchObject({
+        user: 'secagg-coordinator',
+        run: 2,
+      });
     });
 
     it('repairs a token that root has created', async () => {
-      machine.run(['chown', 'root:root', '/etc/secagg/monitor.key']);
-      machine.run(['chmod', '644', '/etc/secagg/monitor.key']);
+      machine.run(['chown', 'root:root', TOKEN]);
+      machine.run(['chmod', '644', TOKEN]);
       await machine.install('coordinator');
-      expect(machine.listAccess('/etc/secagg')['monitor.key']).toBe('secagg:secagg 600');
+      expect(machine.listAccess('/etc/secagg')['coordinator-monitor.key']).toBe(`${OWNER} 600`);
     });
 
     it.each([

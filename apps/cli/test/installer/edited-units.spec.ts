@@ -27,8 +27,15 @@ function restart(unit: string): object {
   return describeProcess(unit);
 }
 
+/** An upgrade changes the coordinator's user and token, unless the operator has chosen others. */
+function withOwnNames(unit: string, process: object): object {
+  if (unit !== COORDINATOR) return process;
+  const text = JSON.stringify(process).replace('"user":"secagg"', '"user":"secagg-coordinator"');
+  return JSON.parse(text.replace('/monitor.key', '/coordinator-monitor.key')) as object;
+}
+
 async function expectSameProcess(unit: string): Promise<void> {
-  const before = restart(unit);
+  const before = withOwnNames(unit, restart(unit));
   await machine.install();
   expect(machine.read(`${UNITS}/${unit}`)).toBe(readShipped(`systemd/${unit}`));
   expect(describeProcess(unit)).toEqual(before);
@@ -111,13 +118,14 @@ onLinux('an edited unit', () => {
   });
 
   it('retains its edits across a removal', async () => {
+    machine.write('/etc/secagg/coordinator.json', '{}');
     edit(COORDINATOR, / SECAGG_DATA_DIR=\S+/, '');
     edit(COORDINATOR, /^After=.*/m, '');
     const [before, text] = [restart(COORDINATOR), machine.read(`${UNITS}/${COORDINATOR}`)];
     await machine.remove('coordinator');
     expect(machine.read(`${UNITS}/${COORDINATOR}.removed`)).toBe(text);
     await machine.install('coordinator', [], { start: false });
-    expect(restart(COORDINATOR)).toEqual(before);
+    expect(restart(COORDINATOR)).toEqual(withOwnNames(COORDINATOR, before));
   });
 
   it("causes a warning if its command still shows the URL's password", async () => {

@@ -182,13 +182,17 @@ needsLinux(describe, 'systemd')('installing a node', () => {
   it.each([
     ['node', 'coordinator'],
     ['coordinator', 'node'],
-  ] as const)('warns of the shared user if the %s precedes the %s', async (...order) => {
+  ] as const)('gives each role its user and token if the %s precedes the %s', async (...order) => {
     const machine = new TestMachine();
     const args = { node: [unreachable, getFile('lima')], coordinator: [join(otherFleet, 'parties/coordinator')] };
-    const warned: boolean[] = [];
-    for (const role of [...order, undefined])
-      warned.push(String((await machine.install(role, role && args[role])).warnings).includes("read the node's keys"));
-    expect(warned).toEqual([false, true, true]);
+    for (const role of [...order, undefined]) await machine.install(role, role && args[role]);
+    expect(machine.listAccess('/etc/secagg')).toMatchObject({
+      'identity.key': 'secagg-coordinator:secagg-coordinator 600',
+      'coordinator-monitor.key': 'secagg-coordinator:secagg-coordinator 600',
+      'monitor.key': 'secagg:secagg 600',
+    });
+    expect(machine.read('/etc/secagg/monitor.key')).toBe(machine.read(`${DIRECTORY}/monitor.key`));
+    expect(machine.read('/etc/secagg/monitor.key')).not.toBe(machine.read('/etc/secagg/coordinator-monitor.key'));
   });
 
   it('retains the open monitor port of a node that it replaces', async () => {

@@ -79,6 +79,8 @@ export class TestMachine implements Machine {
   private readonly ids = { passwd: new Map([['root', 0]]), group: new Map([['root', 0]]) };
 
   constructor() {
+    // The installer ignores the owner of a path that no service can reach.
+    for (const path of [scratch, this.root]) chmodSync(path, 0o755);
     for (const path of ['/run/systemd/system', '/var/lib']) mkdirSync(this.at(path), { recursive: true });
     for (const path of [EXECUTABLE, '/usr/bin/node']) this.write(path, '');
     const http = 'http { include /etc/nginx/conf.d/*.conf; include /etc/nginx/sites-enabled/*; }';
@@ -210,7 +212,7 @@ export class TestMachine implements Machine {
     return [...this.ids[database]].find(([, known]) => known === id)?.[0] ?? String(id);
   }
 
-  private findAccount(user: string, group: string = user): Account | undefined {
+  findAccount(user: string, group: string = user): Account | undefined {
     const [uid, gid] = [this.ids.passwd.get(user), this.ids.group.get(group)];
     return uid === undefined || gid === undefined ? undefined : { uid, gid };
   }
@@ -232,15 +234,31 @@ export class TestMachine implements Machine {
     if (program === 'useradd') this.ids.passwd.set(String(args.at(-1)), 900 + this.ids.passwd.size);
     if (program === 'groupadd') this.ids.group.set(first, 800 + this.ids.group.size);
     if (program === 'chmod') chmodSync(this.at(rest[0]), first);
-    if (program === 'chown') {
-      const [user, group] = first.split(':');
-      const [account, file] = [this.findAccount(user, group), this.at(rest[0])];
-      if (!account) return `invalid user: ${first}`;
-      for (const path of args.includes('-R') ? this.files.list(file) : [file]) this.files.set(path, account);
-    }
+    if (program === 'chown') return this.changeOwner(first, rest, args);
     if (program !== 'systemctl') return undefined;
     if (rest[0]?.startsWith('nginx')) return void this.nginx.control(first);
     return this.systemd.control(first, rest, args.includes('--now'));
+  }
+
+  /** Like `chown`, which changes a directory after its content. */
+  private changeOwner(owner: string, paths: readonly string[], options: readonly string[]): string | undefined {
+    const parse = (text: string): Partial<Account> => {
+      const [user, group] = text.split(':');
+      return {
+        ...(user && { uid: this.ids.passwd.get(user) ?? NaN }),
+        ...(group && { gid: this.ids.group.get(group) ?? NaN }),
+      };
+    };
+    const [to, from] = [owner, options.find((word) => word.startsWith('--from='))?.slice(7) ?? ''].map(parse);
+    if ([to, from].flatMap(Object.values).includes(NaN)) return `invalid user: ${owner}`;
+    const files = paths.flatMap((path) =>
+      options.includes('-R') ? this.files.list(this.at(path)).reverse() : this.at(path),
+    );
+    for (const file of files) {
+      const { uid, gid } = this.files.get(lstatSync(file));
+      if (uid === (from.uid ?? uid) && gid === (from.gid ?? gid)) this.files.set(file, { uid, gid, ...to });
+    }
+    return undefined;
   }
 
   /** A service exits unless its user exists, and can read its settings, its token and its directory. */

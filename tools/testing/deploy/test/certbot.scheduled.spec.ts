@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { issueCertificate, type TestCertificate } from '@secagg/test-support/certificates';
 import { eventually } from '@secagg/test-support/wait';
 import { describeWithSystemd, Machines } from './support/machines';
-import { HOST, installPackage, readBlocks } from './support/systemd-deployment';
+import { HOST, installPackage, readBlocks, toScrape } from './support/systemd-deployment';
 
 const LIVE = `/etc/letsencrypt/live/${HOST}`;
 const SECAGG = '/opt/secagg/bin/secagg';
@@ -46,7 +46,7 @@ describeWithSystemd()('a server with certbot', () => {
 
   async function readGauge(port: number, name: string, certificate = 'server'): Promise<number> {
     const series = `secure_agg_tls_${name}_seconds{certificate="${certificate}"} `;
-    const lines = (await attempt(`curl -fsS 127.0.0.1:${port}/metrics`)).split('\n');
+    const lines = (await attempt(toScrape(port))).split('\n');
     return Number(lines.find((line) => line.startsWith(series))?.slice(series.length));
   }
 

@@ -17,6 +17,7 @@ import {
   MACHINES,
   MEMBERS,
   readBlocks,
+  toScrape,
   useDeployment,
   waitFor,
 } from './support/systemd-deployment';
@@ -62,7 +63,7 @@ describeWithSystemd()(`an installation of ${LAST_RELEASE.version}`, () => {
   /** Returns the versions that the running coordinator and nodes report. */
   async function readVersions(): Promise<string[]> {
     const services = [['server', 9400] as const, ...MEMBERS.map((member) => [member, 9500] as const)];
-    const scrapes = services.map(([name, port]) => run(name, `curl -fsS 127.0.0.1:${port}/metrics`));
+    const scrapes = services.map(([name, port]) => run(name, toScrape(port)));
     const versions = (await Promise.all(scrapes)).map(
       (text) => /^secure_agg_build_info\{.*\bversion="(.*?)"/m.exec(text)?.[1],
     );
@@ -89,6 +90,7 @@ describeWithSystemd()(`an installation of ${LAST_RELEASE.version}`, () => {
     const listEnabled = (): Promise<string> => run('server', 'ls /etc/systemd/system/*.wants | grep secagg');
     const enabled = await listEnabled();
     await run('berlin', `echo 'export OWN=retained' >> ${PROFILE}`);
+    await run('server', 'cp /etc/secagg/monitor.key /root/former-token');
     await upgrade('server');
     expect(await listEnabled()).toBe(enabled);
     expect(await run('server', 'cat /etc/nginx/conf.d/secagg.conf')).toContain('proxy_max_temp_file_size');
@@ -113,6 +115,13 @@ describeWithSystemd()(`an installation of ${LAST_RELEASE.version}`, () => {
     }
     expect(await fleet.scrapeWithToken('berlin', 9500, '/var/lib/secagg-join/monitor.key')).toBe('200');
     expect(await run('server', 'systemctl start secagg-backup && ls /var/lib/secagg-backup')).toMatch(/\.backup$/);
+  });
+
+  step('has moved the coordinator to its own user, with its token', async () => {
+    const owners = 'find /etc/secagg/* /var/lib/secagg-* -printf "%u:%g\\n" | sort -u';
+    expect(await run('server', owners)).toBe('secagg-coordinator:secagg-coordinator');
+    expect(await run('server', 'ls /etc/secagg | grep monitor')).toBe('coordinator-monitor.key');
+    expect(await fleet.scrapeWithToken('server', 9400, '/root/former-token')).toBe('200');
   });
 
   step("trusts the fleet's certificate authority only in Secagg's commands", async () => {
@@ -143,7 +152,8 @@ describeWithSystemd()(`an installation of ${LAST_RELEASE.version}`, () => {
     await run(
       'server',
       `systemctl stop ${unit}
-      install -d -o secagg -g secagg -m 0700 /srv/database && mv /var/lib/secagg-coordinator/* /srv/database
+      install -d -m 0700 /srv/database && mv /var/lib/secagg-coordinator/* /srv/database
+      chown -R secagg:secagg /srv/database /etc/secagg/*
       sed -i 's|/var/lib/secagg-coordinator|/srv/database|' /etc/secagg/coordinator.json
       sed -e 's| SECAGG_DATA_DIR=[^ ]*||' -e '/^ProtectSystem=/d' /mnt/units/${unit} > /etc/systemd/system/${unit}
       systemctl daemon-reload && systemctl start ${unit}`,

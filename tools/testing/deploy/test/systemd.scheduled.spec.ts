@@ -12,6 +12,7 @@ import {
   MACHINES,
   MEMBERS,
   readBlocks,
+  toScrape,
   useDeployment,
   waitFor,
 } from './support/systemd-deployment';
@@ -128,14 +129,14 @@ describeWithSystemd()('the production deployment', () => {
   });
 
   step('accepts the forms of earlier guides', async () => {
-    const asUser = 'runuser -u secagg -- secagg';
+    const [asUser, asCoordinator] = ['secagg', 'secagg-coordinator'].map((user) => `runuser -u ${user} -- secagg`);
     expect(await run('berlin', `cd /var/lib/secagg-join && ${asUser} doctor && ${asUser} status`)).toContain(
       'node berlin: well',
     );
     expect(await run('berlin', 'SECAGG_CONFIG=/var/lib/secagg-join/router-node.json secagg status')).toContain(
       'berlin',
     );
-    expect(await run('server', `cd /etc/secagg && SECAGG_CONFIG=coordinator.json ${asUser} doctor`)).toContain(
+    expect(await run('server', `cd /etc/secagg && SECAGG_CONFIG=coordinator.json ${asCoordinator} doctor`)).toContain(
       '/var/lib/secagg-coordinator is writable',
     );
   });
@@ -159,7 +160,7 @@ describeWithSystemd()('the production deployment', () => {
   });
 
   step('accepts the monitor tokens, and reloads without /bin/kill', async () => {
-    expect(await fleet.scrapeWithToken('server', 9400, '/etc/secagg/monitor.key')).toBe('200');
+    expect(await fleet.scrapeWithToken('server', 9400, '/etc/secagg/coordinator-monitor.key')).toBe('200');
     expect(await fleet.scrapeWithToken('server', 9400, '/etc/secagg/authority.pub')).toBe('401');
     for (const member of MEMBERS)
       expect(await fleet.scrapeWithToken(member, 9500, '/var/lib/secagg-join/monitor.key')).toBe('200');
@@ -198,7 +199,7 @@ describeWithSystemd()('the production deployment', () => {
     await expect(run('server', 'systemctl start secagg-backup')).rejects.toThrow('failed');
     expect(await run('server', `ls ${BACKUPS}`)).toBe(before);
     expect(await run('server', 'journalctl --sync && journalctl -u secagg-backup')).toContain('free up space');
-    expect(await run('server', 'curl -fsS 127.0.0.1:9400/metrics')).toContain('{reason="backup_failed"} 1');
+    expect(await run('server', toScrape(9400))).toContain('{reason="backup_failed"} 1');
     expect(await run('server', 'secagg status || true')).toContain('backup_failed');
     const diagnosis = await runDoctor();
     expect(diagnosis).toMatch(/FAULT +backup_failed/);

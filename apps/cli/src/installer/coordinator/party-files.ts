@@ -5,7 +5,7 @@ import { type Environment, nextIdentityFile } from '@secagg/host';
 import { sameBytes, verifyFleet } from '@secagg/protocol/internal';
 import { unlessRefused, withoutNulls } from '@secagg/schema/internal';
 import { FleetDirectory, readAuthorityKey } from '../../fleet-directory/fleet-directory';
-import { isWritten, jsonText, readBytes, readJson } from '../../base/files';
+import { jsonText, readBytes, readJson } from '../../base/files';
 import { CommandError } from '../../base/output';
 import { type CoordinatorConfiguration } from '../../base/configuration-types';
 import { COORDINATOR_SETTINGS, EXECUTABLE, ROLES, SETTINGS_DIRECTORY } from '../../system/layout';
@@ -24,7 +24,6 @@ export interface PartyFiles {
   readonly settings: Settings;
   /** The keys and documents that the settings name. */
   readonly files: ReadonlyMap<string, Uint8Array>;
-  readonly token?: Uint8Array;
 }
 
 export function readSettings(file: string): Settings {
@@ -58,15 +57,14 @@ export function readPartyFiles(
     plan.warnings.push(`${authorityKey} does not belong on the server, because an intruder could admit nodes with it`);
   const settings = readSettings(join(directory, SETTINGS_FILE));
   const present = listNamedFiles(settings).filter((name) => names.includes(name));
-  const token = resolve(directory, String(settings.monitorTokenFile ?? 'monitor.key'));
   return {
     directory,
     settings,
     files: new Map(present.map((name) => [name, readBytes(join(directory, name))])),
-    token: isWritten(token) ? readBytes(token) : undefined,
   };
 }
 
+/** Omits the monitor token, because the maintainer's user can read the source of the operator's copy. */
 function listNamedFiles({ monitorTokenFile: _token, ...settings }: Settings): string[] {
   const names = ['certificate.cbor'];
   for (const [setting, value] of Object.entries(settings)) {

@@ -15,6 +15,7 @@ import { CA_FILE, hasCa } from '../private-ca';
 import { locateProxyFile, planProxy } from '../proxy-variables';
 import { parseVariables, setVariables } from '../../system/environment-file';
 import { isEnabled, isStarted, readUnitVariables } from '../../system/systemd';
+import { checkSeparation } from '../separation/separation';
 import { planStart } from '../units';
 import { planMembership, SHARED_INVITATIONS } from './membership';
 import { checkChosenName, checkInvitation, type NodeState, readNodeState, selectInvitation } from './node-state';
@@ -36,6 +37,7 @@ export function planNode(plan: Plan, request: NodeRequest): void {
     ...readUnitVariables(machine, ROLE.service, locateProxyFile(ROLE)),
     ...parseVariables(text ?? ''),
   };
+  checkSeparation(plan);
   planPreparation(plan, ROLE, request);
   const proxy = planProxy(plan, ROLE, configured);
   // A restore never overwrites files, so a machine without a fleet must not receive a token or settings.

@@ -38,6 +38,13 @@ export function readBlocks(page: string, heading: string): string[] {
   return blocks;
 }
 
+/** Returns the command that reads the metrics of the coordinator or a node, with the token that its unit names. */
+export function toScrape(port: number): string {
+  const unit = port === 9400 ? 'secagg-coordinator' : 'secagg-join';
+  const file = `$(systemctl show --property=Environment ${unit} | grep -o '/etc/secagg/[a-z-]*monitor.key')`;
+  return `curl -fsS -H "Authorization: Bearer $(cat ${file})" 127.0.0.1:${port}/metrics`;
+}
+
 /** Polls slowly, because every check starts a process. A check that throws is repeated. */
 export async function waitFor<T>(what: string, check: () => Promise<T | false>): Promise<T> {
   let lastError: unknown;
@@ -167,7 +174,7 @@ class SystemdDeployment {
   /** Checks that the fleet still serves an earlier result, that the metrics respond, and that the status is well. */
   async expectHealthy(earlier: PublishedSignal): Promise<void> {
     expect(await this.readResult(earlier.signal.aggregation_round)).toEqual(earlier);
-    const scrape = (name: string, port: number) => this.machines.run(name, `curl -fsS 127.0.0.1:${port}/metrics`);
+    const scrape = (name: string, port: number) => this.machines.run(name, toScrape(port));
     expect(await scrape('server', 9400)).toMatch(/^secure_agg_participants\{.*\} \d$/m);
     for (const member of MEMBERS) expect(await scrape(member, 9500)).toMatch(/^secure_agg_privacy_budget/m);
     await this.waitUntilWell();
@@ -179,9 +186,9 @@ class SystemdDeployment {
     return this.machines.run(machine, `find /etc/secagg /var/lib/secagg-* ${names} | sort | xargs sha256sum`);
   }
 
-  /** Returns the status with which a monitor port answers a token. The Host header makes the caller count as remote. */
+  /** Returns the status with which a monitor port answers a token. */
   scrapeWithToken(machine: string, port: number, file: string): Promise<string> {
-    const headers = `-H 'Host: ${machine}' -H "Authorization: Bearer $(cat ${file})"`;
+    const headers = `-H "Authorization: Bearer $(cat ${file})"`;
     return this.machines.run(machine, `curl -s -o /dev/null -w '%{http_code}' ${headers} 127.0.0.1:${port}/metrics`);
   }
 
