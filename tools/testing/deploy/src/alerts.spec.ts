@@ -21,7 +21,8 @@ const promtool = findExecutable('promtool');
 (promtool === undefined ? describe.skip : describe)('promtool', () => {
   it.each([
     ['test rules', 'rules.test.yml'],
-    ['check config', 'prometheus.yml'],
+    // The sample names token files, which only an installation has.
+    ['check config --syntax-only', 'prometheus.yml'],
   ])('passes "%s" for %s', (command, file) => {
     expect(run(promtool as string, [...command.split(' '), deployPath('prometheus', file)])).toMatchObject({
       status: 0,

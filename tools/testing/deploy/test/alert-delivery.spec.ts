@@ -1,6 +1,6 @@
 /**
  * Runs Debian's Prometheus and Alertmanager with the guide's files, and receives their notifications. The test changes
- * only the addresses and the delays, and starts the programs itself instead of through systemd.
+ * only the addresses, the paths and the delays, and starts the programs itself instead of through systemd.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +22,26 @@ jest.setTimeout(300_000);
 const SECTION = ['deploy-and-monitor', 'Receive alerts'] as const;
 const TOKEN = 'the-monitor-token';
 const [prometheusFile, alertmanagerFile] = readGuideBlocks(...SECTION, 'yaml');
-const [query, sendTest] = readGuideCommands(...SECTION).slice(-2);
+const commands = readGuideCommands(...SECTION);
+const [query, sendTest] = commands.slice(-2);
+const PASSWORD = 'the-password';
+const PASSWORD_HASH = '$2b$04$abcdefghijklmnopqrstuujfuDmBVdEpp/rsXBeSw0ec5YfAUJRh.';
+
+/** Returns the options that the guide gives Debian's service. */
+const readArguments = (program: string): string[] =>
+  commands
+    .find((line) => line.endsWith(`> /etc/default/${program}`))
+    ?.split('"')[1]
+    .split(' ') ?? [];
+
+it('lets both programs listen only on loopback', () =>
+  expect(
+    ['prometheus', 'prometheus-alertmanager'].flatMap(readArguments).filter((word) => word.includes('listen-address')),
+  ).toEqual([
+    '--web.listen-address=127.0.0.1:9090',
+    '--web.listen-address=127.0.0.1:9093',
+    '--cluster.listen-address=',
+  ]));
 
 it("gives the sample configuration the guide's Alertmanager", () => {
   const { alerting } = parse(prometheusFile) as { alerting: object };
@@ -53,9 +72,9 @@ needsProgram(needsProgram(describe, 'prometheus'), 'prometheus-alertmanager')("t
 
   async function start(program: string, printedAddress: string, ...args: string[]): Promise<void> {
     const address = adapt(printedAddress);
-    children.push(spawn(program, [`--web.listen-address=${address}`, ...args], { cwd: directory, stdio: 'ignore' }));
+    children.push(spawn(program, [...readArguments(program).map(adapt), ...args], { cwd: directory, stdio: 'ignore' }));
     const isReady = (): Promise<boolean> =>
-      fetch(`http://${address}/-/ready`).then(
+      fetch(`http://${address}/-/ready`, { headers: { authorization: `Basic ${btoa(`admin:${PASSWORD}`)}` } }).then(
         ({ ok }) => ok,
         () => false,
       );
@@ -65,6 +84,7 @@ needsProgram(needsProgram(describe, 'prometheus'), 'prometheus-alertmanager')("t
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'secagg-alert-delivery-'));
     await Promise.all([listen(target), listen(receiver)]);
+    addresses.set('/etc/prometheus', directory);
     addresses.set('secagg.example:9400', `127.0.0.1:${getPort(target)}`);
     addresses.set('https://hooks.example', `http://127.0.0.1:${getPort(receiver)}`);
     for (const port of [9090, 9093]) addresses.set(`127.0.0.1:${port}`, `127.0.0.1:${await freePort()}`);
@@ -72,10 +92,13 @@ needsProgram(needsProgram(describe, 'prometheus'), 'prometheus-alertmanager')("t
       'prometheus.yml': adapt(prometheusFile).replaceAll('30s', '1s'),
       'alertmanager.yml': adapt(alertmanagerFile).replace('route: {', '$& group_wait: 0s,'),
       'rules.yml': readDeployText('prometheus/rules.yml').replace(/^( +)for: .*$/gm, '$1for: 0s'),
-      'monitor.key': `${TOKEN}\n`,
+      'coordinator-monitor.key': `${TOKEN}\n`,
+      'password.key': PASSWORD,
+      'web.yml': `basic_auth_users: { admin: '${PASSWORD_HASH}' }`,
+      netrc: `machine 127.0.0.1 login admin password ${PASSWORD}\n`,
     };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-    const options = ['--config.file=alertmanager.yml', '--storage.path=alerts', '--cluster.listen-address='];
+    const options = ['--config.file=alertmanager.yml', '--storage.path=alerts'];
     await start('prometheus-alertmanager', '127.0.0.1:9093', ...options);
     await start('prometheus', '127.0.0.1:9090', '--config.file=prometheus.yml', '--storage.tsdb.path=series');
   });
@@ -86,7 +109,12 @@ needsProgram(needsProgram(describe, 'prometheus'), 'prometheus-alertmanager')("t
   });
 
   it('scrapes the target with its token', () =>
-    eventually('a scrape', async () => (await runCommand(query)).includes('=> 1')));
+    eventually('a scrape', async () => /^up\{.*\} 1 /m.test(await runCommand(query))));
+
+  it.each(['9090/api/v1/query?query=up', '9093/api/v2/alerts'])(
+    'rejects a local client without the password at %s',
+    async (path) => expect((await fetch(adapt(`http://127.0.0.1:${path}`))).status).toBe(401),
+  );
 
   it('delivers the test alert', async () => {
     await runCommand(sendTest);
