@@ -1,6 +1,6 @@
 /** Expresses an operator's additions, changes and deletions in an installed unit as a drop-in for the shipped unit. */
 import { readShipped } from '../system/layout';
-import { FORMER_LINES, isAddedLater } from './unit-history';
+import { FORMER_LINES, isAddedLater, replaceSharedNames } from './unit-history';
 
 /** A drop-in adds to these lists, unless it first resets them. */
 const LISTS =
@@ -104,7 +104,8 @@ const listLines = (text: string): string[] => [
 ];
 
 /** @param exists returns true if a file exists */
-export function extractEdits(unit: string, installed: string, exists: (path: string) => boolean): UnitEdits {
+export function extractEdits(unit: string, text: string, exists: (path: string) => boolean): UnitEdits {
+  const installed = replaceSharedNames(unit, text);
   const shippedText = readShipped(`systemd/${unit}`);
   const [ownUnit, shippedUnit] = [parseUnit(installed), parseUnit(shippedText)];
   const shippedLines = listLines(shippedText);
