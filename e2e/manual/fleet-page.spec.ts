@@ -192,7 +192,10 @@ it("runs a member's checks", async () => {
     'in the catalogue, 0 not',
   );
   expect(await runAll(readGuideCommands('privacy', 'Check your budget'))).toContain('spent');
-  const report = await runAll(readGuideCommands(REGRESSIONS_GUIDE, 'Check for regressions'));
+  const commands = readGuideCommands(REGRESSIONS_GUIDE, 'Check for regressions');
+  const report = await runAll(
+    commands.map((command) => command.replace('$ROUTER_NODE_TOKEN', '$(cat fleet/token.key)')),
+  );
   expect(JSON.parse(report)).toMatchObject({ regressions: [] });
 });
 
