@@ -44,7 +44,7 @@ function read({ fleet, committee, cluster, pairs, measures = MEASURES, routers =
   };
   return getReliedTerms({
     policy: policy as unknown as FleetPolicy,
-    cluster: { ...terms, ...cluster } as ClusterPolicy,
+    cluster: { ...terms, ...cluster } as unknown as ClusterPolicy,
     roster: listRouters(routers),
   });
 }
