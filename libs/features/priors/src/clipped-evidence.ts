@@ -8,7 +8,7 @@ import { getNoiseVariance } from './score-evidence';
 /** No round shows how high the clipped values were. The estimate is spread up to this multiple of the bound. */
 const ASSUMED_BOUNDS = 10;
 
-export interface ClippedEvidence extends ResolvedEvidence {
+interface ClippedEvidence extends ResolvedEvidence {
   /** Present if no round of comparable weight limits the mean from above. */
   readonly lowerBound?: number | undefined;
 }

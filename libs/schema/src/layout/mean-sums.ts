@@ -7,7 +7,7 @@ import { getDenominator } from './fields';
 import { type KeyedLayout, THRESHOLD_DEVIATIONS } from './presence';
 import { estimateScoreBias } from './selection-bias';
 
-export interface SummedPairs {
+interface SummedPairs {
   readonly layout: KeyedLayout;
   readonly sums: ArrayLike<number>;
   /** The variance of the noise on each coordinate, in squared units. */

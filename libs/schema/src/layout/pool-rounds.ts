@@ -208,7 +208,7 @@ export interface NoisyCount {
 }
 
 /** Reads one field of a total in its natural unit. The layout must have the field. */
-export function readTotal(
+function readTotal(
   fields: readonly FieldSpec[],
   total: PooledSums,
   name: FieldSpec['name'],

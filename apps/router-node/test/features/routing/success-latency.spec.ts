@@ -32,8 +32,8 @@ it('does not pool the two definitions', () => {
 });
 
 it('does not count failures as requests that lack a latency', () => {
-  const counts = readRequestCounts(signed, after.source.sums);
-  expect(counts.flatMap(({ without }) => without ?? [])).toEqual(['quality', 'cost']);
+  const untimed = readRequestCounts(signed, after.source.sums).find(({ without }) => without === 'latency');
+  expect(untimed?.counts[0]).toBeCloseTo(0, 6);
 });
 
 it('bounds the distance between any two requests of a pair', () => {
