@@ -109,6 +109,16 @@ it('runs daily rounds with signals of a day', () => {
   }
 });
 
+it('continues after a late round although the nodes are minutes behind', () => {
+  const { run, skew } = start();
+  skew.ms = 7 * MINUTE_MS;
+  // One late round delays the dates of all later rounds.
+  for (const hours of [0, 6.5, 12, 18]) {
+    nowMs = START_MS + hours * HOUR_MS;
+    expect(run().signal?.participant_count).toBe(3);
+  }
+});
+
 it('rejects a round that the coordinator has left open for a period', () => {
   const { keys, coordinator } = start();
   const open = coordinator.openRound();

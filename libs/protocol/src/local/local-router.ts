@@ -78,6 +78,11 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
     super(routerRole(view.authorityKey), emptyRouter(view));
   }
 
+  /** The high-level API calls `checkWait` and `checkSignalPeriod`, which tolerate a clock that is behind. */
+  get enforcesOwnPeriod(): boolean {
+    return this.periodMs > 0;
+  }
+
   /** Returns the latest signal that a round has published or may still publish. */
   findPreviousSignal(): (PreviousSignal & { readonly claimedMs: number }) | undefined {
     const { lastSignal: last, state } = this;

@@ -79,7 +79,7 @@ export function checkRound(state: RouterState, context: RouterContext, open: Ope
   checkRoundTime(state.view, round, nowMs);
   if (config.start_ms !== undefined)
     checkMark(config, findMark(state), 'an earlier round or a restore has consumed part of its data');
-  checkElapsedPeriod(state, round, nowMs);
+  if (!context.enforcesOwnPeriod) checkElapsedPeriod(state, round, nowMs);
   const { id } = context.identity;
   under('header.certificate', () => certificateOf(state.view, id, 'router', round_time_ms));
   under('header.cluster', () => checkClusterMember(round.policy, id));

@@ -21,6 +21,8 @@ export const MAX_SETTLED_ROUNDS = 20;
 export interface RouterContext {
   readonly identity: Identity;
   readonly limits: RouterLimits;
+  /** Set if the caller enforces each period from the router's own claims, and selects no requests by `start_ms`. */
+  readonly enforcesOwnPeriod?: boolean;
 }
 
 /**
