@@ -203,7 +203,7 @@ describe('with separate parties', () => {
     let coordinator = restart();
     const send = (message: string) => coordinator.handle(message);
     const node = new SecureRewardAggregatorNode(keys.routers[0], { send, save() {} }, { signalPeriodsDisjoint: true });
-    return { node, runRound: () => (coordinator = restart()).runRound(PATIENT) };
+    return { node, runRound: (options = PATIENT) => (coordinator = restart()).runRound(options) };
   }
 
   it('a restarted coordinator remembers the period', async () => {
@@ -214,6 +214,21 @@ describe('with separate parties', () => {
     const [{ published }] = await Promise.all([runRound(), node.participate(undated)]);
     const config = roundConfigMessage.decode(transcriptMessage.decode(published as Bytes).announcement.body);
     expect(config).toMatchObject({ start_ms: START_MS, round_time_ms: START_MS + PERIOD_MS });
+  });
+
+  it('an attempt without any node does not use up the period', async () => {
+    const { node, runRound } = connect();
+    await Promise.all([runRound(), node.participate(undated)]);
+    for (const elapsedMs of [PERIOD_MS, PERIOD_MS + SHORTEST_MS]) {
+      nowMs = START_MS + elapsedMs;
+      expect(await runRound({ collectMs: 1, committeeMs: 1 })).toEqual({
+        signal: null,
+        reason: 'committee_unavailable',
+      });
+    }
+    nowMs = START_MS + 2 * PERIOD_MS;
+    const [{ signal }] = await Promise.all([runRound(), node.participate(undated)]);
+    expect(signal?.aggregation_round).toBe(2);
   });
 
   it('a late participate gives up before the next round', async () => {

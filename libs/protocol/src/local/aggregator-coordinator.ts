@@ -195,7 +195,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       checkExpiry(this.keys);
       // Fail before the committee forms, because no node is online between two periods.
       planPeriod(this.keys.party, this.keys.clock());
-      if (await this.formCommittee(committeeMs))
+      if ((await this.formCommittee(committeeMs)) && (await this.waitForNode(Math.max(collectMs, committeeMs))))
         outcome = await this.collectAndOpen({ minParticipants, collectMs, committeeMs });
       else this.metrics?.roundFailed('committee_unavailable');
       return outcome;
@@ -336,6 +336,12 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       await this.endpoint.waitUntil(() => !this.needsEpoch(), timeoutMs);
     }
     return epochInForce(party.state, clock()) !== undefined;
+  }
+
+  /** Returns whether any node is online. A round without nodes has no outcome, and would use up its period and charge. */
+  private async waitForNode(timeoutMs: number): Promise<boolean> {
+    await this.endpoint.waitUntil(() => this.gauges.hasActiveNode(), timeoutMs);
+    return this.gauges.hasActiveNode();
   }
 
   private async collectAndOpen(options: Required<RunRoundOptions>): Promise<AggregationOutcome> {

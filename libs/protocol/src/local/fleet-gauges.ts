@@ -23,11 +23,19 @@ export class FleetGauges {
     this.lastSeenMs.set(party, this.keys.clock());
   }
 
+  hasActiveNode(): boolean {
+    const nowMs = this.keys.clock();
+    return [...this.lastSeenMs.keys()].some((id) => this.isActive(id, nowMs));
+  }
+
+  private isActive(party: PartyId, nowMs: number): boolean {
+    return Math.abs(nowMs - (this.lastSeenMs.get(party) ?? -Infinity)) <= ACTIVE_WINDOW_MS;
+  }
+
   update(metrics: AggregationMetrics): void {
     const { state } = this.keys.party;
     const nowMs = this.keys.clock();
-    const isActive = ({ id }: { readonly id: PartyId }): boolean =>
-      Math.abs(nowMs - (this.lastSeenMs.get(id) ?? -Infinity)) <= ACTIVE_WINDOW_MS;
+    const isActive = ({ id }: { readonly id: PartyId }): boolean => this.isActive(id, nowMs);
     const certificates = [...state.view.certificates.values()];
     const routers = certificates.filter(({ roles }) => roles.includes('router'));
     const active = routers.filter(isActive).length;
