@@ -5,7 +5,7 @@ import { type ClusterHash, type ClusterPolicy } from '@secagg/schema';
 import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { buildBudgetReport } from './budget';
-import { listWarnings, planProblems, planProblemText, assertPlanAllowed } from './plan-problems';
+import { listScheduleProblems, listWarnings, planProblems, planProblemText, assertPlanAllowed } from './plan-problems';
 import { signPairs } from '../../test/support/signed-pairs';
 
 const createFleet = (cluster: Partial<ClusterPolicy> = {}) =>
@@ -116,6 +116,23 @@ describe.each<[string, Partial<ClusterPolicy>]>([
         expect.stringMatching(/rounds cost .*rho 0\.0002441.* instead of the planned .*rho 0\.001/),
       ]);
     });
+  });
+});
+
+describe('when the colluders of a cluster with periods have outgrown its plan', () => {
+  const { cluster, coordinator, view } = createFleet({ periods: { min_ms: 1000 }, min_assumed_colluders: 3 });
+  const trigger = { kind: 'interval', everyMs: 86_400_000, maxSkippedIntervals: 3, spreadBudget: true } as const;
+  const createOldPlan = (privacy: Partial<ClusterPlan['privacy']>) =>
+    createPlan({ cluster, minParticipantsPerGroup: 3 }, privacy);
+
+  it.each<[string, ClusterPlan['privacy']['rho']]>([
+    ['a fixed cost', 0.001],
+    ['an allocation', { kind: 'horizon', rounds: 100 }],
+  ])('still predicts the budget of %s', (_, rho) => {
+    const planned = { plan: createOldPlan({ rho }), trigger };
+    const report = buildBudgetReport(coordinator.state, planned, [], Date.UTC(2026, 0, 1));
+    expect(report).toMatchObject({ refusal: null, forecast: { cost_rho: expect.any(Number) } });
+    expect(listScheduleProblems(coordinator.state, planned)).toEqual([]);
   });
 });
 

@@ -26,6 +26,7 @@ import { type FleetPolicy } from '@secagg/schema';
 import { unlessRefused } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { withActiveFields } from './active-fields';
+import { withPeriodMinimum } from './periods';
 
 /**
  * Returns a plan's fixed target, which is a number or an allocation of the kind `fixed`. Returns undefined if there is
@@ -65,7 +66,8 @@ export function getAssumedColluders(view: FleetView, plan: ClusterPlan): number 
  * Returns the plan with the target of its next round filled in, ready to be announced.
  * @throws SecaggError `budget_exhausted` if the allocation is used up, or `policy` if the cluster is unknown
  */
-export function withTargetCost(state: CoordinatorState, plan: ClusterPlan, nowMs: number): Omit<RoundPlan, 'round'> {
+export function withTargetCost(state: CoordinatorState, given: ClusterPlan, nowMs: number): Omit<RoundPlan, 'round'> {
+  const plan = withPeriodMinimum(state.view, given);
   const { expectedParticipants, ...privacy } = plan.privacy;
   const target = limitTarget(state.view, plan);
   // A number and 'unsafe-none' are announced as they are. An object is a rule that allocates the target. Even the rule
@@ -124,10 +126,11 @@ type SettledDays = LedgerState['settled'];
  */
 export function estimateCost(
   view: FleetView,
-  plan: ClusterPlan,
+  given: ClusterPlan,
   targetUnits: number,
   settled: SettledDays = new Map(),
 ): EstimatedCost {
+  const plan = withPeriodMinimum(view, given);
   const { privacy, minParticipantsPerGroup: minParticipants, maxParticipants } = plan;
   const colluders = getAssumedColluders(view, plan);
   const { chargeUnits, ...noise } = planRoundNoise(withActiveFields(view, plan), targetUnits, colluders);
