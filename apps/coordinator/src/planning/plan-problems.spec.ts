@@ -6,6 +6,7 @@ import { createSignedLayout, defaultFields } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { buildBudgetReport } from './budget';
 import { listScheduleProblems, listWarnings, planProblems, planProblemText, assertPlanAllowed } from './plan-problems';
+import { withTargetCost } from './round-cost';
 import { signPairs } from '../../test/support/signed-pairs';
 
 const createFleet = (cluster: Partial<ClusterPolicy> = {}) =>
@@ -133,6 +134,12 @@ describe('when the colluders of a cluster with periods have outgrown its plan', 
     const report = buildBudgetReport(coordinator.state, planned, [], Date.UTC(2026, 0, 1));
     expect(report).toMatchObject({ refusal: null, forecast: { cost_rho: expect.any(Number) } });
     expect(listScheduleProblems(coordinator.state, planned)).toEqual([]);
+  });
+
+  it('raises a number of colluders that the plan states', () => {
+    const plan = createOldPlan({ assumedColluders: 2 });
+    expect(planProblems(view, plan)).toEqual([]);
+    expect(withTargetCost(coordinator.state, plan, Date.UTC(2026, 0, 1)).privacy.assumedColluders).toBe(3);
   });
 });
 

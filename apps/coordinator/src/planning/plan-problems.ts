@@ -21,7 +21,7 @@ import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { rosterTooSmall } from '../conditions/router-conditions';
 import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
 import { eligibleRouters, findCluster, requireCluster } from '../fleet/routers';
-import { estimateCost, getConfiguredUnits, getTargetUnits } from './round-cost';
+import { estimateCost, getAssumedColluders, getConfiguredUnits, getTargetUnits } from './round-cost';
 import { describeConversion, isUnconverted, withSignedUnit } from './conversion';
 import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
@@ -157,7 +157,7 @@ function listNoiseRequirements({ view, plan, policy, policyName }: PlanContext):
   const hasNoise = privacy.rho !== 'unsafe-none';
   // Corrupt committee members count as colluders because they know their own noise, which matters only with noise.
   const minColluders = hasNoise ? leastColluders(view.policy.committee, policy) : policy.min_assumed_colluders;
-  const colluders = privacy.assumedColluders ?? minColluders;
+  const colluders = privacy.assumedColluders === undefined ? minColluders : getAssumedColluders(view, plan);
   return [
     {
       isMet: hasNoise || policy.unsafe_no_noise,

@@ -25,6 +25,7 @@ import {
 import { type FleetPolicy } from '@secagg/schema';
 import { unlessRefused } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
+import { findCluster } from '../fleet/routers';
 import { withActiveFields } from './active-fields';
 import { withPeriodMinimum } from './periods';
 
@@ -57,9 +58,15 @@ function limitTarget(view: FleetView, plan: ClusterPlan): ClusterPlan['privacy']
   return typeof rho === 'number' ? unitsToRho(units) : { kind: 'fixed', units };
 }
 
-/** Returns the number of colluders that the plan assumes, which defaults to the fewest that the policy allows. */
+/**
+ * Returns the number of colluders that the plan assumes, which defaults to the fewest that the policy allows. With
+ * periods, an admission can raise the policy's number, so the plan's number follows it.
+ */
 export function getAssumedColluders(view: FleetView, plan: ClusterPlan): number {
-  return plan.privacy.assumedColluders ?? leastColluders(view.policy.committee, clusterPolicy(view, plan.cluster));
+  const { assumedColluders: planned } = plan.privacy;
+  if (planned === undefined) return leastColluders(view.policy.committee, clusterPolicy(view, plan.cluster));
+  const policy = findCluster(view, plan.cluster);
+  return policy?.periods ? Math.max(planned, policy.min_assumed_colluders) : planned;
 }
 
 /**
@@ -69,6 +76,7 @@ export function getAssumedColluders(view: FleetView, plan: ClusterPlan): number 
 export function withTargetCost(state: CoordinatorState, given: ClusterPlan, nowMs: number): Omit<RoundPlan, 'round'> {
   const plan = withPeriodMinimum(state.view, given);
   const { expectedParticipants, ...privacy } = plan.privacy;
+  if (privacy.assumedColluders !== undefined) privacy.assumedColluders = getAssumedColluders(state.view, plan);
   const target = limitTarget(state.view, plan);
   // A number and 'unsafe-none' are announced as they are. An object is a rule that allocates the target. Even the rule
   // `fixed` goes through `allocatedRho`, which checks the remaining budget and applies the policy's limit.
