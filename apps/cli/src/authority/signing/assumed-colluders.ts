@@ -6,14 +6,22 @@ import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { countMembers } from './period-minimum';
 
 /**
- * A directory from before 0.20.0 has no record of the choice, but shows the options that created it. If its first nodes
- * already called for more colluders than the policy assumes, the operator has lowered the number since.
+ * A directory from before 0.20.0 has no record of the choice, but shows the options that created it. Only the first
+ * cluster of a few named nodes begins with fewer colluders by default. In any other cluster, the operator has chosen a
+ * low number.
  */
 export function hasDefaultColluders(directory: FleetDirectory, cluster: ClusterPolicy): boolean {
-  const { init_options: created = {} } = directory.record();
-  if ('--assumed-colluders' in created || readChoices(directory, cluster.cluster).has_chosen_colluders) return false;
-  const firstNodes = JSON.parse(created['--nodes'] ?? '[]') as string[];
-  return followColluders({ policy: directory.policy(), cluster }, firstNodes.length) === cluster.min_assumed_colluders;
+  const nodes = countFirstNodes(directory, cluster);
+  if (nodes === undefined || readChoices(directory, cluster.cluster).has_chosen_colluders) return false;
+  return followColluders({ policy: directory.policy(), cluster }, nodes) === cluster.min_assumed_colluders;
+}
+
+/** Returns the number of names in `--nodes`, or undefined if that number did not select the cluster's colluders. */
+function countFirstNodes(directory: FleetDirectory, { cluster: hash }: ClusterPolicy): number | undefined {
+  const { clusters, init_options: created = {} } = directory.record();
+  const isFirst = Object.entries(clusters).some(([id, known]) => id === created['--cluster'] && known.hash === hash);
+  if (!isFirst || !('--nodes' in created) || '--assumed-colluders' in created) return undefined;
+  return (JSON.parse(created['--nodes']) as string[]).length;
 }
 
 /**
