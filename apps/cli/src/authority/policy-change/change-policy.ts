@@ -16,7 +16,7 @@ import { type FleetRecord } from '../../fleet-directory/fleet-record';
 import { clusterName } from '../../fleet-directory/fleet-lookup';
 import { completeRoster } from '../signing/renewals';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
-import { hasDefaultColluders } from '../signing/assumed-colluders';
+import { hasDefaultColluders, readChosenMinimums } from '../signing/assumed-colluders';
 import { listCountedRouters } from '../signing/period-minimum';
 import { warnAboutNames } from '../policy/catalogue-names';
 import {
@@ -153,7 +153,7 @@ function describeKnownFleet(
   return {
     clusters: record.clusters,
     owners: record.owners,
-    chosenMinimums: record.chosen_minimums,
+    chosenMinimums: readChosenMinimums(directory, directory.document('policy') ? directory.policy().clusters : []),
     hasDefaultColluders: (cluster) => hasDefaultColluders(directory, cluster),
     intervalMs: plan?.trigger?.everyMs,
     routers,

@@ -40,3 +40,24 @@ describe('when the directory has no record that the operator lowered the collude
     expect(readTerms(fleet, 1).colluders).toBe(1);
   });
 });
+
+describe('when another copy of the directory has raised the colluders', () => {
+  let fleet: AuthorityCopy;
+  beforeEach(async () => {
+    fleet = await createFleetOfFour();
+    const maintainer = fleet.copy();
+    maintainer.admit('e');
+    fleet.merge(maintainer.documents);
+  });
+
+  it('leaves two honest routers after a revocation', () => {
+    fleet.revoke('e');
+    expect(readTerms(fleet)).toEqual({ colluders: 2, minimum: 4 });
+  });
+
+  it('leaves two honest routers in the next policy', async () => {
+    fleet.revoke('e');
+    await run('fleet policy --cluster default', fleet);
+    expect(readTerms(fleet)).toEqual({ colluders: 2, minimum: 4 });
+  });
+});

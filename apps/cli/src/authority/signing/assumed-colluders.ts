@@ -1,5 +1,5 @@
 /** Makes the number of assumed colluders rise with the roster, unless the operator has chosen it. */
-import { fitChosenMinimum, followColluders } from '@secagg/protocol/internal';
+import { type ChosenMinimums, fitChosenMinimum, followColluders } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { readChoices } from '../../fleet-directory/cluster-choices';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
@@ -24,19 +24,32 @@ function countFirstNodes(directory: FleetDirectory, { cluster: hash }: ClusterPo
   return (JSON.parse(created['--nodes']) as string[]).length;
 }
 
-/**
- * Returns the policy's clusters with the colluders that these routers call for. If that number rises, this also raises
- * the recorded minimum of a round, so that enough honest routers remain if the roster shrinks again.
- */
+/** Returns the policy's clusters with the colluders that these routers call for. */
 export function raiseColluders(directory: FleetDirectory, routers: readonly string[]): ClusterPolicy[] {
   const policy = directory.policy();
   return policy.clusters.map((cluster) => {
     const colluders = followColluders({ policy, cluster }, countMembers(cluster, routers));
     if (colluders === cluster.min_assumed_colluders || !hasDefaultColluders(directory, cluster)) return cluster;
-    const record = directory.record();
-    const chosen = record.chosen_minimums?.[cluster.cluster] ?? cluster.min_participants_per_group;
-    const minimums = { ...record.chosen_minimums, [cluster.cluster]: fitChosenMinimum(chosen, colluders) };
-    directory.writeRecord({ ...record, chosen_minimums: minimums });
     return { ...cluster, min_assumed_colluders: colluders };
   });
+}
+
+/**
+ * Returns the chosen minimums of a round. If a cluster's colluders have risen, its minimum leaves enough honest routers
+ * after the roster shrinks again. The record cannot show that rise, because another copy may have signed it.
+ */
+export function readChosenMinimums(directory: FleetDirectory, clusters: readonly ClusterPolicy[]): ChosenMinimums {
+  const minimums = { ...directory.record().chosen_minimums };
+  for (const cluster of clusters.filter((entry) => hasRisenColluders(directory, entry))) {
+    const chosen = minimums[cluster.cluster] ?? cluster.min_participants_per_group;
+    minimums[cluster.cluster] = fitChosenMinimum(chosen, cluster.min_assumed_colluders);
+  }
+  return minimums;
+}
+
+function hasRisenColluders(directory: FleetDirectory, cluster: ClusterPolicy): boolean {
+  const nodes = countFirstNodes(directory, cluster);
+  if (nodes === undefined || !cluster.periods) return false;
+  const initial = { policy: directory.policy(), cluster: { ...cluster, min_assumed_colluders: 0 } };
+  return followColluders(initial, nodes) < cluster.min_assumed_colluders && hasDefaultColluders(directory, cluster);
 }

@@ -55,14 +55,18 @@ export function computeMinimum(
  * Members cannot see invitations, so they could not distinguish a cancelled one from a weaker policy. A minimum
  * therefore never falls further than they accept without consent.
  */
-export function applyMinimums(directory: FleetDirectory, clusters: readonly ClusterPolicy[]): ClusterPolicy[] {
+export function applyMinimums(
+  directory: FleetDirectory,
+  clusters: readonly ClusterPolicy[],
+  minimums: ChosenMinimums,
+): ClusterPolicy[] {
   const [before, after, counted] = [listRosterRouters, listCertifiedRouters, listCountedRouters].map((list) =>
     list(directory),
   );
   return clusters.map((cluster) => {
     const earlier = { minimum: cluster.min_participants_per_group, routers: countMembers(cluster, before) };
     const lowest = getLowestMinimum(earlier, countMembers(cluster, after));
-    const minimum = computeMinimum(cluster, counted, directory.record().chosen_minimums);
+    const minimum = computeMinimum(cluster, counted, minimums);
     return { ...cluster, min_participants_per_group: Math.max(minimum, lowest) };
   });
 }
