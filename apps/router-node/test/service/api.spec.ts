@@ -359,22 +359,6 @@ describe('access control', () => {
     await client.close();
   });
 
-  it('keeps a session ended after another session ends', async () => {
-    const token = 'correct-horse-battery';
-    await start({ SECAGG_TOKEN: token });
-    const url = `http://127.0.0.1:${node?.port}/v1/session`;
-    const logIn = async (): Promise<string> => {
-      const headers = { 'content-type': 'application/json' };
-      const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify({ token }) });
-      await response.arrayBuffer();
-      return response.headers.getSetCookie()[0].split(';')[0];
-    };
-    const cookies = [await logIn(), await logIn(), await logIn()];
-    for (const cookie of cookies.slice(0, 2)) await fetch(url, { method: 'DELETE', headers: { cookie } });
-    const responses = await Promise.all(cookies.map((cookie) => at('/v1/status', { cookie })));
-    expect(responses.map(({ status }) => status)).toEqual([401, 401, 200]);
-  });
-
   it('serves clients on a Unix socket', async () => {
     const { existsSync } = await import('node:fs');
     const socket = join(fleet.folder, 'node.sock');

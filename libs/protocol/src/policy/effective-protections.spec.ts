@@ -156,7 +156,7 @@ function listFallen(before: Documents, after: Documents): string[] {
 
 const readTerms = ({ policy, roster }: Documents) => getReliedTerms({ policy, cluster: policy.clusters[0], roster });
 
-it('asks for consent whenever a protection falls below the accepted one', () => {
+it('asks for consent whenever a protection falls below the accepted one', async () => {
   const everFallen = new Set<string>();
   const fleets = pick<PolicyChoices>(
     {},
@@ -164,7 +164,7 @@ it('asks for consent whenever a protection falls below the accepted one', () => 
     { sealing: 'xwing', maxPerOrganisation: 1, threshold: 3, candidates: NAMES.slice(0, 7) },
   );
   const steps = fc.array(fc.record({ change: changes, consents: fc.boolean() }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(fleets, steps, (choices, history) => {
       let documents = plan({ roster: NAMES }, { owners: 'several', models: ['m'], ...choices });
       let consented = documents;

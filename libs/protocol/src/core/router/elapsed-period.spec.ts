@@ -27,7 +27,7 @@ function findFailure({ key }: Scenario, clockMs: number): string | undefined {
     fleet.routers[0].check(fleet.coordinator.open(key), clockMs);
     return undefined;
   } catch (error) {
-    return checkOf(error as never);
+    return checkOf(error);
   }
 }
 

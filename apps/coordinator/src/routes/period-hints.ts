@@ -1,0 +1,25 @@
+/** The hints about its period that a node sends with a poll for a round (docs/design/protocol.md, "Periods"). */
+import { type Call, integerText } from '@secagg/http';
+import { SecaggError } from '@secagg/schema';
+import { PERIOD_WAIT_HEADER } from '@secagg/schema/internal';
+import * as z from 'zod';
+
+/** Ensures that a due time can be formatted as a date. */
+const LATEST_MARK_MS = Date.UTC(9000, 0);
+
+export const markParameter = integerText(0, LATEST_MARK_MS)
+  .optional()
+  .describe('With periods, the earliest start that the node accepts.');
+
+export const periodWaitHeader = z
+  .string()
+  .regex(/^-?\d{1,15}$/)
+  .optional()
+  .describe('The milliseconds until the node accepts a period that starts at `mark_ms`. Negative if it already does.');
+
+/** @throws SecaggError `invalid` if the header is not an integer */
+export function readPeriodWait(headers: Call['headers']): number | undefined {
+  const { data, error } = periodWaitHeader.safeParse(headers[PERIOD_WAIT_HEADER]);
+  if (error) throw new SecaggError('invalid', `invalid header ${PERIOD_WAIT_HEADER}: expected an integer`);
+  return data === undefined ? undefined : Number(data);
+}
