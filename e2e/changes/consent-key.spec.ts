@@ -2,7 +2,7 @@
 import { RouterNodeClient } from '@secagg/client';
 import { atRest } from '@secagg/crypto';
 import { sealIdentityKey } from '@secagg/crypto/internal';
-import { createNodeOwner } from '@secagg/fixtures/node-owner';
+import { createNodeOwner } from '@secagg/testbed/node-owner';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';
 import { secagg } from '../../apps/cli/test/support/secagg';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ConsentReceipt, type RouterNodeClient } from '@secagg/client';
 import { FleetFiles } from '@secagg/fixtures/fleet';
-import { createNodeOwner } from '@secagg/fixtures/node-owner';
+import { createNodeOwner } from '@secagg/testbed/node-owner';
 import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/fixtures/policy-presets';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol/internal';
