@@ -1,3 +1,4 @@
+import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { DAY_MS } from '@secagg/schema/internal';
 import { SplitOutcomes } from './split-outcomes';
@@ -51,4 +52,20 @@ it.each([
   ['a requested model', fromStatingTracer],
 ])('ignores the outage of %s', (_, create) => {
   expect(record(create, ['gpt-4o'], 'gpt-4o-mini').check(0)).toEqual([]);
+});
+
+describe('when the failures have another spelling than the successes', () => {
+  const [NAME, OLD, NEW] = ['gpt-4o', 'gpt-4o-2024-08-06', 'gpt-4o-2024-11-20'];
+
+  it.each<[string[], number]>([
+    [[NAME], 0],
+    [[NEW], 0],
+    [['another-model'], 0],
+    [[NAME, NEW], 1],
+    [[OLD, NEW], 1],
+    [[OLD], 1],
+  ])('follows the matching of a fleet that lists %j', (models, problems) => {
+    const matcher = new PairMatcher({ models, tasks: ['general'] });
+    expect(record(fromTracer, [NEW], NAME).check(0, matcher)).toHaveLength(problems);
+  });
 });

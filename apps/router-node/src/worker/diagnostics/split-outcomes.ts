@@ -4,6 +4,7 @@
  */
 import { type Condition } from '@secagg/conditions';
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
+import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { toTracerName } from '@secagg/gateway-formats/unknown-names';
 import { DAY_MS } from '@secagg/schema/internal';
@@ -29,6 +30,13 @@ function findOrigin(row: ReportedRow): string | undefined {
   return `group:${observation.model}`;
 }
 
+/** Returns true if both names count as one model. Two snapshots of a model differ if the fleet lists either of them. */
+function isSameModel(first: string, second: string, matcher: PairMatcher | undefined): boolean {
+  const [firstMatch, secondMatch] = [first, second].map((name) => matcher?.matchModel(name));
+  if (firstMatch !== undefined || secondMatch !== undefined) return firstMatch === secondMatch;
+  return normaliseName(first) === normaliseName(second);
+}
+
 export class SplitOutcomes {
   /** A rollback retains the counts, which can only make the finding appear a little earlier. */
   private readonly origins = new Map<string, Origin>();
@@ -47,17 +55,18 @@ export class SplitOutcomes {
     }
   }
 
-  /** Finds the names that have only failures, although their origin has successes under other names. */
-  check(nowMs: number): Condition[] {
+  /**
+   * Finds the names that have only failures, although their origin has successes under other names.
+   * @param matcher undefined unless the policy signs pairs
+   */
+  check(nowMs: number, matcher?: PairMatcher): Condition[] {
     const findings = new Map<string, number>();
     for (const { answered, failed } of this.origins.values()) {
       // A full list may lack the name of a success.
       if (answered.size === 0 || answered.size === MAX_NAMES) continue;
       for (const [name, { calls, atMs }] of failed) {
         if (calls < MIN_FAILURES || Math.abs(nowMs - atMs) >= DAY_MS || answered.has(name)) continue;
-        // Rounds match the spellings of one model, such as its name with and without a date.
-        const normalised = normaliseName(name);
-        if (![...answered].some((other) => normaliseName(other) === normalised)) findings.set(name, calls);
+        if (![...answered].some((other) => isSameModel(name, other, matcher))) findings.set(name, calls);
       }
     }
     return findings.size > 0 ? [failuresUnattributed(Object.fromEntries(findings))] : [];

@@ -112,7 +112,7 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
     notes: [
       ...hooks.check(now()),
       ...tracers.check(now(), tables.account.state.lastArrivalMs),
-      ...splitOutcomes.check(now()),
+      ...splitOutcomes.check(now(), tables.buckets.matcher),
       ...notes,
       ...checkStoreLimits(tables.buckets.signed, tables.sample.sampler, options.config),
     ],
