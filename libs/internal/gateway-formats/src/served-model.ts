@@ -59,6 +59,18 @@ export function readServedModel(payload: JsonObject, aliases: Aliases): string |
   return resolveName(deploymentModel, provider, aliases);
 }
 
+/** Returns true if a LiteLLM call counts under its group only because its row does not name the deployment's model. */
+export function lacksDeploymentModel(payload: JsonObject, aliases: Aliases): boolean {
+  const group = asText(payload.model_group);
+  if (group === undefined || aliases.hasModel(group) || asText(payload.base_model) !== undefined) return false;
+  const model = readDeploymentModel(payload);
+  if (isAzureDeployment(model, payload.custom_llm_provider)) return false;
+  if (model === undefined) return true;
+  // The log's `model` can repeat the group, unlike the hook's field and the log's hidden name.
+  const isFromLog = asObject(payload.secagg) === undefined;
+  return model === group && isFromLog && asText(asObject(payload.hidden_params)?.litellm_model_name) === undefined;
+}
+
 function readDeploymentModel(payload: JsonObject): string | undefined {
   const isFromHook = asObject(payload.secagg) !== undefined;
   // In the hook's row of a failed stream, `model` can be the group, so only `deployment_model` is reliable. Earlier

@@ -11,7 +11,7 @@ import { type GenAiSettings, mapLogRecord, mapSpan } from './otlp/gen-ai';
 import { withSpanContext } from './otlp/span-context';
 import { addPayloadRankingId, addSpanRankingId } from './reported-ranking';
 import { mapScore, type Row } from './rows';
-import { readServedModel } from './served-model';
+import { lacksDeploymentModel, readServedModel } from './served-model';
 import { readPayloadUsage } from './token-usage';
 
 export type ReportSource = 'litellm' | 'traces' | 'logs' | 'scores';
@@ -40,7 +40,8 @@ function completePayloadRow(row: Row, payload: JsonObject, { aliases }: Names): 
     usage: readPayloadUsage(payload),
     hasSeveralChoices: hasSeveralAnswers(payload),
   };
-  const completed = { ...row, call, servedModel: readServedModel(payload, aliases) };
+  const lacksRequestedModel = lacksDeploymentModel(payload, aliases) || undefined;
+  const completed = { ...row, call, servedModel: readServedModel(payload, aliases), lacksRequestedModel };
   return addPayloadRetryMark(addPayloadRankingId(completed, payload), payload);
 }
 

@@ -1,6 +1,12 @@
+import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
+import { createNames } from '@secagg/gateway-formats/names';
+import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
 import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
+import { formatSettings } from '@secagg/gateway-formats/settings';
+import { MAPPERS } from '@secagg/gateway-formats/sources';
 import { DAY_MS } from '@secagg/schema/internal';
+import * as z from 'zod';
 import { SplitOutcomes } from './split-outcomes';
 
 type CreateRow = (name: string, success: boolean) => ReportedRow;
@@ -9,6 +15,7 @@ const fromGroup: CreateRow = (servedModel, success) => ({
   kind: 'observation',
   observation: { model: 'auto', task: 'general', success, latency_s: 1 },
   servedModel,
+  lacksRequestedModel: servedModel === 'auto' || undefined,
 });
 const fromStatingTracer: CreateRow = (model, success) => ({
   kind: 'observation',
@@ -67,5 +74,31 @@ describe('when the failures have another spelling than the successes', () => {
   ])('follows the matching of a fleet that lists %j', (models, problems) => {
     const matcher = new PairMatcher({ models, tasks: ['general'] });
     expect(record(fromTracer, [NEW], NAME).check(0, matcher)).toHaveLength(problems);
+  });
+});
+
+describe("with LiteLLM's own fields", () => {
+  const settings = { names: createNames(createAliases(NO_ALIASES), z.object(formatSettings).parse({}), () => false) };
+  const hook = (model: string) => ({ secagg: {}, deployment_model: model });
+  const hidden = (model: string) => ({ model, hidden_params: { litellm_model_name: model } });
+  const azure = { model: 'gpt-4o', custom_llm_provider: 'azure' };
+
+  it.each<[string, object[], object, number]>([
+    ['reports failures that name only the group', [{ model: 'claude' }], { model: 'gpt-4o' }, 1],
+    ['reports failures that name no model', [{ model: 'claude' }], { model: '' }, 1],
+    ["reports the hook's failures without a deployment", [hook('claude')], { secagg: {} }, 1],
+    ['ignores a client that never names a deployment', [hook('claude'), { secagg: {} }], { secagg: {} }, 0],
+    ["ignores the hook's outage of a deployment with the group's name", [hook('claude')], hook('gpt-4o'), 0],
+    ["ignores the log's outage of a deployment with the group's name", [hidden('claude')], hidden('gpt-4o'), 0],
+    ['ignores the outage of a deployment on Azure', [{ model: 'claude' }], azure, 0],
+  ])('%s', (_, answers, failure, problems) => {
+    const outcomes = new SplitOutcomes();
+    const add = (status: string, fields: object): void => {
+      const payload = { model_group: 'gpt-4o', startTime: 1.8e9, endTime: 1.8e9, status, ...fields };
+      outcomes.add(MAPPERS.litellm(payload, settings as GenAiSettings) as ReportedRow, 0);
+    };
+    for (const answer of answers) add('success', answer);
+    for (let i = 0; i < 20; i++) add('failure', failure);
+    expect(outcomes.check(0)).toHaveLength(problems);
   });
 });

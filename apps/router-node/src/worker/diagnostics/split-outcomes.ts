@@ -25,9 +25,9 @@ function findOrigin(row: ReportedRow): string | undefined {
   const { observation, servedModel } = row;
   const isSpan = row.hasUntestedTracer !== undefined;
   if (isSpan) return row.lacksRequestedModel && `tracer:${toTracerName(row.tracer)}`;
-  // A failure that names another model than its group has been attributed to a deployment.
-  if (servedModel === undefined || (!observation.success && servedModel !== observation.model)) return undefined;
-  return `group:${observation.model}`;
+  // A failure that names its deployment has been attributed, even if that deployment has the name of the group.
+  const isAttributedAnswer = observation.success && servedModel !== undefined;
+  return row.lacksRequestedModel || isAttributedAnswer ? `group:${observation.model}` : undefined;
 }
 
 /** Returns true if both names count as one model. Two snapshots of a model differ if the fleet lists either of them. */
