@@ -102,3 +102,14 @@ describe("with LiteLLM's own fields", () => {
     expect(outcomes.check(0)).toHaveLength(problems);
   });
 });
+
+it('still reports a group after 100 others have been seen', () => {
+  const outcomes = new SplitOutcomes();
+  for (let i = 0; i < 100; i++) {
+    const row = fromGroup('gpt-4o', true);
+    outcomes.add({ ...row, observation: { ...row.observation, model: `group-${i}` } }, 0);
+  }
+  outcomes.add(fromGroup('gpt-4o', true), DAY_MS);
+  for (let i = 0; i < 20; i++) outcomes.add(fromGroup('auto', false), DAY_MS);
+  expect(outcomes.check(DAY_MS)).toHaveLength(1);
+});

@@ -43,9 +43,13 @@ export class SplitOutcomes {
 
   add(row: ReportedRow, atMs: number): void {
     const key = findOrigin(row);
-    if (key === undefined || (!this.origins.has(key) && this.origins.size >= MAX_ORIGINS)) return;
+    if (key === undefined) return;
     const origin: Origin = this.origins.get(key) ?? { answered: new Set(), failed: new Map() };
+    // Retain the latest origins, so that idle groups cannot hide a new one.
+    this.origins.delete(key);
     this.origins.set(key, origin);
+    const [oldest] = this.origins.keys();
+    if (this.origins.size > MAX_ORIGINS) this.origins.delete(oldest);
     const { answered, failed } = origin;
     const name = row.servedModel ?? row.observation.model;
     if (row.observation.success) {
