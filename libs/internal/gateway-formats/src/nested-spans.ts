@@ -56,6 +56,9 @@ export const nameJunction = (trace: string, span: string | undefined): string =>
 export const nameEvidence = (place: SpanPlace, evidence: SpanEvidence): string | undefined =>
   evidence === 'answer' ? undefined : ending(`${evidence}:${place.trace}/${place.span}`, place);
 
+/** Returns the name that the span of a client's retry stores for its parent to find. */
+export const nameRetry = (place: SpanPlace): string => ending(`retry:${place.trace}/${place.parent}`, place);
+
 /** Lists the names that a span's relatives have stored, if they ended together with it. */
 export const namesOf = {
   self: (place: SpanPlace): string[] => listNames('outer', place.span, place),
@@ -69,6 +72,7 @@ export const namesOf = {
   /** Two children can both end together with their parent, but not with each other. */
   possibleSibling: (place: SpanPlace): string[] => endingAround(`inner:${place.trace}/${place.parent}`, place),
   countedChild: (place: SpanPlace): string[] => listNames('inner', place.span, place),
+  retriedChild: (place: SpanPlace): string[] => listNames('retry', place.span, place),
   skippedChild: (place: SpanPlace, reason: SkipReason): string[] => listNames(reason, place.span, place),
   overridingChild: (place: SpanPlace, evidence: SpanEvidence): string[] =>
     listOverridingReasons(evidence).flatMap((reason) => listNames(reason, place.span, place)),

@@ -4,11 +4,12 @@ import {
   listOverridingReasons,
   nameAnySkippedChild,
   nameEvidence,
+  nameRetry,
   namesOf,
   omitPartners,
   type SkippedChild,
 } from '@secagg/gateway-formats/nested-spans';
-import { type RequestIds } from '@secagg/gateway-formats/request-ids';
+import { type Link, type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type IncomingRow, type ReportedRow, type SpanPlace } from '@secagg/gateway-formats/rows';
 import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
 import { type ObservationTables } from '../../store/observations/observation-tables';
@@ -74,12 +75,13 @@ export class SpanNesting {
   add(row: ReportedRow, key: string, addRequest: (row: ReportedRow) => Fate): Fate | undefined {
     if (!isSpan(row)) return addRequest(row);
     const parent = this.findFreeParent(row);
-    const ids = this.resolveIds(row, parent);
+    const ids = this.separateAttempts(row, this.resolveIds(row, parent));
     if (this.skipWithChild(row, ids, key)) return undefined;
     if (parent !== undefined && !this.isKnown(this.listNames(row, namesOf.countedChild)))
       this.lateChildren.push({ row, parent });
 
     const fate = addRequest({ ...row, ids });
+    if (row.isClientRetry) this.storeRetry(row);
     if (fate.kind !== 'ignored') this.storeEvidence(row);
     else if (fate.reason === 'reserved_name') this.noteSkipped(row, fate.reason);
     return fate;
@@ -122,6 +124,36 @@ export class SpanNesting {
       const name = place && nameEvidence(place, row.nesting.evidence);
       if (name !== undefined && id !== undefined) names.putName(name, id);
     }
+  }
+
+  private storeRetry(row: SpanRow): void {
+    const { names } = this.batch;
+    const id = names.first([row.ids.own]);
+    for (const place of [row.nesting.place, this.resolved.get(row)])
+      if (place?.parent !== undefined && id !== undefined) names.putName(nameRetry(place), id);
+  }
+
+  /**
+   * A parent can end together with a failed attempt, and share its response id with the client's retry. It must not
+   * connect the two, because the retry's mark would then exclude the first attempt too.
+   */
+  private separateAttempts(row: SpanRow, ids: RequestIds): RequestIds {
+    const { names } = this.batch;
+    const { links = [] } = ids;
+    const parent = row.isClientRetry ? names.first(this.listNames(row, namesOf.parent)) : undefined;
+    if (parent !== undefined && this.junctions.hasMergedChild(parent, row.nesting.place)) {
+      const toParent = links.flatMap(({ partners }) => partners).filter((name) => names.first([name]) === parent);
+      return omitPartners(ids, toParent);
+    }
+
+    const childNames = this.listNames(row, namesOf.countedChild);
+    const child = names.first(childNames);
+    if (child === undefined || links.every(({ partners }) => (names.first(partners) ?? child) === child)) return ids;
+    const retryNames = this.listNames(row, namesOf.retriedChild);
+    names.lookUp(retryNames);
+    const preferRetry = (link: Link): Link =>
+      link.partners.includes(childNames[0]) ? { ...link, partners: [...retryNames, ...link.partners] } : link;
+    return { ...ids, links: links.map(preferRetry) };
   }
 
   /** Gives each parent the outcome of its late child. */
