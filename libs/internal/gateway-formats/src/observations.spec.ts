@@ -37,6 +37,14 @@ describe('a batch of observations', () => {
     expect(codes(parseBatch('application/x-ndjson', bytes(text)))).toEqual([good, ['malformed', undefined], good]);
   });
 
+  it.each([
+    ['NaN', '"latency_s":NaN'],
+    ['a repeated key', '"latency_s":1,"latency_s":2'],
+  ])('retains the outcome of a row with %s for the status', (_, member) => {
+    const [row] = parseBatch('application/json', bytes(`[{"model":"m","task":"t","success":false,${member}}]`));
+    expect(row).toMatchObject({ problem: { code: 'invalid' }, call: { model: 'm', success: false } });
+  });
+
   it('reads lines that are sent as application/json', () => {
     const body = bytes(`${JSON.stringify(good)}\n${JSON.stringify(good)}\n`);
     expect(requireAllValid(parseBatch('application/json', body))).toEqual([good, good]);

@@ -39,7 +39,12 @@ export function parseBatch(
     if (rows.length + slice.length > MAX_BATCH)
       throw new SecaggError('too_large', `too many observations in one request (limit: ${MAX_BATCH}); split the batch`);
     // Validate each row immediately, so that the values of invalid rows do not accumulate.
-    for (const row of slice) rows.push('problem' in row ? row : tryParse(addTask(row.value, defaultTask), aliases));
+    for (const row of slice) {
+      if ('problem' in row) {
+        const { rejectedValue, ...rejection } = row;
+        rows.push({ ...rejection, call: describeRejectedCall('observations', rejectedValue, aliases) });
+      } else rows.push(tryParse(addTask(row.value, defaultTask), aliases));
+    }
   }
   return rows;
 }

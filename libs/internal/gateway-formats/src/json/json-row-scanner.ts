@@ -14,7 +14,11 @@ export type RowResult =
       /** The row's size, if it has too many values to build. Reading it can then throw (see `value-limit.ts`). */
       readonly deferredBytes?: number;
     }
-  | { readonly problem: SecaggError };
+  | {
+      readonly problem: SecaggError;
+      /** The row's value, if it violates only a strict rule. */
+      readonly rejectedValue?: unknown;
+    };
 
 export interface RowRules {
   readonly maxRowBytes: number;
@@ -121,20 +125,22 @@ export class RowScanner {
 
   private parseBuffer(): RowResult {
     const bytes = this.buffer.subarray(0, this.length);
+    let value: unknown;
     try {
       if (this.values > MAX_VALUES) return parseDenseRow(bytes, this.rules.strict);
       const text = bytes.toString();
-      const value = parseRow(text, bytes, this.rules.strict);
+      const parsed = parseRow(text, bytes);
+      value = parsed.value;
       if (!this.rules.strict) return { value };
+      if (parsed.hasBareWords) throw describeBareWord(value);
       if (text.includes('\uFFFD') && !isUtf8(bytes)) throw new SecaggError('invalid', 'the row is not valid UTF-8');
       // A flat object without duplicates has one key for each colon, so most rows can skip the duplicate check.
       if (this.colons !== Object.keys(asObject(value) ?? {}).length)
         checkJsonStructure(text, 'the row', { uniqueKeys: true });
       return { value };
     } catch (error) {
-      return {
-        problem: error instanceof SecaggError ? error : new SecaggError('malformed', 'the row is not valid JSON'),
-      };
+      if (error instanceof SecaggError) return { problem: error, rejectedValue: value };
+      return { problem: new SecaggError('malformed', 'the row is not valid JSON') };
     }
   }
 
@@ -181,21 +187,22 @@ function parseDenseRow(bytes: Buffer, strict: boolean): RowResult {
   return { value: parseDeferred(text, new ValueBudget('the row')), deferredBytes: bytes.length };
 }
 
-function parseRow(text: string, bytes: Buffer, strict: boolean): unknown {
+function parseRow(text: string, bytes: Buffer): { value: unknown; hasBareWords: boolean } {
   try {
-    return JSON.parse(text);
+    return { value: JSON.parse(text), hasBareWords: false };
   } catch (error) {
     if (!text.includes('NaN') && !text.includes('Infinity')) throw error;
-    const value: unknown = JSON.parse(quoteBareNumbers(bytes).toString());
-    if (!strict) return value;
-    // Reading NaN as a string would make `"id": NaN` an id that many rows share.
-    const [path, word] = Object.entries(asObject(value) ?? {}).find(([, member]) => BARE_WORDS.has(member)) ?? [];
-    const subject =
-      path === undefined ? 'the row contains NaN or Infinity' : `${path.slice(0, 100)} is ${String(word)}`;
-    throw new SecaggError('invalid', `${subject}, which JSON does not allow; send null or omit the field`, {
-      path: path?.slice(0, 100) ?? '',
-    });
+    return { value: JSON.parse(quoteBareNumbers(bytes).toString()), hasBareWords: true };
   }
+}
+
+/** A strict reader rejects such a row, because reading NaN as a string would make `"id": NaN` an id that many rows share. */
+function describeBareWord(value: unknown): SecaggError {
+  const [path, word] = Object.entries(asObject(value) ?? {}).find(([, member]) => BARE_WORDS.has(member)) ?? [];
+  const subject = path === undefined ? 'the row contains NaN or Infinity' : `${path.slice(0, 100)} is ${String(word)}`;
+  return new SecaggError('invalid', `${subject}, which JSON does not allow; send null or omit the field`, {
+    path: path?.slice(0, 100) ?? '',
+  });
 }
 
 const BARE_WORDS: ReadonlySet<unknown> = new Set(['NaN', 'Infinity', '-Infinity']);
