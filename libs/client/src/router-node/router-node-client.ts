@@ -167,6 +167,7 @@ export class RouterNodeClient extends PartyClient {
    * a later policy is weaker still.
    */
   async acceptPolicy(version: number, options: CallOptions & { readonly owner: NodeOwner }): Promise<ConsentReceipt> {
+    checkCall(options ?? {}, { ...CALL_OPTIONS, owner: 'sensitive' });
     const { owner, ...call } = options ?? {};
     const consent = { policy_version: version };
     const request = { method: 'POST', target: '/v1/consent', body: Buffer.from(encodeJson(consent)) };
