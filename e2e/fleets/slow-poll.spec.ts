@@ -13,13 +13,13 @@ const POLLS_OF_OTHERS = 3;
 const fleet = new Fleet();
 afterAll(() => fleet.close());
 
-it('starts the first round only after the newest node has polled again', async () => {
+it('starts the first round only after the youngest node has polled again', async () => {
   const newest = fleet.ids[fleet.ids.length - 1];
   await fleet.initialise({ options: '--models m --tasks chat --every-s 3600' });
   await fleet.startCoordinator();
   await fleet.enrol();
 
-  // After the skip, the newest node stays between two polls while the others poll several times.
+  // After the skip, the youngest node stays between two polls while the others poll several times.
   const skippedMs = Date.now() + HOUR_MS;
   const polls = new Map<string | null, number>();
   const haveOthersPolled = (): boolean =>

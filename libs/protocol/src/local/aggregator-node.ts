@@ -366,7 +366,7 @@ export class SecureRewardAggregatorNode {
     const { party, clock } = this.keys;
     checkCluster(signal, this.declared, party.clusterHash ?? config.cluster, 'invalid');
     const nowMs = clock();
-    // `checkRound` can reject an early round too, but cannot say how long to wait.
+    // `checkRound` can reject an early round too, but does not state how long to wait.
     checkUnanswered(party.state, config);
     checkWait(party, nowMs);
     const round = checkRound(party.state, party, open, nowMs);

@@ -71,7 +71,7 @@ const listNodePaths = (plan: Plan, { hasNode, readNodes }: Installation): string
 
 /**
  * Returns undefined if the coordinator already has all of its files.
- * @param isInstalling whether the operator has asked to run the coordinator with these files, whoever owns them
+ * @param isInstalling whether the operator has asked to run the coordinator with these files, regardless of their owner
  * @throws CommandError if the coordinator and the node use the same private file or directory
  */
 export function findTransfer(plan: Plan, installation: Installation, isInstalling: boolean): Transfer | undefined {

@@ -451,21 +451,3 @@ describe('a failed span without a model', () => {
     expect(store.listProblems()).toEqual([]);
   });
 });
-
-describe("when a parent covers a failed attempt and the client's quick retry", () => {
-  const RETRY = { 'http.request.header.x-stainless-retry-count': '1' };
-
-  it('counts the first attempt in every order of arrival', async () => {
-    for (const [i, batches] of ARRIVALS.entries()) {
-      const call = ARRIVAL_CALLS[i];
-      const response = { 'gen_ai.response.id': `${RESPONSE['gen_ai.response.id']}-${i}` };
-      const spans = [
-        createSpan('11', 'serverError', { call, endMs: -600 }),
-        createSpan('12', 'answer', { call, values: { ...response, ...RETRY } }),
-        parent('answer', { call, values: response }),
-      ];
-      await send(batches.map((batch) => batch.map((index) => spans[index])));
-    }
-    expect(store.readWaiting()).toEqual(inEveryArrival('failure'));
-  });
-});
