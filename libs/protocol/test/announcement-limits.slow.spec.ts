@@ -94,6 +94,9 @@ function listPolicyBounds({ config, epoch }: Round): Bound[] {
 function listRouterBounds({ config, view }: Round): Bound[] {
   const units = worstCaseUnits(config);
   const toleranceMs = view.policy.clock_tolerance_ms;
+  const hasPeriod = config.start_ms !== undefined;
+  // A slow clock also shortens the period.
+  const earlierStart = hasPeriod ? { start_ms: now - PERIOD_MS - toleranceMs } : {};
   const afterRound = (highest: number, round: number): Changes => ({
     state: { highestRound: new Map([[config.cluster, highest]]) },
     round: { round: round as never },
@@ -105,7 +108,8 @@ function listRouterBounds({ config, view }: Round): Bound[] {
     ['below the highest epoch', (excess) => ({ state: { highestEpoch: config.epoch + excess } })],
     ['restored', (excess) => ({ state: { restoredAtMs: now - toleranceMs - 1 + excess } })],
     ['s behind', (excess) => ({ nowMs: now + toleranceMs + excess })],
-    ['s ahead', (excess) => ({ nowMs: now - toleranceMs - excess })],
+    ['s ahead', (excess) => ({ nowMs: now - toleranceMs - excess, round: earlierStart })],
+    ...(hasPeriod ? [['too early', (excess) => ({ nowMs: now - PERIOD_MS / 10 - excess })] satisfies Bound] : []),
     ['at most 5 routers', (excess) => ({ round: { min_participants_per_group: 5 + excess } })],
     ['honest quorum', (excess) => ({ limits: { minHonestPerGroup: 3 + excess } })],
     ['limit per round', (excess) => ({ limits: { maxRoundRhoUnits: units - excess } })],

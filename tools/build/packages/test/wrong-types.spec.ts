@@ -75,7 +75,7 @@ describe('an argument that must be bytes', () => {
   }
 
   /** The caller implements an option's callback, and the library supplies its arguments. */
-  const isCallback = ({ owner }: Signature): boolean => owner === 'TransportOptions';
+  const isCallback = ({ owner }: Signature): boolean => owner === 'TransportOptions' || owner === 'NodeOwner';
 
   const cases = signatures.flatMap((signature) =>
     signature.parameters.flatMap((parameter, index) =>
