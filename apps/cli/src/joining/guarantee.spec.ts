@@ -57,11 +57,12 @@ describe('with the guarantee of a recommended policy', () => {
       max_round_rho_units: rhoToBudgetUnits(epsilonToRho(0.5, 1e-6)),
       budget_rho_units: rhoToBudgetUnits(epsilonToRho(8, 1e-6)),
       budget_window_days: 30,
+      members: [],
       min_assumed_colluders: 2,
       min_participants_per_group: 5,
       periods: { min_ms: 3_600_000 },
     };
-    const view = createView(createFleetPolicy(), policy as ClusterPolicy);
+    const view = createView(createFleetPolicy(), policy as unknown as ClusterPolicy);
     return { directory, view, policy } as unknown as JoinPlan & { readonly policy: ClusterPolicy };
   }
 

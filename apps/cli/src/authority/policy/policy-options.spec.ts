@@ -105,9 +105,9 @@ describe('help', () => {
   it('shows defaults for init but not for options that policy preserves', async () => {
     const [first, next] = [await help('init'), await help('policy')];
     expect(first).toContain('committee members (default: 4, or 7 with at least 20 nodes)');
-    expect(first).toContain('committee members (default: 1)');
+    expect(first).toContain('committee members (default: 1, or 0 with fewer than five nodes)');
     expect(next).toContain('stay unchanged');
-    expect(next).toContain('committee members (new cluster: 1)');
+    expect(next).toContain('committee members (new cluster: 1, or 0 with fewer than five nodes)');
     // Only options that are not inherited from the previous policy have defaults.
     expect([...next.matchAll(/\(default: ([^)]*)\)/g)].map(([, value]) => value)).toEqual([
       '1e-6',

@@ -95,10 +95,15 @@ describe('unpaired observations', () => {
 
   it.each([
     ['a non-boolean success', 'x,m1,a,2,3,4,1,0'],
-    ['NaN', 'x,m1,a,1,3,4,NaN,0'],
     ['a missing column', 'x,m1,a,1,3,4,1'],
   ])('rejects %s and reports the line', async (_, line) => {
     await expect(parseOutcomes(observed(...observedRows, line))).rejects.toThrow(/line 6[:;] /);
+  });
+
+  it('rejects a call whose latency is NaN', async () => {
+    await expect(parseOutcomes(observed(...observedRows, 'x,m1,a,1,3,4,NaN,0'))).rejects.toThrow(
+      'call 5 has no latency_s',
+    );
   });
 
   it('rejects a missing column or a missing model–task pair', async () => {
