@@ -37,8 +37,8 @@ function accept(changes: Record<string, string> | undefined, ...args: string[]):
 
 beforeAll(async () => {
   const sealed = sealIdentityKey(atRest(storeKey, random), identity.secretKey, identity.id);
-  const { SECAGG_STORE_KEY_FILE: _file, ...settings } = fleet.environment(identity.id, 1, {
-    SECAGG_COORDINATOR_URL: await claimUnreachableUrl(),
+  const unreachablePort = Number(new URL(await claimUnreachableUrl()).port);
+  const { SECAGG_STORE_KEY_FILE: _file, ...settings } = fleet.environment(identity.id, unreachablePort, {
     SECAGG_IDENTITY_KEY_FILE: fleet.write('sealed.key', sealed, 0o600),
     SECAGG_STORE_KEY: Buffer.from(storeKey).toString('hex'),
     SECAGG_TOKEN_FILE: fleet.write('token', TOKEN, 0o600),
