@@ -16,6 +16,7 @@ import { operatorRequestMessage, signedMessage } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { findExecutable, readDeployText } from '../src/files';
+import { fetchWithToken } from '@secagg/testbed/node-token';
 import { Prometheus } from '@secagg/testbed/prometheus';
 
 jest.setTimeout(600_000);
@@ -120,7 +121,7 @@ const killService = ({ pid }: Service): void => {
     const row = { model: 'large-45', task: 'general', success: true, latency_s: 1 };
     const batch = JSON.stringify(Array.from({ length: 10_000 }, () => row));
     for (let i = 0; i < 2; i++)
-      await fetch(`${url}/v1/observations`, {
+      await fetchWithToken(demoDirectory, `${url}/v1/observations`, {
         method: 'POST',
         body: batch,
         headers: { 'content-type': 'application/json' },
