@@ -99,6 +99,7 @@ export const AGENT_FRAMEWORKS: Readonly<Record<string, Instrumentation>> = {
   Mastra: {
     isTested: true,
     matches: (attributes) => attributes.get('mastra.span.type') === 'model_inference',
+    isInterruptedByProvider: true,
     // An aborted call has the status OK, even if the signal was a timeout.
     isStopped: lacksOutput,
     mayHaveResponded: () => true,

@@ -147,6 +147,7 @@ describe('a span in the latest conventions', () => {
   it.each([
     { 'ai.operationId': 'ai.streamText.doStream' },
     { 'otel.scope.name': 'gen_ai', 'gen_ai.provider.name': 'x' },
+    { 'mastra.span.type': 'model_inference' },
   ])("counts the AI SDK's interruption as a failure in %j", (source) =>
     expect(outcome({ ...source, ...interrupted, ...usage })).toBe(false),
   );
