@@ -82,7 +82,7 @@ jobs:
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
       - run: apt-get update && apt-get install --yes --no-install-recommends buildah debootstrap iproute2 procps
-      - run: npm test -- tools/testing/deploy/test/images.spec.ts
+      - run: npm test -- tools/testing/deploy/test/images.full.spec.ts
         env:
           # Makes the spec fail if it would otherwise skip itself.
           TEST_REQUIRE_IMAGES: 'true'

@@ -1,6 +1,6 @@
 /*
  * A SPIN model of how a round is decided (protocol.md, "Deciding", "Answering" and "Epochs"). The default committee is
- * 2-of-4. `libs/protocol/test/decision-model.spec.ts` checks every state, and confirms that the checker finds each of
+ * 2-of-4. `libs/protocol/test/decision-model.full.spec.ts` checks every state, and confirms that the checker finds each of
  * the bugs that the macros below can inject.
  *
  * Without -DLIVE, the model checks safety. The coordinator and one member are corrupt. The coordinator tries to open two

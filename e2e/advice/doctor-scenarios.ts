@@ -1,4 +1,4 @@
-/** The commands that `secagg doctor` advises. e2e/gateways/doctor-litellm.spec.ts checks a real proxy. */
+/** The commands that `secagg doctor` advises. e2e/gateways/doctor-litellm.full.spec.ts checks a real proxy. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import { listen } from '@secagg/test-support/ports';

@@ -1,4 +1,4 @@
-/** Runs apps/coordinator/test/replicas.spec.ts at full scale. Run `npm run replica-test -- --help` for usage. */
+/** Runs apps/coordinator/test/replicas.full.spec.ts at full scale. Run `npm run replica-test -- --help` for usage. */
 import { realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
@@ -7,7 +7,7 @@ import { scriptCommand } from '../build/command.mjs';
 import { root } from '../build/declarations.mjs';
 
 /** This throws if the spec has moved, even with `--help`. */
-const spec = realpathSync(join(root, 'apps/coordinator/test/replicas.spec.ts'));
+const spec = realpathSync(join(root, 'apps/coordinator/test/replicas.full.spec.ts'));
 
 const positive = (text) => {
   if (!/^[1-9]\d{0,6}$/.test(text)) throw new InvalidArgumentError('Expected a positive integer.');

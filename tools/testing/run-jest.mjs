@@ -8,7 +8,6 @@
  */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { run } from 'jest';
 
@@ -19,6 +18,8 @@ const rootPattern = escapePattern(root.replaceAll(sep, '/'));
 
 /** `npm test` and `npm run test:services` omit these specs unless an argument selects them. */
 const slowSpecs = '\\.slow\\.spec\\.ts$';
+/** `.ci/run all` adds these specs to the gate. */
+const fullSpecs = '\\.full\\.spec\\.ts$';
 /** These specs are too long for every run, repeat a study's figures, or measure the timing of an idle machine. */
 const scheduledSpecs = '\\.scheduled\\.spec\\.ts$';
 /** These specs start services. */
@@ -28,20 +29,11 @@ const serviceSpecs =
 /** These specs test the project's own harnesses, studies and build scripts. */
 const toolSpecs = `${rootPattern}/(tools|libs/support)/`;
 /** The only service spec of the quick tests. */
-const auditedRound = '/e2e/fleets/recommended-fleet\\.spec\\.ts$';
+const auditedRound = '/e2e/rounds/recommended-fleet\\.spec\\.ts$';
 
 /** Returns a pattern that matches the given paths, which are relative to the workspace. */
 const matchPaths = (paths) => `/(${paths.map(escapePattern).join('|')})$`;
 const allExcept = (...patterns) => `^(?!.*(${patterns.join('|')}))`;
-
-/** Returns a pattern that matches the specs that `all` adds to the gate. */
-function readSpecsOutsideGate() {
-  const list = 'tools/testing/outside-gate.txt';
-  const paths = readFileSync(list, 'utf8').match(/^[^#\s]+/gm);
-  const missing = paths.filter((path) => !existsSync(path));
-  if (missing.length > 0) throw new Error(`${list} lists files that do not exist: ${missing.join(', ')}`);
-  return matchPaths(paths);
-}
 
 /** Finds the specs that the scheduled tier repeats with a new seed, or with the versions that other tiers omit. */
 function findVariableSpecs() {
@@ -52,7 +44,7 @@ function findVariableSpecs() {
 
 /** For each tier, returns the patterns of the specs outside it. Ignoring those lets path arguments narrow the tier. */
 const ignoredByTier = {
-  gate: () => [scheduledSpecs, readSpecsOutsideGate()],
+  gate: () => [scheduledSpecs, fullSpecs],
   all: () => [scheduledSpecs],
   scheduled: () => [allExcept(scheduledSpecs, findVariableSpecs())],
 };

@@ -152,7 +152,7 @@ it.each<[string, PolicyPreset, () => Caller]>([
   expect([due[0].detail, contacts]).toEqual([detail, undefined]);
 });
 
-// Replicas need PostgreSQL, so only repeated-on-postgres.spec.ts runs this test.
+// Replicas need PostgreSQL, so only repeated-on-postgres.full.spec.ts runs this test.
 if (CoordinatorFleet.defaultStore !== 'sqlite')
   it('shares and stores the contacts of replicas', async () => {
     await start();

@@ -37,7 +37,7 @@ describe('fleet init --help', () => {
 });
 
 describe('examples', () => {
-  // e2e/manual/fleet-page.spec.ts and the specs in tools/build/packages/test run these sections.
+  // e2e/manual/fleet-page.full.spec.ts and the specs in tools/build/packages/test run these sections.
   const SECTIONS = [
     ['fleet', 'README', 'Start a fleet'],
     ['fleet up', 'README', 'Start a fleet'],

@@ -1,5 +1,5 @@
 /**
- * Checks that the coordinator charges each round exactly once across crashes. killed-on-postgres.spec.ts runs these
+ * Checks that the coordinator charges each round exactly once across crashes. killed-on-postgres.full.spec.ts runs these
  * tests for every change, and the scheduled tier repeats them on SQLite.
  */
 import { unitsToRho } from '@secagg/dp-noise/internal';

@@ -46,7 +46,7 @@ export interface CoordinatorFleetOptions extends PresetOptions {
 export const keys = ['m1:t1', 'm1:t2', 'm2:t1'];
 
 export class CoordinatorFleet extends FleetFiles {
-  /** SQLite, unless repeated-on-postgres.spec.ts has loaded the spec. */
+  /** SQLite, unless repeated-on-postgres.full.spec.ts has loaded the spec. */
   static defaultStore: Store = 'sqlite';
 
   readonly routers: readonly Identity[];

@@ -1,4 +1,4 @@
-/** Covers the batches and settings of spans that outcome-table.spec.ts and the recordings do not produce. */
+/** Covers the batches and settings of spans that outcome-table.full.spec.ts and the recordings do not produce. */
 import { useTestNode } from '../support/use-test-node';
 import { readWaitingObservations, readWaitingOutcomes } from '../support/waiting-outcomes';
 

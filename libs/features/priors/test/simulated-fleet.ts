@@ -104,7 +104,7 @@ function encodeVector({ count, successes, latency, quality, cost }: OwnStatistic
 
 /**
  * The two-sided threshold at which a correct result fails one check with probability below 1e-4, by the normal
- * approximation to the binomial. That gives 1% for all of coverage.spec.ts. Seeds are fixed, so tests are not flaky.
+ * approximation to the binomial. That gives 1% for all of coverage.full.spec.ts. Seeds are fixed, so tests are not flaky.
  */
 export const FALSE_ALARM_DEVIATIONS = 3.9;
 

@@ -1,4 +1,4 @@
-/** A small part of the agents' calls that outcome-table.spec.ts makes through a real LiteLLM proxy. */
+/** A small part of the agents' calls that outcome-table.full.spec.ts makes through a real LiteLLM proxy. */
 import { describeRow, mapBareSpan, settings, type Values } from '../test/map-span';
 import { attributes } from '../test/spans';
 import { mapPayload } from './litellm';

@@ -1,4 +1,4 @@
-/** e2e/upgrades/accepted-terms.spec.ts tests the files that the releases and today's command write. */
+/** e2e/upgrades/accepted-terms.full.spec.ts tests the files that the releases and today's command write. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -4,7 +4,7 @@
  * SECAGG_UNSAFE_CRASH_TRACE names a file, each name is appended to that file the first time it is reached.
  *
  * Each service defines its own names: see apps/coordinator/src/failpoint.ts, apps/router-node/src/failpoint.ts and, for
- * the parent, apps/parent/test/killed.spec.ts.
+ * the parent, apps/parent/test/killed.full.spec.ts.
  */
 import { appendFileSync } from 'node:fs';
 

@@ -1,4 +1,4 @@
-/** Uses the embedded services as an application would, and prints what it saw for embedded-services.spec.ts. */
+/** Uses the embedded services as an application would, and prints what it saw for embedded-services.full.spec.ts. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createServer } from 'node:net';

@@ -1,4 +1,4 @@
-/** Installs the unchanged commit from git. git-install.spec.ts does so without the packages that only tests use. */
+/** Installs the unchanged commit from git. git-install.full.spec.ts does so without the packages that only tests use. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

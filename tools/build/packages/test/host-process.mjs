@@ -1,4 +1,4 @@
-/** The parts of an application for host-process.spec.ts. Importing this file loads neither `fetch` nor Secagg. */
+/** The parts of an application for host-process.full.spec.ts. Importing this file loads neither `fetch` nor Secagg. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,4 +1,4 @@
-/** Tests the CSV reader and the statistics of examples/private-histogram. examples.spec.ts runs the whole example. */
+/** Tests the CSV reader and the statistics of examples/private-histogram. examples.full.spec.ts runs the whole example. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** Checks that the chart gives a sidecar and its gateway the same token. test/chart-fleet.spec.ts runs the sidecar. */
+/** Checks that the chart gives a sidecar and its gateway the same token. test/chart-fleet.full.spec.ts runs the sidecar. */
 import { findContainers, helm, listPods, renderChart, values } from './chart';
 
 const SECRET = 'fleet-router-0-sidecar-token';

@@ -2,7 +2,7 @@ const PORTS = { coordinator: ['8400', '9400'], 'router-node': ['8500', '9500'], 
 
 export type ServiceImage = keyof typeof PORTS;
 
-/** Returns the variables that a service's image sets. test/images.spec.ts compares them with the built images. */
+/** Returns the variables that a service's image sets. test/images.full.spec.ts compares them with the built images. */
 export const getImageEnvironment = (image: ServiceImage): Readonly<Record<string, string>> => ({
   NODE_ENV: 'production',
   SECAGG_HOST: '::',

@@ -6,7 +6,7 @@ import { deployPath, run, workspace } from '../src/files';
 import { describeWithLitellm, runPytest } from './support/litellm-rig';
 
 describeWithLitellm('pytest', () => {
-  // hook-proxy.spec.ts runs these two files, and repeats the tests of logging with other versions of LiteLLM.
+  // hook-proxy.full.spec.ts runs these two files, and repeats the tests of logging with other versions of LiteLLM.
   const files = readdirSync(deployPath('litellm', 'tests')).filter((name) =>
     /^test_(?!(proxy|prices)\.).*\.py$/.test(name),
   );

@@ -29,7 +29,6 @@ it('lists no source file of the coordinator', () => {
 });
 
 it('lists only specs that the gate runs', () => {
-  const outsideGate = readText('tools/testing/outside-gate.txt').split(/\r?\n/);
   const specs = claims.flatMap((claim) => listPaths(claim, 'Specs'));
-  expect(specs.filter((path) => outsideGate.includes(path) || path.includes('.scheduled.'))).toEqual([]);
+  expect(specs.filter((path) => /\.(full|scheduled)\./.test(path))).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
-import { readText, root, trackedFiles } from './tree';
+import { root, trackedFiles } from './tree';
 
 const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' });
 
@@ -37,9 +37,9 @@ describe('in a directory whose name looks like a pattern or a test directory', (
 
   it('selects only the quick specs for npm test', () => {
     const quick = 'libs/schema/src/quick.spec.ts';
-    const others = ['tools/testing/fuzz/src/tool.spec.ts', 'apps/cli/test/service.spec.ts', 'e2e/fleets/fleet.spec.ts'];
-    const listed = readText('tools/testing/outside-gate.txt').match(/^[^#\s]+/gm) ?? [];
-    for (const path of [quick, ...others, ...listed, 'libs/schema/src/long.slow.spec.ts']) createEmptyFile(path);
+    const others = ['tools/testing/fuzz/src/tool.spec.ts', 'apps/cli/test/service.spec.ts', 'e2e/rounds/fleet.spec.ts'];
+    const longer = ['slow', 'full', 'scheduled'].map((tier) => `libs/schema/src/long.${tier}.spec.ts`);
+    for (const path of [quick, ...others, ...longer]) createEmptyFile(path);
     for (const path of trackedFiles(':(glob)tools/testing/*', 'jest.*.cjs', 'tsconfig.base.json'))
       cpSync(join(root, path), join(checkout, path));
     symlinkSync(join(root, 'node_modules'), join(checkout, 'node_modules'), 'junction');

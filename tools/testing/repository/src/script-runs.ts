@@ -8,10 +8,10 @@ interface ScriptRun {
 
 const NOTHING = /^$/;
 
-/** The scripts that test/npm-scripts.spec.ts runs. None of these runs may change a tracked file. */
+/** The scripts that test/npm-scripts.full.spec.ts runs. None of these runs may change a tracked file. */
 export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   prepare: { prints: NOTHING },
-  'test:services': { args: '--listTests', prints: /one-round\.spec\.ts/ },
+  'test:services': { args: '--listTests', prints: /recommended-fleet\.spec\.ts/ },
   adversary: { args: '--listTests', prints: /malicious-announcements\.slow\.spec\.ts/ },
   coverage: { args: 'libs/internal/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },
   mutate: {
@@ -21,17 +21,17 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   simulate: { args: '--routers 10 --dimension 4 --committee 4 --threshold 2', prints: /router_cpu_ms/ },
   bench: { args: '--only accumulation_d100000_ms', prints: /accumulation_d100000_ms +\d/ },
   load: { args: '--routers 4 --seconds 1 --factor 0', prints: /sum verified/ },
-  // fuzz.spec.ts and routes.spec.ts run the same targets with more inputs.
+  // fuzz.full.spec.ts and routes.spec.ts run the same targets with more inputs.
   fuzz: { args: '--help', prints: /Usage: fuzz/ },
   'task-weights': {
     args: '--evaluate --prompts tools/testing/repository/test/prompts.jsonl',
     prints: /test: 1 prompts/,
   },
-  // The script only passes its options to replicas.spec.ts, which CI runs with 80 routers.
+  // The script only passes its options to replicas.full.spec.ts, which CI runs with 80 routers.
   'replica-test': { args: '--help', prints: /Usage: / },
   // crash-test.spec.ts runs the same code with random kills.
   'crash-test': { args: '--list', prints: /^router before-durable:observations-accepted$/m },
-  // simulator.spec.ts runs seeds with the same program.
+  // simulator.full.spec.ts runs seeds with the same program.
   simulator: { args: '--help', prints: /Usage: / },
   soak: { args: '--rounds 6', prints: /^rounds +\d+, [1-9]\d* with a result/m },
   secagg: { args: '--help', prints: /Usage: secagg/ },
@@ -55,11 +55,11 @@ export const RUN_ELSEWHERE: Readonly<Record<string, readonly [file: string, text
   test: ['.ci/run', 'npm test --'],
   lint: ['.ci/run', 'checks=(typecheck lint)'],
   typecheck: ['.ci/run', 'checks=(typecheck lint)'],
-  build: ['tools/testing/repository/test/npm-scripts.spec.ts', 'npm run build'],
-  demo: ['apps/cli/demo/test/demo.spec.ts', "command = 'npm run demo'"],
+  build: ['tools/testing/repository/test/npm-scripts.full.spec.ts', 'npm run build'],
+  demo: ['apps/cli/demo/test/demo.full.spec.ts', "command = 'npm run demo'"],
   settings: ['e2e/manual/settings-table.spec.ts', "settings-table.mjs', ['--check']"],
   reference: ['e2e/manual/settings-table.spec.ts', "reference-tables.mjs', ['--check']"],
-  metrics: ['tools/testing/deploy/src/alerts.spec.ts', "metrics-table.mjs'), '--check'"],
+  metrics: ['tools/testing/deploy/src/alerts.full.spec.ts', "metrics-table.mjs'), '--check'"],
   release: ['tools/testing/repository/src/release.spec.ts', "'run', 'release'"],
-  pack: ['tools/build/packages/test/outside-projects.slow.spec.ts', "'npm', 'run', 'pack'"],
+  pack: ['tools/build/packages/test/outside-projects.full.spec.ts', "'npm', 'run', 'pack'"],
 };

@@ -1,4 +1,4 @@
-/** Runs the scripts that npm-scripts.spec.ts only starts, because their real runs are slow. */
+/** Runs the scripts that npm-scripts.full.spec.ts only starts, because their real runs are slow. */
 import { SCHEDULED_RUNS } from '../src/script-runs';
 import { run, runScript } from './run-script';
 

@@ -1,4 +1,4 @@
-/** Corrupts the transcripts that ten-transcripts.spec.ts only verifies. */
+/** Corrupts the transcripts that ten-transcripts.full.spec.ts only verifies. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

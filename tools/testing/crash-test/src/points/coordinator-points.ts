@@ -4,8 +4,8 @@ import { around, type CrashPoint, type Need, points, serving } from './crash-poi
 
 /**
  * Events that this test does not trigger. `contributions-listed` is written only by coordinators that share a database
- * (see apps/coordinator/test/replicas.spec.ts), and `restored` only after restoring a backup (see
- * e2e/fleets/backup.spec.ts).
+ * (see apps/coordinator/test/replicas.full.spec.ts), and `restored` only after restoring a backup (see
+ * e2e/backups/backup.full.spec.ts).
  */
 type Elsewhere = 'contributions-listed' | 'restored';
 

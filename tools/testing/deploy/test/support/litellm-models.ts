@@ -1,4 +1,4 @@
-/** The proxy configuration of litellm.spec.ts, with one model for each case that affects eligibility or prices. */
+/** The proxy configuration of litellm.full.spec.ts, with one model for each case that affects eligibility or prices. */
 import { deployment, HOOK_CALLBACK } from '@secagg/sandbox/litellm';
 import { MASTER_KEY } from './litellm-rig';
 

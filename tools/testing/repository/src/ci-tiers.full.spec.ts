@@ -38,7 +38,7 @@ describe('the jobs of the GitHub workflow', () => {
   });
 
   it('repeat the property tests and the version matrices every week', () => {
-    const names = ['canonical-cbor.spec.ts', 'hook-proxy.spec.ts', 'node-versions.spec.ts'];
+    const names = ['canonical-cbor.spec.ts', 'hook-proxy.full.spec.ts', 'node-versions.full.spec.ts'];
     expect(scheduled.map((path) => basename(path))).toEqual(expect.arrayContaining(names));
     expect(scheduled).toContain('apps/router-node/test/quotas/neighbours.spec.ts');
   });
@@ -72,7 +72,7 @@ describe('the gate', () => {
     'one-package',
     'changes/quotas',
     'recovery/node',
-    'fleets/maintainer',
+    'authority/maintainer',
     'signal-trial.spec',
   ])('runs every spec whose path contains %s', (part) => {
     const specs = all.filter((path) => path.includes(part));
@@ -93,7 +93,7 @@ describe('npm test without arguments', () => {
   it('runs unit tests of the product, and the recommended fleet', () => {
     const paths = run(process.execPath, 'tools/testing/run-jest.mjs', 'unit', '--listTests');
     const others = paths.map((path) => relative(root, path)).filter((path) => !/^(apps\/.*\/src|libs)\//.test(path));
-    expect(others).toEqual(['e2e/fleets/recommended-fleet.spec.ts']);
+    expect(others).toEqual(['e2e/rounds/recommended-fleet.spec.ts']);
   });
 });
 

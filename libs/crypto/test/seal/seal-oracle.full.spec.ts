@@ -13,7 +13,7 @@ const [epochHash, configHash] = [random(32), random(32)];
 
 /**
  * The suite, word size, dimension and shape overrides of each case. SEAL's plaintext modulus is limited to 2^60, so
- * denser packing is tested in sum.spec.ts.
+ * denser packing is tested in sum.full.spec.ts.
  */
 const cases: [RlweSuiteName, number, number, Partial<RlweShape>][] = [
   ['rlwe-2048', 17, 5000, {}],

@@ -195,7 +195,7 @@ describeWithLitellm('the LiteLLM hook', () => {
       });
     });
 
-    // provider-behaviours.spec.ts covers the other combinations of a route and a provider's API.
+    // provider-behaviours.full.spec.ts covers the other combinations of a route and a provider's API.
     describe.each<{ route: Route; model: string }>([
       { route: CHAT, model: 'large' },
       { route: '/v1/completions', model: 'gpt' },

@@ -14,7 +14,7 @@ const HTTP_SPECS = [
   'libs/internal/coordinator-api/src/http/',
   'apps/coordinator/test/reads.spec.ts',
   'apps/router-node/test/service/api.spec.ts',
-  'apps/router-node/test/service/split-bodies.spec.ts',
+  'apps/router-node/test/service/split-bodies.full.spec.ts',
 ];
 const CLI = 'node_modules/secagg/dist/tools/cli/main.js';
 

@@ -40,7 +40,7 @@ it('covers every option of fleet init', async () => {
     '--decay --watch --judge --routers --owners --requests-per-pair --min-routers-per-pair',
     '--input --measures --max-latency-s --max-usd-per-million-tokens --periods --nodes --dev --quotas',
     '--max-scores-per-pair --allow-http',
-    // members-only.spec.ts tests this option.
+    // members-only.full.spec.ts tests this option.
     '--readers',
   ].flatMap((line) => line.split(' '));
   expect(options.filter((option) => !used.includes(option) && !others.includes(option))).toEqual([]);

@@ -11,7 +11,7 @@ import { CoordinatorFleet } from './support/fleet';
 import { onPostgres } from './support/on-postgres';
 
 /** The subject of these specs is the embedded database: its file, its lock, its disk and its clock. */
-const EMBEDDED_ONLY = ['faults.spec.ts', 'replay-after-restore.spec.ts'];
+const EMBEDDED_ONLY = ['faults.full.spec.ts', 'replay-after-restore.spec.ts'];
 
 const systemClock = Date.now;
 
@@ -30,7 +30,7 @@ jest.mock('../src/replicas', (): typeof replicas => {
 
 /** Omits the slow and scheduled specs, and those that start PostgreSQL themselves. */
 function isRepeated(path: string): boolean {
-  if (!/^[^.]+\.spec\.ts$/.test(path) || EMBEDDED_ONLY.includes(path)) return false;
+  if (!/^[^.]+(\.full)?\.spec\.ts$/.test(path) || EMBEDDED_ONLY.includes(path)) return false;
   const source = readFileSync(join(__dirname, path), 'utf8');
   return /^import .*\/test-coordinator';$/m.test(source) && !/^import .*[/-]postgres';$/m.test(source);
 }

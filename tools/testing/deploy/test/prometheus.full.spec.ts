@@ -1,6 +1,6 @@
 /**
  * Runs a real Prometheus with the rules in deploy/prometheus against a real fleet. Checks that injected failures fire
- * alerts. e2e/alerts/board.spec.ts checks the Grafana dashboard.
+ * alerts. e2e/alerts/board.full.spec.ts checks the Grafana dashboard.
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

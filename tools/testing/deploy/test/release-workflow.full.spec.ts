@@ -1,6 +1,6 @@
 /**
  * Runs the release workflow's own scripts in a copy of the files that they read. The two slow steps have their own
- * specs: outside-projects.slow.spec.ts packs the packages, and images.spec.ts builds the images.
+ * specs: outside-projects.full.spec.ts packs the packages, and images.full.spec.ts builds the images.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';

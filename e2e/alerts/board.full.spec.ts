@@ -19,7 +19,7 @@ type Viewer = keyof typeof SCRAPED;
 
 const VIEWERS = Object.keys(SCRAPED) as Viewer[];
 const LABELS = { operator: "needs a node's metrics", member: "needs the coordinator's metrics", both: undefined };
-/** backups.spec.ts evaluates this panel for a coordinator with a timer. */
+/** backups.full.spec.ts evaluates this panel for a coordinator with a timer. */
 const BACKUP_PANEL = 'Age of latest backup';
 const FAILURE_PANELS = ['Services down', 'Services with a problem', 'Services not ready', 'Alerts'];
 const NODE_FAILURE_PANELS = ['Unhealthy models', 'Success or quality below the fleet', 'Slower than the fleet'];

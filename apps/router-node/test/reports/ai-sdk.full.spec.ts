@@ -1,4 +1,4 @@
-/** Tests `@secagg/ai-sdk` with the real AI SDK and a real node. provider-behaviours.spec.ts covers providers' faults. */
+/** Tests `@secagg/ai-sdk` with the real AI SDK and a real node. provider-behaviours.full.spec.ts covers providers' faults. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { createOpenAI } from '@ai-sdk/openai';
 import { type RouterNodeStatus } from '@secagg/client';
