@@ -42,6 +42,8 @@ const MAX_MARGIN_FACTOR = 0.95;
 /** A task retains its own results if this share of its requests is decrypted. */
 const BUSY_TASK_SHARE = 0.8;
 
+const needsMembers = ({ kind }: SimulatedChange): boolean => kind === 'more_routers';
+
 /** Returns the mean over the measures of the share of requests whose result has that measure. */
 const getCoverage = ({ measure_shares: shares }: Outcome, measures: readonly string[]): number =>
   measures.reduce((sum, measure) => sum + (shares[measure] ?? 0), 0) / measures.length;
@@ -112,7 +114,8 @@ const combine = (parts: readonly Candidate[]): Candidate => ({
 });
 
 /**
- * Returns the most helpful changes first. Coverage counts before precision.
+ * Returns the changes that the members can make themselves, and then those that need new members. Within each group,
+ * the most helpful change is first, and coverage counts before precision.
  * @param logged the measures that the logs have
  */
 export function findChanges(
@@ -154,7 +157,7 @@ export function findChanges(
     ...choose('more_routers', listMoreRouters(base)),
   ].filter((change) => coversMore(change) || isMorePrecise(change));
 
-  const bestGain = Math.max(0, ...changes.map(getGain));
+  const bestGain = Math.max(0, ...changes.filter((change) => !needsMembers(change)).map(getGain));
   const merges = [...tasks.slice(-1), ...models];
   if (merges.length > 0 && bestGain + MILDER_ALLOWANCE < maxGain) {
     const combined = choose(
@@ -164,5 +167,10 @@ export function findChanges(
     changes.push(...combined.filter((change) => getGain(change) > bestGain + MILDER_ALLOWANCE));
   }
   const rank = (change: SimulatedChange): number => (coversMore(change) ? getGain(change) : 0);
-  return changes.sort((a, b) => rank(b) - rank(a) || getMargin(a.outcome) - getMargin(b.outcome));
+  return changes.sort(
+    (a, b) =>
+      Number(needsMembers(a)) - Number(needsMembers(b)) ||
+      rank(b) - rank(a) ||
+      getMargin(a.outcome) - getMargin(b.outcome),
+  );
 }

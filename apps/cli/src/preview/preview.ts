@@ -5,7 +5,8 @@ import { ASSUMED_ROUTERS, type PolicyChoices } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
 import { UsageError } from '../base/output';
 import { findChanges } from './changes';
-import { nameRouters, planFleet, proposeFleet } from './fleet-plan';
+import { type FleetPlan, nameRouters, planFleet, proposeFleet } from './fleet-plan';
+import { simulateOneOwner } from './one-owner';
 import { readLog, type RouterLog, type ShowProgress } from './read-logs';
 import { buildReport, type Preview } from './report';
 import { type SimulatedWeek, simulateWeek } from './simulate-week';
@@ -54,13 +55,16 @@ export async function runPreview(
     maxSamples: MAX_SAMPLES,
     onRound: showRound('the proposed fleet'),
   });
+  const simulateChange = (changed: FleetPlan, description: string): SimulatedWeek =>
+    simulateWeek(logs, timeline, changed, { maxSamples: 1, onRound: showRound(description) });
   const changes = findChanges(
     simulated,
     [...new Set(logs.flatMap(({ calls }) => calls.listMeasures()))],
-    (changed, description) => simulateWeek(logs, timeline, changed, { maxSamples: 1, onRound: showRound(description) }),
+    simulateChange,
   );
+  const oneOwner = simulateOneOwner(simulated, simulateChange);
   showProgress('Computing the true values');
-  return { report: buildReport(simulated, changes), simulated };
+  return { report: buildReport(simulated, changes, oneOwner), simulated };
 }
 
 function checkFiles(paths: readonly string[], routers: number): void {

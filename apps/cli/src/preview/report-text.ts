@@ -41,19 +41,16 @@ const formatFiles = ({ files }: Preview): string[] =>
 
 /** Formats what a reader of the CSV must know in addition. */
 export const formatReading = (report: Preview): string =>
-  [...formatFiles(report), ...formatIntroduction(report), ...formatReach(report)].join('\n');
+  [formatTitle(report), ...formatConclusion(report), ...formatNotices(report), ...formatFiles(report)].join('\n');
 
-const formatIntroduction = (report: Preview): string[] => [
-  formatTitle(report),
-  ...wrapAll(report.notices.filter((notice) => notice !== NAMES_NOTICE)),
-];
+const formatNotices = ({ notices }: Preview): string[] => wrapAll(notices.filter((notice) => notice !== NAMES_NOTICE));
 
-function formatReach({
+function describeReach({
   requests,
   reached_share: share,
   published_pairs: published,
   used_pairs: used,
-}: Outcome): string[] {
+}: Outcome): string {
   const { total, reached, counted, encrypted, withheld, unlisted } = requests;
   const losses = [
     [encrypted, 'stay encrypted'],
@@ -61,11 +58,11 @@ function formatReach({
     [unlisted, 'are for unlisted models'],
   ] as const;
   const lost = losses.filter(([count]) => count > 0).map(([count, fate]) => `${formatShare(count / total)} ${fate}`);
-  return wrapAll([
+  return (
     `Published: ${published} of ${pluralise(used, 'model–task pair')} with requests. ` +
-      `${formatShare(share)} of ${formatCount(total)} requests reach a result${lost.map((loss) => `, ${loss}`).join('')}.` +
-      (counted < reached ? ` The result counts a random sample of ${formatCount(counted)}.` : ''),
-  ]);
+    `${formatShare(share)} of ${formatCount(total)} requests reach a result${lost.map((loss) => `, ${loss}`).join('')}.` +
+    (counted < reached ? ` The result counts a random sample of ${formatCount(counted)}.` : '')
+  );
 }
 
 function formatTrueValue({ values }: PreviewedPair, { name, factor, measure }: Quantity): string {
@@ -106,6 +103,8 @@ function explainReason({ measure, reason }: Missing, { minimums }: Preview): str
   const threshold = minimums[measure ?? 'requests'];
   if (!threshold || (reason !== 'few_routers' && reason !== 'few_suppliers'))
     return `${subject} is withheld (${reason})`;
+  // The conclusion states how many scores publish a quality.
+  if (measure === 'quality') return `${subject} stays encrypted, because a round has too few scores or suppliers`;
   return (
     `${subject} stays encrypted, because a round needs more than about ${formatCount(threshold.needed)} ` +
     `${measure ? 'values' : 'requests'}, of which a router supplies at most ${formatCount(threshold.per_router)}`
@@ -165,24 +164,70 @@ function describeEffect(change: PreviewedChange, before: Preview): string {
   ].join(' ');
 }
 
+const capitalise = (text: string): string => `${text[0].toUpperCase()}${text.slice(1)}`;
+
+function describeQuality({
+  missing_quality: missing,
+  published_pairs: published,
+  minimums,
+  rounds,
+}: Preview): string[] {
+  if (!missing) return [];
+  const { pairs, per, scores_needed: needed, closest } = missing;
+  const span = per === 'round' || rounds === 1 ? 'per round' : `in these ${rounds} rounds`;
+  const limit = minimums.quality
+    ? `, of which one router supplies at most ${formatCount(minimums.quality.per_router)}`
+    : '';
+  return [
+    `Quality: ${published - pairs} of ${pluralise(published, 'published pair')}. ` +
+      `A pair needs about ${formatCount(needed)} ${needed === 1 ? 'score' : 'scores'} ${span}${limit}. ` +
+      (closest
+        ? `The closest is ${closest.key}, with ${formatCount(closest.scores)} from ${pluralise(closest.routers, 'router')}.`
+        : `The logs have no scores for ${pairs === 1 ? 'the pair that lacks' : 'the pairs that lack'} it.`),
+  ];
+}
+
+function describeBestChange({ changes: [best] }: Preview): string {
+  if (!best) return 'None of the simulated changes would help noticeably.';
+  return (
+    `Best change: ${best.description}. That publishes ${best.published_pairs} of ${pluralise(best.used_pairs, 'pair')}, ` +
+    `and ${formatShare(best.reached_share)} of the requests reach a result.`
+  );
+}
+
+function describeOneOwner({ one_owner: one, published_pairs: published }: Preview): string[] {
+  if (!one) return [];
+  return [
+    `If one organisation owns every router, --owners one publishes ${pluralise(one.published_pairs, 'pair')} instead of ` +
+      `${published}, and ${formatShare(one.reached_share)} of the requests reach a result. ` +
+      `It gives up the protection of members from each other. ${one.gives_up.join(' ')}`,
+  ];
+}
+
+/** Answers what the fleet would publish, and what its members could do about the rest. */
+const formatConclusion = (report: Preview): string[] =>
+  [describeReach(report), ...describeQuality(report), describeBestChange(report), ...describeOneOwner(report)].flatMap(
+    (text) => wrap(text, WIDTH - 2).map((line, position) => `${position === 0 ? '-' : ' '} ${line}`),
+  );
+
 function formatChanges(report: Preview): string[] {
-  if (report.changes.length === 0) return ['None of the simulated changes would help noticeably.'];
+  if (report.changes.length === 0) return [];
   const changes = report.changes.flatMap((change, index) => {
-    const { description, command } = change;
-    const texts = [`${description[0].toUpperCase()}${description.slice(1)}.`, describeEffect(change, report)];
-    const lines = [...texts.flatMap((text) => wrap(text, WIDTH - 5)), command];
+    const texts = [`${capitalise(change.description)}.`, describeEffect(change, report)];
+    const lines = [...texts.flatMap((text) => wrap(text, WIDTH - 5)), ...(index === 0 ? [change.command] : [])];
     return lines.map((line, position) => `${position === 0 ? `${index + 1}.` : '  '} ${line}`);
   });
-  return ['Changes that would help most, at the same epsilon', ...indent(changes)];
+  const others = report.changes.length > 1 ? ['--json has the command of every change.'] : [];
+  return ['Changes that would help, at the same epsilon', ...indent([...changes, ...others])];
 }
 
 export function formatPreview(report: Preview, simulated: SimulatedWeek): string {
   const advice = "Before you run a command, put your members' names in --nodes, and add --coordinator with its URL.";
   return [
+    [formatTitle(report), ...formatConclusion(report)],
+    formatNotices(report),
     formatFiles(report),
-    formatIntroduction(report),
     formatTable(report, simulated),
-    formatReach(report),
     formatMissing(report),
     ['The simulated fleet', ...indent([report.command])],
     formatChanges(report),

@@ -19,10 +19,12 @@ import { getExecutable } from '../base/own-command';
 import { type ChangeKind, type SimulatedChange } from './changes';
 import { type FleetPlan } from './fleet-plan';
 import { explainMissing, listThresholds, type Missing, type Threshold } from './missing';
+import { describeMissingQuality, type MissingQuality } from './missing-quality';
+import { type OneOwnerWeek } from './one-owner';
 import { countUnlisted, type Outcome, summariseWeek } from './outcome';
 import { type SimulatedWeek } from './simulate-week';
 import { exceedsLength, getSpan, type Week } from './timeline';
-import { computeTruth } from './true-values';
+import { computeTruth, type PairTruth } from './true-values';
 
 const MAX_LISTED_TASKS = 5;
 const PRIVATE_NOTICE =
@@ -83,7 +85,11 @@ export interface Preview extends FleetDescription, Outcome {
   readonly minimums: Partial<Record<string, Threshold>>;
   readonly pairs: readonly PreviewedPair[];
   readonly unlisted_models: readonly { readonly model: string; readonly requests: number }[];
+  /** Absent if every published pair has a quality, or if the fleet does not measure it. */
+  readonly missing_quality: MissingQuality | undefined;
   readonly changes: readonly PreviewedChange[];
+  /** The same routers with `--owners one`. Absent unless they would publish more pairs. */
+  readonly one_owner: (FleetDescription & Outcome & { readonly gives_up: readonly string[] }) | undefined;
 }
 
 const describeFleet = ({ options, rounds, epsilon }: FleetPlan, week: Week, logs: number): FleetDescription => ({
@@ -144,11 +150,10 @@ function readPublished(result: DecodedSums, key: string, quantity: DisplayedQuan
   return { value: shown.value, low: shown.low, high: shown.high === Infinity ? null : shown.high };
 }
 
-function describePair(simulated: SimulatedWeek, pair: number): PreviewedPair {
+function describePair(simulated: SimulatedWeek, pair: number, truth: PairTruth): PreviewedPair {
   const { plan, result, traffic } = simulated;
   const { key, openRounds, closedMeasures } = traffic[pair];
   const closed = [...Map.groupBy(closedMeasures, ({ measure }) => measure)];
-  const truth = computeTruth(simulated, pair);
   const omitted = MEASURES.filter(({ policyName }) => !plan.measures.includes(policyName)).map(({ name }) => name);
   const values = QUANTITIES.filter(({ measure }) => !measure || !omitted.includes(measure)).map(
     ({ name }) => [name, { true: truth.values[name], published: readPublished(result, key, name) }] as const,
@@ -164,9 +169,18 @@ function describePair(simulated: SimulatedWeek, pair: number): PreviewedPair {
   };
 }
 
-export function buildReport(simulated: SimulatedWeek, changes: readonly SimulatedChange[]): Preview {
+export function buildReport(
+  simulated: SimulatedWeek,
+  changes: readonly SimulatedChange[],
+  oneOwner: OneOwnerWeek | undefined,
+): Preview {
   const { plan, week, sources, traffic } = simulated;
   const outcome = summariseWeek(simulated);
+  const truths = traffic.map((_, pair) => computeTruth(simulated, pair));
+  const pairs = truths.map((truth, pair) => describePair(simulated, pair, truth));
+  const unscored = pairs.flatMap(({ key, missing }, pair) =>
+    missing.some(({ measure }) => measure === 'quality') ? { key, ...truths[pair].supply.quality } : [],
+  );
   return {
     notices: [PRIVATE_NOTICE, ...listAssumptions(simulated), ...warnAboutQuietFleet(outcome, changes), NAMES_NOTICE],
     ...describeFleet(plan, week, sources.length),
@@ -179,15 +193,21 @@ export function buildReport(simulated: SimulatedWeek, changes: readonly Simulate
       outside_week: outside,
     })),
     ...outcome,
-    pairs: traffic.map((_, pair) => describePair(simulated, pair)),
+    pairs,
     unlisted_models: [...countUnlisted(simulated)]
       .map(([model, requests]) => ({ model, requests }))
       .sort((a, b) => b.requests - a.requests),
+    missing_quality: describeMissingQuality(simulated, unscored),
     changes: changes.map((change) => ({
       kind: change.kind,
       description: change.description,
       ...describeFleet(change.plan, change.week, sources.length),
       ...change.outcome,
     })),
+    one_owner: oneOwner && {
+      ...describeFleet(oneOwner.simulated.plan, oneOwner.simulated.week, sources.length),
+      ...summariseWeek(oneOwner.simulated),
+      gives_up: oneOwner.givesUp,
+    },
   };
 }
