@@ -22,7 +22,7 @@ const fleet = new Fleet(NODES);
 let result: PublishedResult;
 /** The output of `round result`. */
 let printed: Awaited<ReturnType<typeof secagg>>;
-let transcripts: Transcript[];
+let transcript: Transcript;
 let urls: string[];
 let proxy: TestProxy;
 /** Every message that a node has sent to the coordinator. */
@@ -73,7 +73,7 @@ beforeAll(async () => {
   if (printed.status !== 0) throw new Error(printed.err);
   result = JSON.parse(printed.out) as PublishedResult;
   const { cluster_hash: cluster, aggregation_round: round } = result.signal;
-  transcripts = await Promise.all([fleet.client.transcript(cluster, round), fleet.client.presence(cluster, round)]);
+  transcript = await fleet.client.transcript(cluster, round);
 });
 afterAll(async () => {
   await fleet.close();
@@ -103,6 +103,11 @@ it('publishes a cost and a quality only if several routers supplied them', () =>
     );
 });
 
+it('shows the operator no earlier opening', async () => {
+  const { cluster_hash: cluster, aggregation_round: round } = result.signal;
+  await expect(fleet.client.presence(cluster, round)).rejects.toMatchObject({ code: 'wrong_role' });
+});
+
 it('passes the second auditor', async () => {
   expect(await runSecondAuditor(fleet, result.signal.aggregation_round)).toContain('OK: round 1, 6 routers');
 });
@@ -129,7 +134,7 @@ it('names the lone model only in the status of its user', async () => {
 describe('after the round has ended and the services have stopped', () => {
   let audited: OpenedRound;
   let answers: AnswerBody[];
-  /** Every keystream sum in the members' messages, the coordinator's database and its transcripts. */
+  /** Every keystream sum in the members' messages, the coordinator's database and its transcript. */
   let pieces: Bytes[];
 
   /** Lists the fields of a pair for which any piece has a mask. */
@@ -144,14 +149,14 @@ describe('after the round has ended and the services have stopped', () => {
   beforeAll(async () => {
     await waitForAttestedOutcome();
     await fleet.services.close();
-    audited = auditTranscript(fleet.directory.publicKey(), transcripts[0]) as OpenedRound;
+    audited = auditTranscript(fleet.directory.publicKey(), transcript) as OpenedRound;
     const stored = await readStoredPieces(fleet.directory.at('parties', 'coordinator', 'data', 'coordinator.db'));
     // Each piece arrives in all three openings.
     expect(new Set(stored.map(hex)).size).toBe(3 * audited.round.epoch.pieces.length);
     answers = messages
       .filter(({ path }) => path.endsWith('/answers'))
       .map(({ body }) => answerBodyMessage.decode(new Uint8Array(body)));
-    pieces = [...stored, ...[...answers, ...transcripts].flatMap((source) => source.pieces.map(({ words }) => words))];
+    pieces = [...stored, ...[...answers, transcript].flatMap((source) => source.pieces.map(({ words }) => words))];
   });
 
   it('sends masks only in answers', () => {
@@ -185,8 +190,8 @@ describe('after the round has ended and the services have stopped', () => {
 });
 
 it('yields only random words if a reader decrypts the lone model anyway', () => {
-  const [{ contributions, pieces }] = transcripts;
-  const { round } = auditTranscript(fleet.directory.publicKey(), transcripts[0]) as OpenedRound;
+  const { contributions, pieces } = transcript;
+  const { round } = auditTranscript(fleet.directory.publicKey(), transcript) as OpenedRound;
   const { keys, fields, word_bits: bits } = round.config.layout;
   const cipher = round.cipher();
   const [ciphertexts, masks] = [cipher.newSum(), cipher.newKeystreamSum()];

@@ -31,10 +31,16 @@ const add = (periods: readonly Period[], field: keyof Period): number =>
 const getOpenShare = (periods: readonly Period[]): number => add(periods, 'openRequests') / add(periods, 'requests');
 const createSchedule = (changes: object = {}) => new SimulatedSchedule(policy, { ...plan, ...changes });
 
-function createWithPairs(changes: object, rounds: object = plan): SimulatedSchedule {
+/** The cluster publishes its closed counts, unless `minimumChanges` hides them. */
+function createWithPairs(changes: object, rounds: object = plan, minimumChanges = {}): SimulatedSchedule {
   const [cluster] = policy.clusters;
   // The caps of the measures would exceed a low limit per pair, and do not affect the schedule.
-  const minimum = { ...cluster.layout?.pairs?.minimum, measures: undefined };
+  const minimum = {
+    ...cluster.layout?.pairs?.minimum,
+    measures: undefined,
+    hides_counts: undefined,
+    ...minimumChanges,
+  };
   const layout = { ...cluster.layout, pairs: { ...cluster.layout?.pairs, minimum, ...changes } };
   return new SimulatedSchedule({ ...policy, clusters: [{ ...cluster, layout }] } as FleetPolicy, rounds);
 }
@@ -90,7 +96,10 @@ describe('six routers with 14 requests an hour for each of three models', () => 
       if (event.type === 'round-published' && published.push(schedule.findNext(replica).deferral) === 2) break;
     }
     expect(published).toMatchObject(
-      [6, 30].map((hours) => ({ reason: 'low_traffic', untilMs: Date.UTC(2026, 0, 1, hours + 24) })),
+      [2, 3].map((count) => ({
+        reason: 'low_traffic',
+        untilMs: Date.UTC(2026, 0, 1, add(periods.slice(0, count), 'hours')),
+      })),
     );
   });
 
@@ -189,7 +198,15 @@ describe('when few routers use some models next to a busy one', () => {
     expect(new Set(listHours(periods))).toEqual(new Set([6]));
   });
 
-  it('tries longer periods for a majority only once a week', () => {
+  it('has the same schedule and problems whatever the hidden counts are', () => {
+    const [without, withClosed] = [[], [500, 500]].map((rates) => {
+      const schedule = createWithPairs({ models: ['a', 'b', 'c', 'd'] }, plan, { hides_counts: true });
+      return [listHours(schedule.run(3, { ...everyModel(rates), d: everyRouter(50) })), schedule.listProblems()];
+    });
+    expect(withClosed).toEqual(without);
+  });
+
+  it('tries longer periods for a published majority only once a week', () => {
     const schedule = createWithPairs({ models: ['a', 'b', 'c', 'd'] });
     const periods = schedule.run(14, { ...everyModel([500, 500]), d: everyRouter(50) });
     expect(listHours(periods).filter((hours) => hours > 6)).toEqual([12, 24, 12, 24]);
@@ -212,17 +229,25 @@ describe('when the longest period is too short', () => {
   });
 
   it('suggests no longer period for models that one router uses', () => {
-    const schedule = createSchedule();
+    const schedule = createWithPairs({});
     schedule.run(10, everyModel([500]));
     expect(schedule.listProblems()).toMatchObject([
       { reason: 'pairs_closed', action: expect.stringContaining('more routers'), command: null },
     ]);
   });
 
+  it('names both remedies if the counts are hidden', () => {
+    const schedule = createSchedule();
+    schedule.run(10, everyModel([500]));
+    expect(schedule.listProblems()).toMatchObject([
+      { action: expect.stringMatching(/if enough routers.*more routers/) },
+    ]);
+  });
+
   it('never outlasts the week for which nodes retain requests', () => {
     const schedule = createSchedule({ trigger: { ...plan.trigger, maxSkippedIntervals: 100 } });
     schedule.run(0.25, BUSY);
-    expect(Math.max(...listHours(schedule.run(13, everyModel([500]))))).toBe(144);
+    expect(Math.max(...listHours(schedule.run(15, everyModel([500]))))).toBe(144);
     expect(new Set(listHours(schedule.run(20, everyModel([]))))).toEqual(new Set([144]));
   });
 });

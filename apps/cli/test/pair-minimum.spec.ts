@@ -79,7 +79,12 @@ describe('a default fleet of several owners', () => {
     expect(minimum).toMatch(
       /more than about 1036 requests in a round, of which each router supplies at most 400.*358 for quality/,
     );
-    expect(readMinimum()).toEqual({ routers: 3, requests: 400, measures: { quality: 250, cost: 508, speed: 587 } });
+    expect(readMinimum()).toEqual({
+      routers: 3,
+      requests: 400,
+      measures: { quality: 250, cost: 508, speed: 587 },
+      hides_counts: true,
+    });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
@@ -98,6 +103,7 @@ describe('a default fleet of several owners', () => {
       routers: 3,
       requests: expect.closeTo(650, -2),
       measures: { quality: 250, cost: 975, speed: 1126 },
+      hides_counts: true,
     });
   });
 
@@ -114,7 +120,9 @@ describe('a default fleet of several owners', () => {
     const { changes } = await run('fleet policy --cluster eu --min-routers-per-pair 1');
     expect([readMinimum(), changes]).toEqual([
       undefined,
-      [/^routers per pair: no minimum/, /^routers per measure: no minimum/].map((text) => expect.stringMatching(text)),
+      [/^routers per pair: no minimum/, /^routers per measure: no minimum/, /^counts of encrypted pairs: none/].map(
+        (text) => expect.stringMatching(text),
+      ),
     ]);
   });
 });

@@ -1,8 +1,10 @@
 /** Tests the three openings of a round across restarts, and on two replicas. */
 import { rmSync } from 'node:fs';
+import { CoordinatorClient } from '@secagg/coordinator-api';
 import { TestPostgres } from '@secagg/fixtures/postgres';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { auditTranscript } from '@secagg/protocol';
-import { type OpenedRound, publishedResult } from '@secagg/protocol/internal';
+import { type Identity, type OpenedRound, publishedResult } from '@secagg/protocol/internal';
 import { createSignedLayout, roundConfigMessage } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
@@ -12,7 +14,7 @@ import { auditOpening, HttpMember, HttpRouter, operatorRequest } from './support
 const server = TestPostgres.start();
 afterAll(() => server?.stop());
 
-const minimum = { routers: 3, requests: 10, measures: { quality: 10 } };
+const minimum = { routers: 3, requests: 10, measures: { quality: 10 }, hides_counts: true } as const;
 const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum };
 
 describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] as const)('on %s', (_, replicas) => {
@@ -27,30 +29,39 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
   }
 
   const stop = () => Promise.all(running.map((each) => each.stop()));
+
+  function readAs(reader: Identity | undefined, { origin: url } = running[0], omitCiphertexts = false) {
+    const client = new CoordinatorClient({
+      url,
+      signRead: reader && createReadSigner(fleet.authority.publicKey, reader),
+    });
+    return client.presence(fleet.cluster, 1, {}, omitCiphertexts).finally(() => client.close());
+  }
+
   const countOpenings = (): Promise<number> =>
-    running[0].client.presence(fleet.cluster, 1).then(
+    readAs(fleet.routers[0]).then(
       (transcript) => auditOpening(fleet.authority.publicKey, transcript).completed,
       () => 0,
     );
 
   async function expectSameAfterRestart(): Promise<void> {
-    const before = await running[0].client.presence(fleet.cluster, 1);
+    const before = await readAs(fleet.routers[0]);
     await stop();
     await start();
-    for (const { client } of running) expect(await client.presence(fleet.cluster, 1)).toEqual(before);
+    for (const replica of running) expect(await readAs(fleet.routers[1], replica)).toEqual(before);
   }
 
   beforeAll(async () => {
     fleet = new CoordinatorFleet({
       store: replicas > 1 ? server : 'sqlite',
-      routers: 4,
+      routers: 5,
       committee: { size: 4, threshold: 2 },
       policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success', 'quality'], pairs }) },
       fleetPolicy: { protocol_versions: [1, 5] },
     });
     await start();
     let turn = 0;
-    members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
+    members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     for (const member of members) member.ignores.add('second-answer').add('third-answer');
     serving = members.map((member) => member.serve(() => running[turn++ % replicas].origin));
     await running[0].waitForEpoch();
@@ -70,7 +81,7 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
       operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster }),
     );
     expect(roundConfigMessage.decode(open.announcement.body)).toMatchObject({ v: 5, round: 1 });
-    await expect(client.presence(cluster, 1)).rejects.toMatchObject({ code: 'no_decision' });
+    await expect(readAs(fleet.routers[0])).rejects.toMatchObject({ code: 'no_decision' });
     for (const identity of fleet.routers.slice(0, 3)) {
       const router = new HttpRouter(fleet.view, identity);
       await router.send(client, open, router.build(open, 10));
@@ -90,12 +101,19 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
 
   it('serves the same second opening after a restart', expectSameAfterRestart);
 
+  it('rejects every reader without a seat, although the fleet is open', async () => {
+    const authority = { id: fleet.routers[0].id, secretKey: fleet.authority.secretKey };
+    const impostor = { ...fleet.routers[4], id: fleet.routers[0].id };
+    for (const reader of [undefined, fleet.routers[4], fleet.operator, authority, impostor])
+      for (const omitCiphertexts of [false, true])
+        await expect(readAs(reader, running[0], omitCiphertexts)).rejects.toMatchObject({ code: 'wrong_role' });
+  });
+
   it('omits only the ciphertexts on request', async () => {
-    const [{ client }] = running;
-    const full = await client.presence(fleet.cluster, 1);
+    const full = await readAs(fleet.routers[0]);
     expect(full.contributions.map(({ ciphertext }) => ciphertext !== undefined)).toEqual([true, true, true]);
     const contributions = full.contributions.map(({ header }) => ({ header }));
-    expect(await client.presence(fleet.cluster, 1, {}, true)).toEqual({ ...full, contributions });
+    expect(await readAs(fleet.routers[0], running[0], true)).toEqual({ ...full, contributions });
   });
 
   it('publishes the shared pair although one member gives no third answer', async () => {

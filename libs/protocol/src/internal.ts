@@ -270,8 +270,10 @@ export {
 export {
   applyMinimums,
   countOpened,
+  getOpening,
   getOpeningHash,
   limitAudit,
+  hidesCounts,
   listStages,
   type VerifiedPresence,
 } from './core/round/openings';

@@ -21,6 +21,17 @@ describe.each(TRANSPORTS)('with %s calls', (transport) => {
   });
 });
 
+it('publishes no count of that pair with new keys', async () => {
+  const { outcome } = await createOwnersFleet('direct', { catalogue }).runRound(getSignal);
+  const { announcement, pieces } = transcriptMessage.decode(outcome.published as Uint8Array);
+  const { keys, fields } = roundConfigMessage.decode(announcement.body).layout;
+  const start = keys.indexOf(LONE) * fields.length;
+  const masks = pieces.flatMap(({ words }) => [
+    ...unpack(words, 48, keys.length * fields.length).subarray(start, start + fields.length),
+  ]);
+  expect(new Set(masks)).toEqual(new Set([0]));
+});
+
 it('opens that pair with minRoutersPerPair 1', async () => {
   const { outcome } = await createOwnersFleet('direct', { catalogue, minRoutersPerPair: 1 }).runRound(getSignal);
   expect(Object.keys(outcome.signal?.reward_signals ?? {})).toEqual(catalogue);

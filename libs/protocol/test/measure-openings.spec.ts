@@ -25,8 +25,9 @@ const SUPPLIERS = {
 };
 
 class MeasureRound extends MinimumRound {
-  constructor(maxScores?: number) {
-    const minimum = { routers: 3, requests: REQUESTS, measures: { quality: CAP, cost: CAP, speed: CAP } };
+  constructor(maxScores?: number, isHidden = false) {
+    const measures = { quality: CAP, cost: CAP, speed: CAP };
+    const minimum = { routers: 3, requests: REQUESTS, measures, ...(isHidden && { hides_counts: true as const }) };
     const pairs = { models: Object.keys(SUPPLIERS), maxRequests: 100, minimum, quotas: true, maxScores };
     const layout = createSignedLayout({ measures: ['success', 'latency', 'quality', 'cost', 'speed'], pairs });
     super(
@@ -68,20 +69,22 @@ class MeasureRound extends MinimumRound {
 const join = (...names: string[]): string => [...new Set(names)].sort().join(' ');
 
 describe.each([
-  ['a count of its own', undefined, 'quality_presence'],
-  ['the limited count of scores', CAP, 'quality_samples'],
-])('if quality has %s', (_, maxScores, qualityCount) => {
-  const round = new MeasureRound(maxScores).contribute().openPresence();
+  ['a count of its own', undefined, 'quality_presence', false],
+  ['the limited count of scores', CAP, 'quality_samples', false],
+  ['a hidden count of its own', undefined, 'quality_presence', true],
+  ['the hidden count of scores', CAP, 'quality_samples', true],
+])('if quality has %s', (_, maxScores, qualityCount, isHidden) => {
+  const round = new MeasureRound(maxScores, isHidden).contribute().openPresence();
   const first = readPresence(round);
   const second = readPresence(round.openPresence(undefined, 2));
   const { transcript } = round.finish();
   const counts = ['presence', qualityCount, 'cost_presence', 'speed_presence'];
-  const required = [...counts, 'samples', 'successes', 'latency_knot'];
+  const required = [...(isHidden ? ['presence'] : counts), 'samples', 'successes', 'latency_knot'];
   const revealed = {
     lone: join(...required),
-    mixed: join(...required, 'cost_knot'),
-    rare: 'presence',
-    shared: join(...required, 'quality', 'quality_samples', 'cost_knot', 'speed_knot'),
+    mixed: join(...required, 'cost_presence', 'cost_knot'),
+    rare: isHidden ? '' : 'presence',
+    shared: join(...required, ...counts, 'quality', 'quality_samples', 'cost_knot', 'speed_knot'),
   };
 
   it('reveals presence, then the counts of open pairs, then open measures', () => {

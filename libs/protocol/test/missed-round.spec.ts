@@ -1,6 +1,6 @@
 /**
- * Demonstrates a known limit (docs/design/privacy-analysis.md, "A missed round"). A reader subtracts the counts of
- * presence in two transcripts, and learns which models the router that missed the second round uses.
+ * A reader subtracts the counts of presence in two transcripts, to learn which models the router that missed the second
+ * round uses (docs/design/privacy-analysis.md, "A missed round").
  */
 import { epsilonToRho } from '@secagg/dp-noise';
 import { accumulate, createSignedLayout, findPresence, HOUR_MS } from '@secagg/schema/internal';
@@ -34,9 +34,10 @@ class SteadyRound extends Scenario {
 }
 
 /** Runs two rounds with the terms of `--owners several`. The victim misses the second. */
-function runRounds(minParticipants?: 'all'): SteadyRound[] {
+function runRounds(isHidden: boolean, minParticipants?: 'all'): SteadyRound[] {
   const terms = recommendTerms({ owners: 'several', nodes: ROUTERS, minParticipants });
-  const pairs = { models: Object.keys(USERS), ...terms.pairs, minimum: { routers: 3, requests: CAP } };
+  const minimum = { routers: 3, requests: CAP, ...(isHidden && { hides_counts: true as const }) };
+  const pairs = { models: Object.keys(USERS), ...terms.pairs, minimum };
   const fleet = new LocalFleet({
     routers: ROUTERS,
     committee: terms.committee,
@@ -59,14 +60,17 @@ function runRounds(minParticipants?: 'all'): SteadyRound[] {
   });
 }
 
-it('reveals the models of the absent router, including closed pairs', () => {
-  const rounds = runRounds();
+it.each([
+  ['only its open pairs if closed counts are hidden', true, ['f']],
+  ['its closed pairs too otherwise', false, ['a', 'c', 'f']],
+])('reveals of the absent router %s', (_, isHidden, models) => {
+  const rounds = runRounds(isHidden);
   for (const round of rounds)
     expect(Object.keys(publishedResult(round.audit()).signal.reward_signals)).toEqual(['e:general', 'f:general']);
   const [before, after] = rounds.map((round) => round.readPresence());
-  expect(Object.keys(USERS).filter((_, i) => before[i] - after[i] > CAP / 2)).toEqual(['a', 'c', 'f']);
+  expect(Object.keys(USERS).filter((_, i) => before[i] - after[i] > CAP / 2)).toEqual(models);
 });
 
 it('publishes nothing to subtract if the policy requires all routers', () => {
-  expect(runRounds('all').map(({ round }) => round.phase)).toEqual(['published', 'aborted']);
+  expect(runRounds(true, 'all').map(({ round }) => round.phase)).toEqual(['published', 'aborted']);
 });

@@ -47,7 +47,12 @@ const input = f.oneOf('requests', 'signals');
 const MEASURES = ['success', 'latency', 'quality', 'cost', 'speed'];
 
 const measureCaps = f.map(Object.fromEntries(OPTIONAL_MEASURES.map((name) => [name, f.optional(f.uint(1, MILLION))])));
-const pairMinimum = f.map({ routers: f.uint(2, 100), requests: f.uint(1, MILLION), measures: f.optional(measureCaps) });
+const pairMinimum = f.map({
+  routers: f.uint(2, 100),
+  requests: f.uint(1, MILLION),
+  measures: f.optional(measureCaps),
+  hides_counts: f.optional(f.oneOf(true)),
+});
 
 function signedPairs(value, path) {
   f.map({

@@ -1,5 +1,5 @@
 // Determines the closed pairs and measures of a round, and checks that no piece reveals them (docs/design/protocol.md,
-// "A minimum of routers per pair", "A minimum per measure" and "The sequence of openings").
+// "A minimum of routers per pair", "A minimum per measure", "The sequence of openings" and "Hidden counts").
 import { check } from './errors.mjs';
 import { ceilDivide, ceilSqrt } from './integers.mjs';
 import { getMeasure, isPresenceCount } from './measures.mjs';
@@ -32,20 +32,23 @@ export function applyMinimums(config, size, total, pieces) {
   if (!minimum) return total;
   const threshold = deriveThreshold(config, size);
   const presence = fields.findIndex(({ name }) => name === 'presence');
+  const isHidden = minimum.hides_counts === true;
+  const isZeroInPieces = (i) => pieces.every((words) => words[i] === 0n);
+  const sums = isHidden ? total.map((word, i) => (isZeroInPieces(i) ? 0 : word)) : total;
   return total.map((word, i) => {
     const k = Math.floor(i / fields.length);
     const f = i % fields.length;
-    const readSum = (g) => BigInt.asIntN(bits, BigInt(total[k * fields.length + g]));
-    const isErased = () => pieces.every((words) => words[i] === 0n);
-    if (f === presence || hasReservedTask(keys[k])) return word;
+    const readSum = (g) => BigInt.asIntN(bits, BigInt(sums[k * fields.length + g]));
+    if ((f === presence && !isHidden) || hasReservedTask(keys[k])) return word;
     if (readSum(presence) <= threshold) {
-      check(isErased(), 'wrong_answer', `a piece reveals the closed pair ${keys[k]}`);
+      check(isZeroInPieces(i), 'wrong_answer', `a piece reveals the closed pair ${keys[k]}`);
       return 0;
     }
     const measure = getMeasure(fields[f].name);
     const count = findPresenceCount(fields, measure);
     if (count < 0 || readSum(count) > deriveMeasureThreshold(config, size, measure)) return word;
-    check(f === count || isErased(), 'wrong_answer', `a piece reveals the closed ${measure} of ${keys[k]}`);
+    const isRepeatedCount = f === count && !isHidden;
+    check(isRepeatedCount || isZeroInPieces(i), 'wrong_answer', `a piece reveals the closed ${measure} of ${keys[k]}`);
     return 0;
   });
 }

@@ -36,7 +36,8 @@ export function checkPairLimits(
   checkValid(models.length * tasks.length * quota <= 1_280_000, 'quota times the pairs must not exceed 1280000');
 }
 
-const formatMinimum = (minimum) => JSON.stringify(minimum, ['routers', 'requests', 'measures', ...OPTIONAL_MEASURES]);
+const formatMinimum = (minimum) =>
+  JSON.stringify(minimum, ['routers', 'requests', 'measures', 'hides_counts', ...OPTIONAL_MEASURES]);
 
 export function checkSignedPairs(pairs, { layout, privacy, groups }) {
   const checkPolicy = createCheck('policy', 'announcement');

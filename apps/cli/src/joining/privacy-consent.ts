@@ -24,7 +24,7 @@ const EXPOSURE = {
     'If only one or two routers report a measure for a model, their averages can be read: by every member if there is ' +
       'one, and by each other if there are two. This is usual for quality if few members report scores. A node usually ' +
       'shows the note dominates_measure afterwards, but a missing note guarantees nothing. ' +
-      'If your node misses one round, readers can learn which models it uses, even in encrypted pairs, unless the fleet ' +
+      'If your node misses one round, readers can learn which of the published models it uses, unless the fleet ' +
       'has --min-participants all. ' +
       "A coordinator that keeps excluding a router can learn that router's long-run averages. " +
       "Even with periods, it can isolate a router's shared comparisons, or its totals if the other routers send only one " +
@@ -33,7 +33,7 @@ const EXPOSURE = {
   summary: [
     'Members can read your averages if one or two routers supply a measure, as is usual if few members report ' +
       'scores. A missing note in your status guarantees nothing.',
-    'One missed round reveals which models you use, unless the fleet has --min-participants all.',
+    'One missed round reveals which published models you use, unless the fleet has --min-participants all.',
     'Precomputed signals are covered only if they omit the requests that your router routes by its own results.',
   ],
 };

@@ -198,6 +198,8 @@ interface ClosedPairs {
   readonly threshold: number;
   /** A period that would open the pairs, if there is one. */
   readonly neededMs: number | undefined;
+  /** True if the counts are hidden, so that a longer period may not help. */
+  readonly isGuess: boolean;
   readonly hasPeriods: boolean;
   /** True if the last round was of no use at all. */
   readonly isUseless: boolean;
@@ -210,22 +212,21 @@ export const pairsClosed = defineCondition({
   detail: ({ longestMs, threshold }) =>
     `most requests stay encrypted and are missing from the results, even with a period of ${formatDuration(longestMs)}; ` +
     `a model–task pair needs about ${threshold} requests from several routers to be decrypted`,
-  remedies: ({ cluster, neededMs, hasPeriods }) => {
-    if (neededMs === undefined)
-      return [
-        {
+  remedies: ({ cluster, neededMs, isGuess, hasPeriods }) => {
+    const share: Remedy = {
+      actor: 'authority',
+      text: 'ask more routers to use the same models, list fewer tasks, or lower --min-routers-per-pair',
+    };
+    if (neededMs === undefined) return [share];
+    const condition = isGuess ? 'if enough routers use the same models, ' : '';
+    const lengthen: Remedy = hasPeriods
+      ? {
           actor: 'authority',
-          text: 'ask more routers to use the same models, list fewer tasks, or lower --min-routers-per-pair',
-        },
-      ];
-    if (!hasPeriods) return [{ actor: 'operator', text: `set \`everyMs\` of the cluster's trigger to ${neededMs}` }];
-    return [
-      {
-        actor: 'authority',
-        text: `sign a period of ${formatDuration(neededMs)}, and publish the policy`,
-        command: ['fleet', 'policy', '--cluster', cluster, '--every-s', String(Math.ceil(neededMs / 1000))],
-      },
-    ];
+          text: `${condition}sign a period of ${formatDuration(neededMs)}, and publish the policy`,
+          command: ['fleet', 'policy', '--cluster', cluster, '--every-s', String(Math.ceil(neededMs / 1000))],
+        }
+      : { actor: 'operator', text: `${condition}set \`everyMs\` of the cluster's trigger to ${neededMs}` };
+    return isGuess ? [lengthen, share] : [lengthen];
   },
   supersedes: ['all_withheld'],
 });

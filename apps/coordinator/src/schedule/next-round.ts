@@ -23,7 +23,7 @@ import { findRetryTime } from '../planning/adaptive-minimum';
 import { getAccount } from '../planning/budget';
 import { estimateNextCost } from '../planning/round-cost';
 import { waitOfPhase } from '../state/live-rounds';
-import { countRequests, findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
+import { findPeriodAfterSilence, findQuietPeriod, hasRequests } from './quiet-schedule';
 
 export interface NextRound {
   /** The earliest time that the round starts automatically. Undefined unless the trigger is an interval. */
@@ -124,7 +124,7 @@ function chooseIntervalMs(state: CoordinatorState, plan: ClusterPlan, everyMs: n
   const periods = findCluster(state.view, plan.cluster)?.periods;
   const { why, awaitsFirstResult, traffic } = pastRounds(state, plan.cluster);
   if (!periods || why === undefined) return everyMs;
-  const awaitsGateways = awaitsFirstResult && traffic !== undefined && countRequests(traffic.pairs) === 0;
+  const awaitsGateways = awaitsFirstResult && traffic !== undefined && !hasRequests(traffic);
   if (why === 'all_withheld' && !awaitsGateways) return everyMs;
   return Math.min(everyMs, Math.max(periods.min_ms, DEFAULT_ROUND_PLAN.periodMs));
 }

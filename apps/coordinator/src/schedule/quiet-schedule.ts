@@ -1,7 +1,7 @@
 /**
  * Lengthens the period of a cluster whose pairs would otherwise stay below the minimum of routers per pair, and names
  * the remedy if that is not enough (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md). It reads only the counts
- * that rounds have published.
+ * that rounds have published, and whether a round that opened nothing had any requests.
  */
 import { type Condition } from '@secagg/conditions';
 import { DAY_MS } from '@secagg/dp-noise/internal';
@@ -68,8 +68,10 @@ function findPeriodChoices(state: CoordinatorState, plan: ClusterPlan, trigger: 
   };
 }
 
-export const countRequests = (pairs: readonly PairTraffic[]): number =>
-  pairs.reduce((sum, pair) => sum + pair.requests, 0);
+const countRequests = (pairs: readonly PairTraffic[]): number => pairs.reduce((sum, pair) => sum + pair.requests, 0);
+
+export const hasRequests = ({ pairs, hasHiddenRequests }: Traffic): boolean =>
+  hasHiddenRequests ?? countRequests(pairs) > 0;
 
 /** Counts the last round's requests in the pairs that a period of this length would open. */
 const countOpenedRequests = (traffic: Traffic, lengthMs: number, margin?: number): number =>
@@ -79,8 +81,15 @@ const countOpenedRequests = (traffic: Traffic, lengthMs: number, margin?: number
 const listDoublings = (fromMs: number, toMs: number): number[] =>
   fromMs < toMs ? [fromMs, ...listDoublings(2 * fromMs, toMs)] : [toMs];
 
+/** Returns the first doubling of `fromMs` that is longer than `lengthMs`, or else `toMs`. */
+const findLongerPeriod = (lengthMs: number, fromMs: number, toMs: number): number =>
+  listDoublings(fromMs, toMs).find((ms) => !isAsLong(lengthMs, ms)) ?? toMs;
+
 /** Returns the shortest period that opens at least half of what the longest period would open. */
-function choosePeriod({ traffic, shortestMs, longestMs }: PeriodChoices): number {
+function choosePeriod(choices: PeriodChoices): number {
+  const { traffic, shortestMs, longestMs } = choices;
+  // Hidden counts predict nothing, so try twice the time that has just failed.
+  if (traffic.hasHiddenRequests) return findLongerPeriod(traffic.gapMs + traffic.lengthMs, shortestMs, longestMs);
   const maxOpened = countOpenedRequests(traffic, longestMs);
   const isEnough = (lengthMs: number): boolean =>
     maxOpened > 0 && 2 * countOpenedRequests(traffic, lengthMs, MARGIN) >= maxOpened;
@@ -94,7 +103,7 @@ export function findQuietPeriod(
   trigger: Interval,
 ): QuietPeriod | undefined {
   const choices = findPeriodChoices(state, plan, trigger);
-  if (!choices || countRequests(choices.traffic.pairs) === 0) return undefined;
+  if (!choices || !hasRequests(choices.traffic)) return undefined;
   const { traffic, hasPeriods, shortestMs, longestMs, isAllClosed, isCutShort } = choices;
   // A fleet's first period is shorter than its interval, and its gateways may have connected only near the end. Such a
   // period is no reason to wait for several days.
@@ -126,7 +135,7 @@ export function findPeriodAfterSilence(
   const choices = findPeriodChoices(state, plan, trigger);
   if (!choices || pastRounds(state, plan.cluster).awaitsFirstResult) return undefined;
   const { traffic, shortestMs, longestMs } = choices;
-  return listDoublings(2 * shortestMs, longestMs).find((ms) => !isAsLong(traffic.lengthMs, ms)) ?? longestMs;
+  return findLongerPeriod(traffic.lengthMs, 2 * shortestMs, longestMs);
 }
 
 const describeGap = ({ lengthMs, gapMs }: Traffic): string =>
@@ -138,20 +147,20 @@ export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: Tri
   const choices = trigger.kind === 'interval' ? findPeriodChoices(state, plan, trigger) : undefined;
   if (!choices) return [];
   const { traffic, longestMs, hasPeriods, isAllClosed, isCutShort } = choices;
-  if (isCutShort && countRequests(traffic.pairs) > 0) return [periodCutShort({ gap: describeGap(traffic), longestMs })];
+  if (isCutShort && hasRequests(traffic)) return [periodCutShort({ gap: describeGap(traffic), longestMs })];
   const canOpenHalf = 2 * countOpenedRequests(traffic, longestMs) >= countRequests(traffic.pairs);
-  if (canOpenHalf) return [];
+  if (canOpenHalf && !traffic.hasHiddenRequests) return [];
   // The schedule tries its longest period next, and one quiet night proves nothing.
   if (isAllClosed && !isAsLong(traffic.lengthMs, longestMs)) return [];
   const neededMs = plan.watch ? undefined : findOpeningPeriod(choices);
   const isUseless = isAllClosed && !plan.watch;
-  return [
-    pairsClosed({ cluster: plan.cluster, longestMs, threshold: traffic.threshold, neededMs, hasPeriods, isUseless }),
-  ];
+  const { threshold, hasHiddenRequests: isGuess = false } = traffic;
+  return [pairsClosed({ cluster: plan.cluster, longestMs, threshold, neededMs, isGuess, hasPeriods, isUseless })];
 }
 
 /** Returns a period beyond the schedule's longest that would open the pairs of most requests, if there is one. */
 function findOpeningPeriod({ traffic, longestMs }: PeriodChoices): number | undefined {
+  if (traffic.hasHiddenRequests) return listDoublings(longestMs, MAX_PERIOD_MS).at(1);
   // A pair that failed to grow with the period has too few routers, whatever its count suggests.
   const pairs = traffic.pairs.filter(({ failure }) => !failure || !isAsLong(failure.lengthMs, longestMs));
   return listDoublings(longestMs, MAX_PERIOD_MS).find(

@@ -220,7 +220,8 @@ export class HttpMember {
   private connect(url: string): CoordinatorClient {
     const { authorityKey, policy } = this.state.view;
     const sign = createReadSigner(authorityKey, this.identity);
-    const signRead = policy.readers && ((target: string) => sign(target, this.unsafeHost.now()));
+    const isRequired = policy.readers ?? policy.clusters.some(({ layout }) => layout?.pairs?.minimum?.hides_counts);
+    const signRead = isRequired ? (target: string) => sign(target, this.unsafeHost.now()) : undefined;
     const client = this.clients.get(url) ?? new CoordinatorClient({ url, signRead });
     this.clients.set(url, client);
     return client;

@@ -190,12 +190,16 @@ export class SimulatedSchedule {
     const variance = (ROUTERS * privacy.noise_variance_numerator) / privacy.noise_variance_denominator;
     const { sums: noise } = sumRows(layout, [], variance, this.random);
     const sums = noise.map((value, i) => vectors.reduce((sum, vector) => sum + vector[i], value));
+    const packSums = () => {
+      const words = new WordSum(dimension, layout.word_bits);
+      words.addIntegers(sums);
+      return [{ group: 0, words: words.toPacked() }];
+    };
+    const presence = { parts: { sums: packSums() } };
     applyMinimums(config, ROUTERS, sums);
-    const words = new WordSum(dimension, layout.word_bits);
-    words.addIntegers(sums);
     const set = { groups: [{ group: 0, members: this.fleet.routers }] };
-    Object.assign(round, { phase: 'answering', proposal: { set } });
-    const events = [{ type: 'round-published', key, sums: [{ group: 0, words: words.toPacked() }] }] as const;
+    Object.assign(round, { phase: 'answering', proposal: { set }, presence });
+    const events = [{ type: 'round-published', key, sums: packSums() }] as const;
     this.fleet.coordinator.commit({ events: [...events], reply: undefined });
   }
 }

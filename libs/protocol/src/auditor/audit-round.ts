@@ -33,6 +33,7 @@ import {
   getOpeningHash,
   hasPairMinimum,
   listStages,
+  type MaskedSum,
   readSum,
   type VerifiedPresence,
 } from '../core/round/openings';
@@ -270,6 +271,9 @@ function* addCiphertexts(round: VerifiedRound, ciphertexts: readonly Bytes[]): G
   return sum;
 }
 
+const findPiece = ({ pieces }: Transcript, group: number, piece: number): number =>
+  pieces.findIndex((entry) => entry.group === group && entry.piece === piece);
+
 function* addPieces(
   round: VerifiedRound,
   openingHash: Bytes,
@@ -279,7 +283,7 @@ function* addPieces(
 ): Generator<void, KeystreamSum, void> {
   const pads = round.cipher().newKeystreamSum();
   for (const piece of round.epoch.pieces) {
-    const index = transcript.pieces.findIndex((entry) => entry.group === group.group && entry.piece === piece);
+    const index = findPiece(transcript, group.group, piece);
     if (index < 0) throw new SecaggError('recovery_failed', `piece ${piece} of group ${group.group} is missing`);
     const { words } = transcript.pieces[index];
     const hash = hex(pieceHash(round, openingHash, group.group, piece, words));
@@ -308,25 +312,29 @@ function recomputeSum(
   transcript: Transcript,
 ): OpenedSum {
   const { group, members } = opening.group;
-  const words = round.cipher().open(ciphertexts, pads, members.length);
-  if (hasPairMinimum(round)) checkClosed(round, opening, words, transcript.pieces);
+  const masked: MaskedSum = {
+    size: members.length,
+    packed: round.cipher().open(ciphertexts, pads, members.length),
+    pieces: round.epoch.pieces.map((piece) => transcript.pieces[findPiece(transcript, group, piece)].words),
+  };
+  if (hasPairMinimum(round)) checkClosed(round, opening, masked, transcript.pieces);
   const sum = new WordSum(round.dimension, round.config.layout.word_bits);
-  sum.addPacked(eraseMasked(round, opening.completed, members.length, words));
+  sum.addPacked(eraseMasked(round, opening.completed, masked));
   checkSum(sum, group, transcript.sums);
   return { group, size: members.length, values: sum.toSigned() };
 }
 
 /**
- * Checks that no piece reveals a closed pair or measure. Each opening repeats the words of the earlier ones, so its own
+ * Checks that no piece reveals a closed pair or measure. Each opening repeats the counts of whatever is open, so its own
  * sum determines what it may reveal. A round with a minimum has a single group.
  */
 function checkClosed(
   round: VerifiedRound,
-  { decision, completed, group }: GroupOpening,
-  words: Bytes,
+  { decision, completed }: GroupOpening,
+  sum: MaskedSum,
   pieces: Transcript['pieces'],
 ): void {
-  const opening = getOpening(round, decision, completed, readSum(round, group.members.length, words));
+  const opening = getOpening(round, decision, completed, readSum(round, sum));
   for (const [index, piece] of pieces.entries()) {
     const part = `pieces[${index}]`;
     const erased = inPart(part, () => eraseClosed(opening, piece.words, round.cipher().keyBits));

@@ -5,6 +5,7 @@ import { clipping } from './terms/clipping';
 import { candidates, committee, maxEpochHours, maxPerOrganisation, threshold } from './terms/committee';
 import { sealing, suites } from './terms/cryptography';
 import { clockToleranceS, freshnessGraceHours, freshnessHours, validDays } from './terms/documents';
+import { hiddenCounts } from './terms/hidden-counts';
 import { input, maxLatencyS, maxUsdPerMillionTokens } from './terms/input';
 import { measureMinimum } from './terms/measure-minimum';
 import { measures } from './terms/measures';
@@ -58,6 +59,7 @@ const TERMS: { readonly [Name in TermName]: Term<TermValues[Name]> } = {
   requestsPerPair,
   minRoutersPerPair,
   measureMinimum,
+  hiddenCounts,
   maxScoresPerPair,
   clipping,
   periods,

@@ -40,6 +40,7 @@ export interface TermValues {
   requestsPerPair: number;
   minRoutersPerPair: number;
   measureMinimum: boolean;
+  hiddenCounts: boolean;
   maxScoresPerPair: number | 'off';
   clipping: boolean;
   periods: boolean;

@@ -82,7 +82,12 @@ describe('a new fleet of several owners', () => {
               tasks: ['general'],
               max_requests: 2500,
               proofs: true,
-              minimum: { routers: 3, requests: 400, measures: { quality: 250, cost: 508, speed: 587 } },
+              minimum: {
+                routers: 3,
+                requests: 400,
+                measures: { quality: 250, cost: 508, speed: 587 },
+                hides_counts: true,
+              },
               quota: 12_500,
               max_scores: 250,
             },
@@ -106,16 +111,17 @@ describe('a new fleet of several owners', () => {
   });
 });
 
-describe.each<[string, PolicyChoices]>([
-  ['measureMinimum', { measureMinimum: false }],
-  ['clipping', { input: 'signals', clipping: false }],
-])('a fleet of 0.18.0 without the term %s', (term, options) => {
+describe.each<[string, PolicyChoices, string]>([
+  ['measureMinimum', { measureMinimum: false }, '0.19.0'],
+  ['clipping', { input: 'signals', clipping: false }, '0.19.0'],
+  ['hiddenCounts', { hiddenCounts: false }, '0.20.0'],
+])('an earlier fleet without the term %s', (term, options, release) => {
   const policy = create(options);
 
   it('gains it in an upgrade, which needs the release of the term', () => {
     const upgraded = change(policy, {}, { added: [term] });
     expect(listMissing(select(upgraded), 'several')).toEqual([]);
-    expect(findRequiredRelease(policy, upgraded)).toBe('0.19.0');
+    expect(findRequiredRelease(policy, upgraded)).toBe(release);
   });
 
   it('lacks a protection that no option declines', () =>

@@ -112,19 +112,20 @@ it.each([
   expect(listWeakerTerms([active], earlier)).toEqual([]);
 });
 
-it('reports a policy that removes only the minimum per measure', () => {
+it.each([
+  ['minimum per measure', { measures: {} }],
+  ['hides the counts', { hides_counts: true } as const],
+])('reports a policy that removes only one part of the minimum: %s', (text, part) => {
   const minimum = { routers: 3, requests: 400 };
-  const [earlier, active] = [{ ...minimum, measures: {} }, minimum].map((terms) => read({ pairs: { minimum: terms } }));
-  expect(listWeakerTerms([earlier], active)).toMatchObject([
-    { change: expect.stringContaining('minimum per measure') },
-  ]);
+  const [earlier, active] = [{ ...minimum, ...part }, minimum].map((terms) => read({ pairs: { minimum: terms } }));
+  expect(listWeakerTerms([earlier], active)).toMatchObject([{ change: expect.stringContaining(text) }]);
   expect(listWeakerTerms([active], earlier)).toEqual([]);
 });
 
 it('records the values under the keys that stored records have', () => {
   expect(Object.keys(read()).sort().join(' ')).toBe(
     'allows_x25519 assumed_colluders candidates clock_tolerance_s freshness_hours has_measure_minimum has_proofs ' +
-      'has_quotas input max_epoch_hours ' +
+      'has_quotas hides_counts input max_epoch_hours ' +
       'max_per_organisation measures measures_speed min_routers_per_pair period_hours quorum readers ' +
       'requests_per_pair scores_per_pair threshold',
   );

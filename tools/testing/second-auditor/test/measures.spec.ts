@@ -13,6 +13,7 @@ import {
   encodeCanonical,
   policyMessage,
   roundConfigMessage,
+  type PairMinimum,
   type SignedLayout,
 } from '@secagg/schema/internal';
 import { domainHash } from '../crypto.mjs';
@@ -26,6 +27,7 @@ type Supplied = 'latency' | 'quality' | 'cost' | 'speed';
 
 const CAP = 60;
 const MINIMUM = { routers: 3, requests: 40, measures: { latency: CAP, quality: CAP, cost: CAP, speed: CAP } };
+const HIDING = { ...MINIMUM, hides_counts: true } as const;
 /** The routers that supply each measure of a model. Only the first two routers use `rare`. */
 const SUPPLIERS: Record<string, Record<Supplied, number[]>> = {
   lone: { latency: [1], quality: [1], cost: [1], speed: [1] },
@@ -54,6 +56,7 @@ interface Options extends Pick<RoundOptions, 'rho'> {
   readonly input: Input;
   readonly quotas?: boolean;
   readonly maxScores?: number;
+  readonly minimum?: PairMinimum;
   readonly measures?: string[];
 }
 
@@ -86,6 +89,7 @@ describe.each<[string, Options, string]>([
   ['requests', { input: 'requests' }, 'cost_knot'],
   ['a limit on scores', { input: 'requests', quotas: true, maxScores: CAP }, 'speed_knot'],
   ['signals', { input: 'signals', quotas: true }, 'latency_clipped'],
+  ['hidden counts', { input: 'requests', quotas: true, maxScores: CAP, minimum: HIDING }, 'quality_samples'],
 ])('a round with %s', (_, options, closedField) => {
   const round = run(options);
 
@@ -102,6 +106,15 @@ describe.each<[string, Options, string]>([
     ['rare', 'cost_presence'],
   ])('is rejected if every member reveals the %s %s', (model, field) => {
     expect(round.audit(revealWord(round, `${model}:general`, field))).toEqual(both('wrong_answer'));
+  });
+
+  it.each([
+    ['rare', 'presence'],
+    ['lone', 'cost_presence'],
+  ])('may repeat the closed %s %s unless it is hidden', (model, field) => {
+    const counts = transcriptMessage.decode(round.fleet.coordinator.presence(round.round.key));
+    const verdict = options.minimum ? 'wrong_answer' : 'accepted';
+    expect(round.audit(revealWord(round, `${model}:general`, field, counts))).toEqual(both(verdict));
   });
 
   it('is not replaced by its opening of the counts', () => {
@@ -153,6 +166,11 @@ describe('with changed terms', () => {
     ['a missing cap', withCaps({ quality: CAP }), 'invalid'],
     ['a cap for the latency of requests', withCaps({ latency: CAP, quality: CAP, cost: CAP }), 'invalid'],
     ['a cap above the limit', withCaps({ quality: CAP, cost: 101 }), 'invalid'],
+    [
+      'counts that are not hidden',
+      { pair_minimum: { ...MINIMUM, measures: { quality: CAP, cost: CAP }, hides_counts: false } },
+      'invalid',
+    ],
     ['clipping for requests', { counts_clipping: true }, 'invalid'],
   ])('reaches the same verdict on a policy with %s', (_, changes, verdict) => {
     const { pair_minimum: minimum, ...others } = changes as { pair_minimum?: object };
@@ -186,7 +204,7 @@ describe('vectors/measures.json', () => {
   });
 
   it.each([...file.cases.keys()])('has the fields, thresholds and published sum in case %s', (index) => {
-    const { policy_layout: signed, layout, size, variance, thresholds, sums, published } = file.cases[index];
+    const { policy_layout: signed, layout, size, variance, thresholds, sums, revealed, published } = file.cases[index];
     const privacy = { noise_variance_numerator: variance.numerator, noise_variance_denominator: variance.denominator };
     const config = { layout, privacy };
     expect(deriveFields(signed, false)).toEqual(layout.fields);
@@ -195,6 +213,16 @@ describe('vectors/measures.json', () => {
       Number(deriveMeasureThreshold(config, size, name)),
     ]);
     expect(thresholds).toEqual({ presence: Number(deriveThreshold(config, size)), ...Object.fromEntries(derived) });
-    expect(applyMinimums(config, size, sums, [])).toEqual(published);
+    const masked = sums.map((sum: number, i: number) => (revealed[i] === '1' ? sum : 2 ** 40));
+    expect(applyMinimums(config, size, masked, [Array.from(revealed, BigInt)])).toEqual(published);
+  });
+
+  it.each([...file.cases.keys()])('rejects a piece that reveals any further word in case %s', (index) => {
+    const { layout, size, variance, sums, revealed } = file.cases[index];
+    const privacy = { noise_variance_numerator: variance.numerator, noise_variance_denominator: variance.denominator };
+    for (const { index: i } of revealed.matchAll(/0/g)) {
+      const piece = Array.from(revealed, BigInt).with(i, 1n);
+      expect(() => applyMinimums({ layout, privacy }, size, sums, [piece])).toThrow('a piece reveals the closed');
+    }
   });
 });

@@ -77,6 +77,7 @@ it('rejects a nonzero mask for a closed pair, although every member signed it', 
 it.each<[string, Partial<RoundConfig['layout']>]>([
   ['fewer routers', { pair_minimum: { routers: 2, requests: 40 } }],
   ['fewer requests', { pair_minimum: { routers: 3, requests: 39 } }],
+  ['more hidden counts', { pair_minimum: { routers: 3, requests: 40, hides_counts: true } }],
 ])('rejects an announcement whose minimum has %s than the policy', (_, changes) => {
   const config = { ...round.config, layout: { ...round.config.layout, ...changes } };
   const announcement = signDocument(roundConfigMessage, 'local', config, fleet.coordinator.context.identity.secretKey);

@@ -108,10 +108,15 @@ export function revealWord(
   { fleet, round, transcript }: Pick<ReturnType<typeof runRound>, 'fleet' | 'round' | 'transcript'>,
   key: string,
   field: string,
+  earlier?: Transcript,
 ): Pick<Transcript, 'pieces' | 'answers'> {
   const { keys, fields } = round.config.layout;
   const start = 6 * (keys.indexOf(key) * fields.length + fields.findIndex(({ name }) => name === field));
-  const pieces = transcript.pieces.map((piece) => ({ ...piece, words: piece.words.slice().fill(1, start, start + 1) }));
+  const pieces = transcript.pieces.map((piece, i) => {
+    const words = Uint8Array.from(piece.words);
+    words.set(earlier?.pieces[i].words.subarray(start, start + 6) ?? [1], start);
+    return { ...piece, words };
+  });
   const decisionHash = roundOf(fleet.coordinator.state, round.key).decision?.hash as Uint8Array;
   const answers = transcript.answers.map(({ body }) => {
     const answer = answerMessage.decode(body);

@@ -3,11 +3,13 @@
  * decide, a coordinator restored from an old disk, or a fleet that was down for longer than an epoch. A scene runs
  * after the random faults have stopped, and its rounds are checked like any other.
  */
+import { existsSync, readFileSync } from 'node:fs';
+import { CoordinatorClient } from '@secagg/client';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { setTimeout as pause } from 'node:timers/promises';
-import { decisionHash, getOpeningHash, sameBytes } from '@secagg/protocol/internal';
-import { type RoundPhase, SecaggError } from '@secagg/schema';
-import { answerMessage, HOUR_MS } from '@secagg/schema/internal';
+import { decisionHash, getOpeningHash, sameBytes, signRead } from '@secagg/protocol/internal';
+import { type RoundPhase, SecaggError, type Transcript } from '@secagg/schema';
+import { answerMessage, epochMessage, HOUR_MS } from '@secagg/schema/internal';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
@@ -154,7 +156,8 @@ const backup: Scene = (fixture, { lose, image }) =>
  * epochs and their secrets have expired. Nodes must abandon rounds whose outcome can no longer be proven, without a
  * refund and without reusing their observations.
  */
-const daysOff: Scene = async (fixture, { lose, platform }) => {
+const daysOff: Scene = async (fixture, stage) => {
+  const { lose, platform } = stage;
   const { fleet, subjects } = fixture;
   const all = [...subjects.values()];
   // Settle earlier rounds first, so that the test knows which observations this round uses.
@@ -163,7 +166,7 @@ const daysOff: Scene = async (fixture, { lose, platform }) => {
   const seated = lose({ messages: ['POST seats'], from: [fleet.members[0]] });
   const acknowledged = lose({ messages: ['POST contributions'], from: [fleet.routers[4]], trouble: 'reply-lost' });
   await runRound(fixture, 'ordinary', async ({ round }) => {
-    await untilFirstOpening(fixture, round);
+    await untilFirstOpening(fixture, stage, round);
     await requestEpoch(fixture);
     await pause(5000);
     await Promise.all(all.map((service) => service.kill()));
@@ -214,16 +217,17 @@ const manyRosters: Scene = async (fixture, { lose }) => {
  * The coordinator and the members restart after the counts of the measures are open, and before the last opening. The
  * members have then lost both audits, and the round must still be published. Quality is closed in one of the two rounds.
  */
-const betweenOpenings: Scene = async (fixture, { lose }) => {
-  const { coordinator, fleet } = fixture;
+const betweenOpenings: Scene = async (fixture, stage) => {
+  const { fleet } = fixture;
+  const { lose } = stage;
   if (!getPairMinimum(fleet.kind)) return;
   const hasOpenedCounts = async (round: number): Promise<true | undefined> => {
-    const { answers, decision } = await coordinator.presence(fleet.cluster, round);
+    const { answers, decision } = await readOpening(fixture, stage, round);
     const named = answerMessage.decode(answers[0].body).decision_hash;
     return sameBytes(named, getOpeningHash(decisionHash(decision.body), 'counts')) || undefined;
   };
   const restart = async ({ round }: { round: number }, releaseFirst: () => void): Promise<void> => {
-    await untilFirstOpening(fixture, round);
+    await untilFirstOpening(fixture, stage, round);
     // The members audit the first opening while their answers are lost, and then answer without another download.
     const answered = lose({ messages: ['POST answers'] });
     releaseFirst();
@@ -267,12 +271,29 @@ export const scenes: Readonly<Record<string, Scene>> = {
 const holdOpening = ({ fleet }: Fixture, lose: Stage['lose']): (() => void) =>
   lose({ messages: [getPairMinimum(fleet.kind) ? 'GET presence' : 'POST answers'] });
 
-async function untilFirstOpening(fixture: Fixture, round: number): Promise<void> {
-  const { coordinator, fleet } = fixture;
+/** Signs the request as one of the round's members, because no other party may read an earlier opening. */
+async function readOpening({ coordinator, fleet }: Fixture, stage: Stage, round: number): Promise<Transcript> {
+  const { epoch_certificate: certificate } = await coordinator.decision(fleet.cluster, round);
+  const [{ id }] = epochMessage.decode(certificate.body).members;
+  const files = [fleet.keyFile(id), `${fleet.keyFile(id)}.next`].filter((file) => existsSync(file));
+  const keys = {
+    authorityKey: fleet.authority.publicKey,
+    party: id,
+    secretKeys: files.map((file) => readFileSync(file)),
+  };
+  const client = new CoordinatorClient({
+    url: stage.urlOf('coordinator'),
+    signRead: (target, atMs) => signRead(keys, target, atMs),
+    attempts: 1,
+  });
+  return client.presence(fleet.cluster, round).finally(() => client.close());
+}
+
+async function untilFirstOpening(fixture: Fixture, stage: Stage, round: number): Promise<void> {
   await until(fixture, round, 'answering');
-  if (!getPairMinimum(fleet.kind)) return;
+  if (!getPairMinimum(fixture.fleet.kind)) return;
   await retryUntil(`the first opening of round ${round}`, PHASE_LIMIT_MS, () =>
-    coordinator.presence(fleet.cluster, round).catch((error: unknown) => {
+    readOpening(fixture, stage, round).catch((error: unknown) => {
       if (error instanceof SecaggError && error.code === 'no_decision') return undefined;
       throw error;
     }),

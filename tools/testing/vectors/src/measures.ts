@@ -1,6 +1,12 @@
 /** Generates the test vectors of docs/design/protocol.md, "A minimum per measure" and "The sequence of openings". */
-import { applyMinimums, getMeasureThreshold, getOpeningHash, getPresenceThreshold } from '@secagg/protocol/internal';
-import { type RoundLayout } from '@secagg/schema';
+import {
+  applyMinimums,
+  getMeasureThreshold,
+  getOpening,
+  getOpeningHash,
+  getPresenceThreshold,
+} from '@secagg/protocol/internal';
+import { type RoundConfig, type RoundLayout } from '@secagg/schema';
 import {
   buildSignedFields,
   buildWatchKeys,
@@ -20,6 +26,7 @@ const SIZE = 6;
 const ALL_MEASURES = ['success', 'latency', 'quality', 'cost', 'speed'];
 const MINIMUM = { routers: 3, requests: 400, measures: { latency: 130, quality: 100, cost: 110, speed: 120 } };
 const PAIRS = { models: MODELS, maxRequests: LIMIT, minimum: MINIMUM };
+const HIDDEN_PAIRS = { ...PAIRS, quotas: true, minimum: { ...MINIMUM, hides_counts: true } } as const;
 
 interface MeasureCase {
   readonly policy_layout: SignedLayout;
@@ -29,6 +36,7 @@ interface MeasureCase {
   readonly variance: { readonly numerator: number; readonly denominator: number };
   readonly thresholds: Readonly<Record<string, number>>;
   readonly sums: readonly number[];
+  readonly revealed: string;
   readonly published: readonly number[];
 }
 
@@ -60,9 +68,11 @@ function buildCase(options: Parameters<typeof createSignedLayout>[0], numerator:
   const published = sums.slice();
   const privacy = { noise_variance_numerator: numerator, noise_variance_denominator: denominator };
   applyMinimums({ layout, privacy }, SIZE, published);
+  const round = { config: { layout, privacy } as RoundConfig };
+  const { revealed = [] } = getOpening(round, { hash: DECISION_HASH }, 2, { size: SIZE, values: sums });
   return {
     ...{ policy_layout: signed, layout, request_norm: requestNorm(layout), size: SIZE, variance, thresholds },
-    ...{ sums: [...sums], published: [...published] },
+    ...{ sums: [...sums], revealed: revealed.join(''), published: [...published] },
   };
 }
 
@@ -75,6 +85,7 @@ export const generateMeasureVectors = (): MeasureVectors => ({
   about:
     'docs/design/protocol.md, "A minimum per measure" and "The sequence of openings". `thresholds` has the largest ' +
     'sum that leaves a pair or a measure closed, for `size` contributions. `sums` is a fully decrypted, centred sum, ' +
+    '`revealed` has a 1 for each word that the last opening reveals, ' +
     'and `published` is that sum as the last transcript contains it',
   decision_hash: Buffer.from(DECISION_HASH).toString('hex'),
   counts_hash: Buffer.from(getOpeningHash(DECISION_HASH, 'counts')).toString('hex'),
@@ -83,5 +94,7 @@ export const generateMeasureVectors = (): MeasureVectors => ({
     buildCase({ measures: ALL_MEASURES, pairs: PAIRS }, 0),
     buildCase({ measures: ['success', 'quality'], pairs: { ...PAIRS, quotas: true, maxScores: 501 } }, 1_000_001),
     buildCase({ input: 'signals', pairs: { ...PAIRS, quotas: true, countsClipping: true } }, 2 ** 52 - 1, 65_536),
+    buildCase({ measures: ALL_MEASURES, pairs: { ...HIDDEN_PAIRS, maxScores: 250 } }, 91_539_393_939, 3),
+    buildCase({ input: 'signals', pairs: { ...HIDDEN_PAIRS, countsClipping: true } }, 0),
   ],
 });

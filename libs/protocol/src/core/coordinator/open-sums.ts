@@ -278,9 +278,10 @@ function openSums(
         sum.subtractPacked(storedCiphertext(stored, header.router));
     }
     const keystreams = cipher.newKeystreamSum();
-    for (const piece of round.verified.epoch.pieces) keystreams.addPacked(resolvedWords(round, group, piece) as Bytes);
-    const opened = cipher.open(sum, keystreams, members.length);
-    return { group, words: eraseMasked(round.verified, countOpenings(round), members.length, opened) };
+    const pieces = round.verified.epoch.pieces.map((piece) => resolvedWords(round, group, piece) as Bytes);
+    for (const words of pieces) keystreams.addPacked(words);
+    const masked = { size: members.length, packed: cipher.open(sum, keystreams, members.length), pieces };
+    return { group, words: eraseMasked(round.verified, countOpenings(round), masked) };
   });
 }
 

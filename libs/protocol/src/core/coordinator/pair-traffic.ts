@@ -4,6 +4,7 @@
  */
 import { type RoundConfig } from '@secagg/schema';
 import { DAY_MS, findPresence, isWatchKey } from '@secagg/schema/internal';
+import { hidesCounts } from '../round/openings';
 import { getPresenceThreshold, listOpenPairs } from '../round/pair-minimum';
 import { noiseVariance } from '../round/privacy';
 import { type PastRounds } from './state';
@@ -39,12 +40,14 @@ export function wouldOpen(traffic: Traffic, pair: PairTraffic, lengthMs: number,
  * Returns the summary after a published round, or undefined if the round has no minimum.
  * @param size The number of routers in the round.
  * @param sums The published sums.
+ * @param counts The sums of an earlier opening, which include the hidden counts.
  */
 export function summariseTraffic(
   before: Traffic | undefined,
   config: RoundConfig,
   size: number,
   sums: Float64Array,
+  counts: Float64Array,
 ): Traffic | undefined {
   const { layout, privacy, round_time_ms: endMs, start_ms: startMs = before?.endMs ?? endMs } = config;
   const { keys, fields, pair_minimum: minimum, max_requests_per_pair: limit = Infinity } = layout;
@@ -60,6 +63,10 @@ export function summariseTraffic(
 
   const noise = (NOISE_DEVIATIONS * Math.sqrt(noiseVariance(config, size))) / scale;
   const open = listOpenPairs(config, size, sums);
+  const isHidden = hidesCounts(layout);
+  const isAllClosed = keys.every((key, k) => isWatchKey(key) || !open[k]);
+  const hasHiddenRequests =
+    isHidden && isAllClosed && keys.some((_, k) => counts[k * fields.length + presence] / scale > noise);
   const previous = new Map(before?.pairs.map((pair) => [pair.key, pair]));
   const pairs = keys.flatMap((key, k): PairTraffic[] => {
     if (isWatchKey(key)) return [];
@@ -68,11 +75,11 @@ export function summariseTraffic(
     const requests = count > noise ? Math.round(count) : 0;
     const pair = { key, requests, isOpen, isAtLimit: requests >= minimum.routers * limit - noise };
     const earlier = previous.get(key);
-    const mayBeCapped = requests >= minimum.requests - noise;
+    const mayBeCapped = isHidden ? !isAllClosed || hasHiddenRequests : requests >= minimum.requests - noise;
     const failure = before && earlier && updateFailure(before, earlier, summary, pair, mayBeCapped);
     return failure ? [{ ...pair, failure }] : requests > 0 ? [pair] : [];
   });
-  return { ...summary, pairs };
+  return { ...summary, ...(hasHiddenRequests && { hasHiddenRequests }), pairs };
 }
 
 /**
@@ -96,7 +103,9 @@ function updateFailure(
   const growth = isAtLimit ? LIMITED_GROWTH_FACTOR : GROWTH_FACTOR;
   if (!failure || requests * DAY_MS > growth * failure.dailyRequests * lengthMs) return undefined;
   if (isOpen && isAsLong(failure.lengthMs, lengthMs)) return undefined;
-  if (!isOpen && mayBeCapped && isAsLong(lengthMs, failure.lengthMs)) return { ...failure, endMs };
+  // A hidden count predicts nothing, so the check above has not recorded that a longer period failed too.
+  if (!isOpen && mayBeCapped && isAsLong(lengthMs, failure.lengthMs))
+    return { ...failure, endMs, ...(requests === 0 && { lengthMs: Math.max(lengthMs, failure.lengthMs) }) };
   const lifetimeMs = Math.max(FAILURE_LIFETIME_MS, FAILURE_LIFETIME_PERIODS * failure.lengthMs);
   return endMs - failure.endMs < lifetimeMs ? failure : undefined;
 }

@@ -122,9 +122,12 @@ function noteTraffic(state: CoordinatorState, round: RoundState): void {
   const { participants } = countParticipants(round);
   if (participants === undefined || !round.result || config.round_time_ms <= (earlier?.endMs ?? 0)) return;
   if (!earlier && !config.layout.pair_minimum) return;
-  const sum = new WordSum(dimension, config.layout.word_bits);
-  for (const { words } of round.result) sum.addPacked(words);
-  const traffic = summariseTraffic(earlier, config, participants, sum.toSigned());
+  const [sums, counts] = [round.result, round.presence?.parts.sums ?? []].map((groups) => {
+    const sum = new WordSum(dimension, config.layout.word_bits);
+    for (const { words } of groups) sum.addPacked(words);
+    return sum.toSigned();
+  });
+  const traffic = summariseTraffic(earlier, config, participants, sums, counts);
   state.pastRounds.set(config.cluster, { ...others, ...(traffic && { traffic }) });
 }
 

@@ -184,10 +184,15 @@ export interface PastRounds {
     readonly gapMs: number;
     /** A pair opened if its presence exceeded this many requests. */
     readonly threshold: number;
+    /**
+     * Present if the round hid its counts and opened no pair, although some count exceeded the noise. The schedule and
+     * the status are visible to readers, so they use nothing else of a hidden count.
+     */
+    readonly hasHiddenRequests?: true;
     /** Omits the watched pairs, and those that have neither a count above the noise nor a `failure`. */
     readonly pairs: readonly {
       readonly key: string;
-      /** The count of an open pair, or the presence of a closed one. */
+      /** The count of an open pair, or the presence of a closed one, which is 0 if the round hid it. */
       readonly requests: number;
       readonly isOpen: boolean;
       /** Whether the routers' limit per pair may have lowered the count. */

@@ -1,7 +1,8 @@
 /**
  * A round with a minimum of routers per pair is opened in a sequence. The first opening reveals only presence. If the
  * measures have minimums too, the next reveals their counts for the open pairs. The last reveals the open measures of
- * the open pairs (docs/design/protocol.md, "The sequence of openings"). Other rounds have only the last opening.
+ * the open pairs (docs/design/protocol.md, "The sequence of openings"). With `hides_counts`, it does not repeat the
+ * counts of closed pairs and measures. Other rounds have only the last opening.
  */
 import { domainHash, pack, unpack, WordSum } from '@secagg/crypto/internal';
 import { type Bytes, type RoundLayout } from '@secagg/schema';
@@ -38,6 +39,10 @@ export interface Opening {
 export const hasPairMinimum = ({ config }: Pick<VerifiedRound, 'config'>): boolean =>
   config.layout.pair_minimum !== undefined;
 
+/** Returns whether only the coordinator and the committee may learn the counts of closed pairs and measures. */
+export const hidesCounts = (layout: Pick<RoundLayout, 'pair_minimum'>): boolean =>
+  layout.pair_minimum?.hides_counts === true;
+
 /** Returns the openings of a round, in order. */
 export const listStages = ({ fields, pair_minimum: minimum }: RoundLayout): Stage[] => [
   ...(minimum ? (['presence'] as const) : []),
@@ -73,7 +78,9 @@ function markWords(terms: RoundTerms, stage: Stage | 'published', sum: RevealedS
   const { keys, fields } = terms.layout;
   const width = fields.length;
   const words = new Uint8Array(keys.length * width);
-  for (let i = findPresence(fields); i < words.length; i += width) words[i] = 1;
+  const isLast = stage === 'values' || stage === 'published';
+  const revealsClosedCounts = !isLast || !hidesCounts(terms.layout);
+  if (revealsClosedCounts) for (let i = findPresence(fields); i < words.length; i += width) words[i] = 1;
   if (stage === 'presence' || !sum) return words;
   const measures = locateGatedMeasures(fields);
   const openMeasures = listOpenMeasures(terms, sum.size, sum.values);
@@ -84,7 +91,7 @@ function markWords(terms: RoundTerms, stage: Stage | 'published', sum: RevealedS
     if (isWatchKey(keys[k])) continue;
     for (const [m, { presence, offsets }] of measures.entries()) {
       if (!openMeasures[m][k]) for (const offset of offsets) pair[offset] = 0;
-      if (stage !== 'published') pair[presence] = 1;
+      if (revealsClosedCounts && stage !== 'published') pair[presence] = 1;
     }
   }
   return words;
@@ -115,23 +122,38 @@ export function eraseClosed({ revealed }: Pick<Opening, 'revealed'>, packed: Byt
   return erased;
 }
 
-/** Reads a packed sum of `size` contributions. */
-export function readSum({ config, dimension }: VerifiedRound, size: number, packed: Bytes): RevealedSum {
-  const sum = new WordSum(dimension, config.layout.word_bits);
-  sum.addPacked(packed);
-  return { size, values: sum.toSigned() };
+/** The outcome of one opening, before its masked words are erased. */
+export interface MaskedSum {
+  /** The number of contributions. */
+  readonly size: number;
+  /** The packed sum of their ciphertexts minus the pieces. The words that the opening does not reveal are still masked. */
+  readonly packed: Bytes;
+  readonly pieces: readonly Bytes[];
 }
 
 /**
- * Returns the sum that the transcript of an opening contains.
- * @param packed The sum of `size` ciphertexts minus the opening's pieces. Its other words are still masked.
+ * Returns the values to which the minimums apply. With hidden counts, a word that every piece erases reads as 0, which
+ * is below any threshold. The t equal hashes of each piece include an honest member's, which erases only closed counts.
  */
-export function eraseMasked(round: VerifiedRound, completed: number, size: number, packed: Bytes): Bytes {
-  if (!hasPairMinimum(round)) return packed;
+export function readSum(round: VerifiedRound, { size, packed, pieces }: MaskedSum): RevealedSum {
+  const { config, dimension } = round;
+  const sum = new WordSum(dimension, config.layout.word_bits);
+  sum.addPacked(packed);
+  const values = sum.toSigned();
+  if (!hidesCounts(config.layout)) return { size, values };
+  const union = new Uint8Array(pieces[0].length);
+  for (const piece of pieces) for (let i = 0; i < union.length; i++) union[i] |= piece[i];
+  const masks = unpack(union, round.cipher().keyBits, dimension);
+  return { size, values: values.map((value, i) => (masks[i] === 0 ? 0 : value)) };
+}
+
+/** Returns the sum that the transcript of an opening contains. */
+export function eraseMasked(round: VerifiedRound, completed: number, sum: MaskedSum): Bytes {
+  if (!hasPairMinimum(round)) return sum.packed;
   const { layout } = round.config;
   const stage = listStages(layout)[completed];
-  const revealed = markWords(round.config, stage === 'values' ? 'published' : stage, readSum(round, size, packed));
-  return eraseClosed({ revealed }, packed, layout.word_bits);
+  const revealed = markWords(round.config, stage === 'values' ? 'published' : stage, readSum(round, sum));
+  return eraseClosed({ revealed }, sum.packed, layout.word_bits);
 }
 
 /** Turns the noisy sum of `size` plain vectors into the sum that a round would publish, in place. */

@@ -112,7 +112,7 @@ describe('planPairMinimum', () => {
 
   it('needs about 1,120 requests in a fleet of six without quotas', () => {
     expect(plan({})).toEqual({
-      minimum: { routers: 3, requests: 421, measures: { quality: 459, cost: 513 } },
+      minimum: { routers: 3, requests: 421, measures: { quality: 459, cost: 513 }, hides_counts: true },
       neededRequests: 1124,
       neededValues: { quality: 689, cost: 770 },
       lowestCap: 351,

@@ -133,7 +133,8 @@ export function planPairVariance(cluster: MinimumTerms, fields: FieldSpec[], cos
 
 /**
  * Derives the cap T for a minimum of `routers`, and the caps of the measures, from the noise of a round at the policy's
- * minimum of participants. A signed minimum without caps of measures gets none.
+ * minimum of participants. A signed minimum without caps of measures gets none, and one that publishes its closed
+ * counts continues to.
  * @throws SecaggError `policy` if the sampler does not support that noise.
  */
 export function planPairMinimum(cluster: MinimumTerms, routers: number, expected: ExpectedRound): PlannedMinimum {
@@ -157,6 +158,7 @@ export function planPairMinimum(cluster: MinimumTerms, routers: number, expected
     routers,
     requests: Math.min(limit, Math.max(DEFAULT_REQUESTS, countRequests(PLANNED_DEVIATIONS))),
     ...fitCaps(countValues(PLANNED_DEVIATIONS, (_, values) => Math.max(DEFAULT_VALUES, values))),
+    ...((!signed || signed.hides_counts) && { hides_counts: true }),
   };
   const neededValues = countValues(THRESHOLD_DEVIATIONS, (name, values) => (minimum.measures?.[name] ?? 0) + values);
   const neededRequests = Math.ceil(getPresenceThreshold(minimum, scale, variance, size) / scale);

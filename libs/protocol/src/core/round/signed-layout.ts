@@ -38,7 +38,8 @@ const formatMinimum = (minimum: PairMinimum | undefined): string =>
       Object.entries(minimum.measures ?? {})
         .map(([name, cap]) => `, ${cap} for ${name}`)
         .sort()
-        .join('')
+        .join('') +
+      (minimum.hides_counts ? ', and hidden counts' : '')
     : 'none';
 
 /** Throws `policy` unless the round has exactly the layout that the policy signs. */

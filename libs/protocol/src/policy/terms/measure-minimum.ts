@@ -44,8 +44,8 @@ export const measureMinimum: Term<boolean> = {
       return hasMeasureMinimum(cluster)
         ? {
             full: [
-              "A pair's quality, cost or speed remains encrypted if only your router supplies it, although every member " +
-                'learns a noisy, capped count of its values. A second router that supplies it, or pretends to, can ' +
+              "A pair's quality, cost or speed remains encrypted if only your router supplies it, apart from " +
+                'a noisy, capped count of its values. A second router that supplies it, or pretends to, can ' +
                 'subtract its own part.',
             ],
             summary: [],

@@ -13,6 +13,7 @@ import { type ExpectedRound, type PlannedMinimum, planPairMinimum } from '../../
 import { type Draft, type SignedCluster } from '../draft';
 import { type Consent, type OptionParsers, relyOn, type Term, TermError } from '../term';
 import { countNoun, POOLING_ENDS } from '../wording';
+import { HIDDEN_COUNTS_RELIANCE } from './hidden-counts';
 import { MEASURE_RELIANCE } from './measure-minimum';
 
 /** Returns 1 if the cluster has no minimum. */
@@ -136,6 +137,7 @@ export const minRoutersPerPair: Term<number> = {
             "routers can read this node's totals for a model"),
     }),
     MEASURE_RELIANCE,
+    HIDDEN_COUNTS_RELIANCE,
   ],
 };
 
@@ -167,7 +169,7 @@ function describeExposure(routers: number): Consent {
     };
   return {
     full: [
-      'A pair below the minimum remains encrypted, but every member learns a noisy, capped count of its requests. ' +
+      'A pair below the minimum remains encrypted, apart from a noisy, capped count of its requests. ' +
         'An open pair can still reveal a router that sends most of its requests, alone omits quality or cost, or ' +
         'alone occupies a range of latency, price or speed. Watched pairs have no minimum, and a later policy can remove it.',
     ],

@@ -1,5 +1,5 @@
 /** Verifies a finished round as a third party would, using only its transcript and the authority's key. */
-import { domainHash } from '@secagg/crypto/internal';
+import { domainHash, WordSum } from '@secagg/crypto/internal';
 import { auditTranscript } from '@secagg/protocol';
 import {
   auditFiles,
@@ -10,7 +10,7 @@ import {
   splitTranscript,
 } from '@secagg/protocol/internal';
 import { type RoundConfig, type RoundStatus, SecaggError, type Transcript } from '@secagg/schema';
-import { encodeCanonical, findPresence, voteBodyMessage } from '@secagg/schema/internal';
+import { encodeCanonical, findPresence, isClosed, voteBodyMessage } from '@secagg/schema/internal';
 import { QUORUM } from './crash-fleet';
 import { type FinishedRound, retryUntil, type Fixture } from './fixture';
 
@@ -56,11 +56,12 @@ async function decidedSizes({ fleet, coordinator }: Fixture, round: number): Pro
 }
 
 function verifyRound(
-  { fleet, fail }: Fixture,
+  fixture: Fixture,
   round: number,
   phase: RoundStatus['phase'],
   transcript: Transcript,
 ): FinishedRound {
+  const { fleet, fail } = fixture;
   const key = fleet.authority.publicKey;
   const audited = auditTranscript(key, transcript);
   const { config } = audited.round;
@@ -82,14 +83,40 @@ function verifyRound(
     listed: new Set(opened ? transcript.contributions.map(({ header }) => hex(opened.hashOf(header))) : []),
     decision: hex(transcript.decision.body),
     result,
-    presence: opened && readPresence(opened),
+    presence: opened && readPresence(fixture, opened, transcript),
     served: opened && screenResult(opened).signal,
   };
 }
 
-function readPresence({ round, sums: [{ values }] }: OpenedRound): FinishedRound['presence'] {
-  const { keys, fields } = round.config.layout;
+/** Repeats the first opening with the pieces that the coordinator received, because only it has the closed counts. */
+function readPresence(
+  { witness, fail }: Fixture,
+  { round, sums: [{ size, values }] }: OpenedRound,
+  { contributions }: Transcript,
+): FinishedRound['presence'] {
+  const { layout, round: number } = round.config;
+  const { keys, fields } = layout;
   const offset = findPresence(fields);
   if (offset < 0) return undefined;
-  return Object.fromEntries(keys.map((key, k) => [key, values[k * fields.length + offset] / fields[offset].scale]));
+  const cipher = round.cipher();
+  const ciphertexts = cipher.newSum();
+  for (const { ciphertext } of contributions) if (ciphertext) ciphertexts.addPacked(ciphertext);
+  const pads = cipher.newKeystreamSum();
+  for (const piece of round.epoch.pieces) {
+    const words = witness.presencePieces.get(`${number}/${piece}`);
+    if (words) pads.addPacked(words);
+    else fail(`round ${number} was published, but no member sent piece ${piece} of its first opening`);
+  }
+  const opened = new WordSum(round.dimension, layout.word_bits);
+  opened.addPacked(cipher.open(ciphertexts, pads, size));
+  const counts = opened.toSigned();
+  return Object.fromEntries(
+    keys.map((key, k) => {
+      const i = k * fields.length + offset;
+      const expected = isClosed(layout, values, k) ? 0 : counts[i];
+      if (values[i] !== expected)
+        fail(`round ${number} publishes the presence ${values[i]} for ${key}, not ${expected}`);
+      return [key, counts[i] / fields[offset].scale];
+    }),
+  );
 }

@@ -76,7 +76,7 @@ export function isCount(kind: FleetKind, count: number, size: number): boolean {
 export function getPairMinimum(kind: FleetKind): PairMinimum | undefined {
   if (!isRecommended(kind) || !hasProofs(kind)) return undefined;
   const [, requests] = fleetTerms(kind).batch;
-  return { routers: 3, requests, measures: { quality: requests + SCORE_MARGIN } };
+  return { routers: 3, requests, measures: { quality: requests + SCORE_MARGIN }, hides_counts: true };
 }
 
 /** With a minimum, every node also reports this pair, so that it opens. A further model would lengthen the proofs. */

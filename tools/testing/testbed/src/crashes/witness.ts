@@ -42,6 +42,8 @@ export class Witness {
   readonly receipts = new Map<string, WitnessedReceipt>();
   /** The round and router of every contribution that was sent. */
   readonly contributions = new Set<string>();
+  /** The piece sums that members sent in the first opening, by round and piece. A transcript omits their closed counts. */
+  readonly presencePieces = new Map<string, Uint8Array>();
   private readonly statements = new Map<string, string>();
   /** Maps the hash of each opening before the last to its stage and its decision. Both hashes are hex-encoded. */
   private readonly openings = new Map<string, { readonly stage: string; readonly decision: string }>();
@@ -78,10 +80,13 @@ export class Witness {
         return this.record(`vote of member ${vote.member} in round ${round}`, sha256(vote.body));
       }
       case 'answers': {
-        const answer = answerMessage.decode(answerBodyMessage.decode(body).answer.body);
+        const { answer: signed, pieces } = answerBodyMessage.decode(body);
+        const answer = answerMessage.decode(signed.body);
         const named = hex(answer.decision_hash);
         const { stage, decision } = this.openings.get(named) ?? { stage: 'values', decision: named };
         this.record(`decision that member ${answer.member} answers in round ${round}`, decision);
+        if (stage === 'presence')
+          for (const { piece, words } of pieces) this.presencePieces.set(`${round}/${piece}`, words);
         for (const { group, piece, hash } of answer.hashes)
           this.record(`piece ${piece} of group ${group} in the opening of ${stage} in round ${round}`, hex(hash));
       }
