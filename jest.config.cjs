@@ -24,6 +24,7 @@ module.exports = {
   // The workspace is one Jest project, because each project would transform and resolve the shared libraries again.
   preset: './jest.preset.cjs',
   globalSetup: '<rootDir>/tools/testing/global-setup.cjs',
+  testSequencer: '<rootDir>/tools/testing/sequencer.cjs',
   roots: ['<rootDir>/apps', '<rootDir>/e2e', '<rootDir>/libs', '<rootDir>/tools'],
   // The timeout is meant to catch hangs, so it is long enough for slow tests on a busy machine.
   testTimeout: 300_000,

@@ -9,8 +9,11 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { parseTimeLog, readStoredTimes } from '../tools/testing/spec-times.cjs';
 
 const LARGEST = 25;
+/** The time of a short spec depends on what its worker has already compiled, so a smaller increase is not reported. */
+const MIN_INCREASE_SECONDS = 5;
 const MESSAGE_LINES = 12;
 const [directory, ...checks] = process.argv.slice(2);
 
@@ -35,12 +38,20 @@ function describeError({ assertionResults, message = '' }) {
 }
 
 function printCpuTimes() {
-  const specs = (read('cpu.jsonl').match(/.+/g) ?? []).map((line) => JSON.parse(line));
+  const specs = [...parseTimeLog(read('cpu.jsonl'))].sort(([, a], [, b]) => b - a);
   if (specs.length === 0) return console.log('\nThe CPU time of the specs was not measured.');
-  const total = specs.reduce((sum, { seconds }) => sum + seconds, 0);
+  const stored = readStoredTimes(process.cwd());
+  const total = specs.reduce((sum, [, seconds]) => sum + seconds, 0);
   console.log(`\nCPU time of ${specs.length} specs and their child processes: ${total.toFixed(0)} s. The largest are:`);
-  for (const spec of specs.sort((a, b) => b.seconds - a.seconds).slice(0, LARGEST))
-    console.log(`${spec.seconds.toFixed(0).padStart(6)} s  ${getPath(spec)}`);
+  for (const [path, seconds] of specs.slice(0, LARGEST)) {
+    const comparison = stored.has(path) ? ` (stored: ${stored.get(path).toFixed(0)} s)` : '';
+    console.log(`${seconds.toFixed(0).padStart(6)} s  ${path}${comparison}`);
+  }
+  for (const [path, seconds] of specs) {
+    const before = stored.get(path) ?? Infinity;
+    if (seconds - before >= Math.max(before, MIN_INCREASE_SECONDS))
+      console.log(`DOUBLED from ${before.toFixed(0)} s to ${seconds.toFixed(0)} s: ${path}`);
+  }
 }
 
 function printOmitted(results) {

@@ -33,7 +33,7 @@ jobs:
       fail-fast: false
       matrix:
         # Together with `images`, these jobs run every spec of `.ci/run all`. The first also runs lint and the type check.
-        # Jest divides the specs by number, not by duration, so an average shard should need a third of the timeout.
+        # tools/testing/sequencer.cjs balances the shards by the specs' stored CPU times.
         arguments:
           - all --shard=1/10
           - all --shard=2/10

@@ -10,6 +10,7 @@
  * With the option `cpuLog`, the environment appends each spec's CPU time to that file.
  */
 const { appendFileSync } = require('node:fs');
+const { relative, sep } = require('node:path');
 const vm = require('node:vm');
 const { TestEnvironment } = require('jest-environment-node');
 const { readCpuSeconds } = require('./cpu-time.cjs');
@@ -45,7 +46,7 @@ module.exports = class extends TestEnvironment {
     // Coverage is reported by character offset, which the wrapper would shift.
     if (!config.globalConfig.collectCoverage) vm.compileFunction = compileOnce;
     this.#cpuLog = config.projectConfig.testEnvironmentOptions.cpuLog;
-    this.#path = context.testPath;
+    this.#path = relative(config.projectConfig.rootDir, context.testPath).replaceAll(sep, '/');
   }
 
   async teardown() {

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from './tree';
@@ -7,11 +7,11 @@ import { root } from './tree';
 const CHECKS = ['install', 'build', 'lint', 'typecheck'];
 
 const createSpec = (name: string, status = 'passed') => ({
-  name: join(root, name),
+  name: name,
   status,
   assertionResults: [{ status, fullName: 'adds', failureMessages: status === 'failed' ? ['expected 2, got 3'] : [] }],
 });
-const createCpuLine = (name: string, seconds: number) => `${JSON.stringify({ name: join(root, name), seconds })}\n`;
+const createCpuLine = (name: string, seconds: number) => `${JSON.stringify({ name, seconds })}\n`;
 const createReport = (...testResults: object[]) => JSON.stringify({ numPassedTests: 10, testResults });
 
 /** Summarises a successful run in which some files have been replaced. */
@@ -21,10 +21,13 @@ function summarise(changes: Record<string, string>): { status: number | null; li
     ...Object.fromEntries([...CHECKS, 'test'].map((step) => [`${step}.status`, '0\n'])),
     'test.json': createReport(createSpec('fast.spec.ts'), createSpec('slow.spec.ts')),
     'cpu.jsonl': createCpuLine('fast.spec.ts', 1) + createCpuLine('slow.spec.ts', 9),
+    'tools/testing/spec-times.json': JSON.stringify({ 'fast.spec.ts': 0.2 }),
     ...changes,
   };
+  mkdirSync(join(directory, 'tools/testing'), { recursive: true });
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-  const { status, stdout } = spawnSync(process.execPath, ['.ci/summary.mjs', directory, ...CHECKS], { cwd: root });
+  const args = [join(root, '.ci/summary.mjs'), directory, ...CHECKS];
+  const { status, stdout } = spawnSync(process.execPath, args, { cwd: directory });
   rmSync(directory, { recursive: true });
   return { status, lines: stdout.toString().trim().split(/\n+ */) };
 }
@@ -36,14 +39,25 @@ describe('the summary of .ci/run', () => {
       lines: [
         expect.stringMatching(/of 2 specs .*: 10 s/),
         '9 s  slow.spec.ts',
-        '1 s  fast.spec.ts',
+        '1 s  fast.spec.ts (stored: 0 s)',
         '14 passed, 0 failed',
       ],
     });
   });
 
+  it.each([
+    [12, ['DOUBLED from 12 s to 24 s: slow.spec.ts']],
+    [12.1, []],
+  ])('compares 24 s with a stored time of %d s', (stored, reports) => {
+    const { status, lines } = summarise({
+      'cpu.jsonl': createCpuLine('slow.spec.ts', 24),
+      'tools/testing/spec-times.json': JSON.stringify({ 'slow.spec.ts': stored }),
+    });
+    expect([status, lines.filter((line) => line.startsWith('DOUBLED'))]).toEqual([0, reports]);
+  });
+
   it('counts the omitted specs, and names the command that runs them', () => {
-    const all = ['fast', 'slow', 'study'].map((name) => `${join(root, name)}.spec.ts\n`).join('');
+    const all = ['fast', 'slow', 'study'].map((name) => `${name}.spec.ts\n`).join('');
     expect(summarise({ 'all-specs.txt': all }).lines).toContain(
       'This run omitted 1 of 3 specs. `.ci/run all` runs them.',
     );

@@ -13,8 +13,8 @@ const RUNNING_CHILD = `
   child.stdout.once('data', () => environment.teardown().then(() => child.stdin.end()));`;
 const MEASURED_SCRIPT = `
   const Environment = require('./tools/testing/jest-environment.cjs');
-  const projectConfig = { testEnvironmentOptions: { cpuLog: process.argv[1] } };
-  const environment = new Environment({ globalConfig: {}, projectConfig }, { testPath: 'a.spec.ts' });`;
+  const projectConfig = { rootDir: '/workspace', testEnvironmentOptions: { cpuLog: process.argv[1] } };
+  const environment = new Environment({ globalConfig: {}, projectConfig }, { testPath: '/workspace/a.spec.ts' });`;
 
 (process.platform === 'linux' ? it : it.skip).each([
   ['has exited', EXITED_CHILD],
