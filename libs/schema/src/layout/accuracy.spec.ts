@@ -1,7 +1,8 @@
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type RewardObservation } from '../signal/observation';
 import { signalFromObservations } from '../signal/aggregate';
-import { accumulate, requestNorm } from './encode';
+import { accumulate } from './encode';
+import { requestNorm } from './request-norm';
 import { decodeSums, type Measure } from './decode';
 import { defaultFields } from '../stored-rounds/unsigned-fields';
 import { type RoundLayout } from './layout';

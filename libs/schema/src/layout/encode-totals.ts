@@ -2,12 +2,12 @@
 import { type RandomBytes } from '../ids';
 import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { COUNT_NAMES, type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
-import { requestNorm } from './encode';
 import { coversExchange } from './exchange';
 import { countsLatencies, fieldMagnitude, type FieldSpec, getDenominator } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 import { drawBytes } from '../bytes';
 import { limitPresence } from './presence';
+import { getRowNorm } from './request-norm';
 
 /** Returns one coordinate of a pair in units. `samples` is the pair's number of requests at the round's weight. */
 type FieldEncoder = (pair: PairTotals, samples: number) => number;
@@ -42,7 +42,7 @@ function getCountNorm(fields: readonly FieldSpec[]): number {
 
 /** Returns the number of successes that the sensitivity covers if a request sends no other measure. */
 export function findMaxRoundedEffect(fields: readonly FieldSpec[]): number {
-  const spare = (requestNorm({ fields }) - ROUNDING_UNITS) ** 2 - getCountNorm(fields) ** 2;
+  const spare = (getRowNorm({ fields }) - ROUNDING_UNITS) ** 2 - getCountNorm(fields) ** 2;
   return Math.max(1, Math.sqrt(Math.max(0, spare)) / fields[1].scale);
 }
 
@@ -61,7 +61,7 @@ export function findScales(
   const { fields, max_requests_per_router: perRouter, max_requests_per_pair: perPair } = layout;
   const { scale, centre_units: centre } = fields[1];
   const effect = Math.hypot(getCountNorm(fields), scale * (listed.bounds.rounded ?? 0) + Math.abs(scale / 2 - centre));
-  const rounded = Math.min(1, Math.max(0, requestNorm({ fields }) - ROUNDING_UNITS) / effect);
+  const rounded = Math.min(1, Math.max(0, getRowNorm({ fields }) - ROUNDING_UNITS) / effect);
   if (perPair !== undefined) return { rounded, getLimit: (pair) => Math.min(1, perPair / getWeight(pair, rounded)) };
   const weight = sumPairs(listed, 'samples') + rounded * sumPairs(listed, 'rounded_samples');
   return { rounded, getLimit: () => Math.min(1, perRouter / weight) };
@@ -104,7 +104,7 @@ function createFieldEncoder(
 
 /**
  * Encodes totals for the privacy unit `request`. Adding or removing one request moves the vector by at most
- * `requestNorm`, or by twice that if the totals exceed the request limit and the policy has no quota.
+ * `getRowNorm`, or by twice that if the totals exceed the request limit and the policy has no quota.
  * @param listed the totals of the pairs in the layout
  * @param random the secret source with which scaled totals are rounded, or undefined in a round without noise
  */
@@ -133,6 +133,19 @@ export function encodeRequestTotals(
     });
   }
   limitPresence(layout, vector);
+  return vector;
+}
+
+/** Returns the real coordinates that {@link encodeRequestTotals} scales to the limits and rounds. */
+export function sumRequestTotals(layout: RoundLayout, listed: SignalTotals): Float64Array {
+  const { fields } = layout;
+  const { rounded } = findScales(layout, listed);
+  const vector = new Float64Array(layoutDimension(layout));
+  const encoders = fields.map((field) => createFieldEncoder(field, fields, listed, rounded));
+  for (const [key, pair] of Object.entries(listed.pairs)) {
+    const units = encoders.map((encode) => encode(pair, getWeight(pair, rounded)));
+    vector.set(units, keyIndex(layout, key) * fields.length);
+  }
   return vector;
 }
 

@@ -5,12 +5,10 @@ import { type RewardObservation } from '../signal/observation';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
 import { isWatchKey } from '../signal/watch-keys';
 import {
-  fieldMagnitude,
   type FieldSpec,
   findScoreLimit,
   getFieldMeasure,
   isMeasureCount,
-  listRowKinds,
   separatesComparisons,
   toComparisonField,
 } from './fields';
@@ -187,22 +185,4 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
   }
   limitPresence(layout, vector);
   return { vector, taken, missing };
-}
-
-/** Returns the smallest integer whose square is at least n, for n >= 0. */
-function ceilSqrt(n: bigint): bigint {
-  let root = BigInt(Math.floor(Math.sqrt(Number(n))));
-  while (root * root < n) root++;
-  while (root > 0n && (root - 1n) * (root - 1n) >= n) root--;
-  return root;
-}
-
-/**
- * Returns the maximum L2 norm of any kind of row, in units and rounded up. This is the sensitivity Delta_2 for the
- * privacy unit `request`. It is computed exactly, because the squares exceed 2^53.
- */
-export function requestNorm(layout: { readonly fields: readonly FieldSpec[] }): number {
-  const getNorm = (fields: readonly FieldSpec[]): number =>
-    Number(ceilSqrt(fields.reduce((sum, field) => sum + BigInt(fieldMagnitude(field)) ** 2n, 0n)));
-  return Math.max(...Object.values(listRowKinds(layout.fields)).map(getNorm));
 }

@@ -2,7 +2,8 @@
 import { addTotals, sumRequestSignal } from '../signal/totals';
 import { decodeSums } from './decode';
 import { defaultFields } from '../stored-rounds/unsigned-fields';
-import { accumulate, requestNorm } from './encode';
+import { accumulate } from './encode';
+import { requestNorm } from './request-norm';
 import { coversExchange } from './exchange';
 import { fieldMagnitude, type FieldSpec, fieldSpecSchema, listRowKinds } from './fields';
 import { type RoundLayout } from './layout';

@@ -1,5 +1,6 @@
 import { SIGNED_MEASURES } from '../signal/measures';
-import { accumulate, requestNorm } from './encode';
+import { accumulate } from './encode';
+import { requestNorm } from './request-norm';
 import { boundChangedRequest } from './limit-factor';
 import { getChangedRequestFactor } from './request-distance';
 import { buildSignedFields, createSignedLayout } from './signed-layout';

@@ -1,5 +1,6 @@
 import { type RewardObservation } from '../signal/observation';
-import { accumulate, requestNorm } from './encode';
+import { accumulate } from './encode';
+import { requestNorm } from './request-norm';
 import { coversExchange } from './exchange';
 import { type RoundLayout, roundLayoutSchema } from './layout';
 import { buildSignedFields, createSignedLayout, signedLayoutSchema } from './signed-layout';

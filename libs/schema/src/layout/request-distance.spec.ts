@@ -1,5 +1,6 @@
 import { QUALITY_FIELD_OPTIONS, defaultFields, type FieldOptions } from '../stored-rounds/unsigned-fields';
-import { accumulate, requestNorm } from './encode';
+import { accumulate } from './encode';
+import { requestNorm } from './request-norm';
 import { getChangedRequestFactor } from './request-distance';
 
 const extremes = ['a', 'b', 'unlisted']

@@ -2,9 +2,9 @@
  * Bounds the effect of changing a request, as opposed to removing it (docs/design/privacy-analysis.md,
  * "A changed request").
  */
-import { requestNorm } from './encode';
 import { fieldMagnitude, type FieldSpec, listRowKinds } from './fields';
 import { getKnots } from './histogram';
+import { requestNorm } from './request-norm';
 
 /**
  * Returns the largest squared distance between two requests' vectors, divided by the squared sensitivity. The rho of

@@ -1,7 +1,8 @@
 import { type RewardObservation } from '../signal/observation';
 import { decodeSums } from './decode';
 import { readDisplayedValue } from './displayed-values';
-import { accumulate, requestNorm } from './encode';
+import { accumulate } from './encode';
+import { requestNorm } from './request-norm';
 import { omitsFailedLatencies } from './fields';
 import { findHistogram, type Histogram, KNOTS, readKnotCounts } from './histogram';
 import { type RoundLayout, roundLayoutSchema } from './layout';

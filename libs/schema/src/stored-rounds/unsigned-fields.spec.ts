@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { defaultFields, type FieldOptions, unitsPerRequest } from './unsigned-fields';
 import { FIELD_NAMES, fieldMagnitude, fieldSpecSchema } from '../layout/fields';
-import { requestNorm } from '../layout/encode';
+import { requestNorm } from '../layout/request-norm';
 import { requiredWordBits } from '../layout/layout';
 
 const magnitudes = (options: FieldOptions) =>
