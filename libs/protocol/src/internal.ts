@@ -288,9 +288,12 @@ export {
   countRouters,
   describeMissingPeriods,
   findPeriodsConflict,
+  getCarryingMinimum,
   getPeriodMinimum,
+  getPeriodQuorum,
   listRouters,
 } from './core/round/periods';
+export { advanceSchedule, findAttemptTime, planCarried, type SpanSchedule } from './core/round/span-schedule';
 export { planLayout } from './core/round/planned-layout';
 export { findQuotaRowsMs, PREPARATION_MS } from './core/round/preparation-time';
 export {

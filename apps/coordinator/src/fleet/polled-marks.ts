@@ -6,13 +6,15 @@
  * - The mark from which planning/periods.ts chooses the next period ({@link selectMark}).
  * - Whether the mark advances with the clock, which schedule/advancing-marks.ts reports ({@link extendSeries}).
  */
-import { MINUTE_MS } from '@secagg/schema/internal';
+import { MINUTE_MS, type RoundRange } from '@secagg/schema/internal';
 
 export interface PolledMark {
   /** The earliest start of a period that the node accepts. */
   readonly markMs: number;
   /** The shortest period that the node accepts, on the coordinator's clock. It grows if the node's clock is behind. */
   readonly lengthMs?: number | undefined;
+  /** The rounds whose totals the node can carry. */
+  readonly retained?: readonly RoundRange[] | undefined;
   /** When the poll arrived. */
   readonly atMs: number;
 }
@@ -36,14 +38,15 @@ const MARK_HOLD_MS = MINUTE_MS;
  * mark, so the coordinator may choose a period that the node declines. Only signed polls prevent that
  * (router-activity.ts).
  *
- * The length always comes from the latest poll, because it can postpone a round only within the clock tolerance.
+ * The length and the retained rounds always come from the latest poll. The length can postpone a round only within the
+ * clock tolerance.
  */
 export function selectMark(stored: PolledMark | undefined, polled: PolledMark): PolledMark {
   if (!stored) return polled;
   const isLater = polled.markMs > stored.markMs;
   // The difference is negative if the clock was set back.
   const isOnHold = Math.abs(polled.atMs - stored.atMs) < MARK_HOLD_MS;
-  return isLater && isOnHold ? { ...stored, lengthMs: polled.lengthMs } : polled;
+  return isLater && isOnHold ? { ...stored, lengthMs: polled.lengthMs, retained: polled.retained } : polled;
 }
 
 /** The first and the latest of a run of consecutive polls whose marks lag equally far behind the clock. */

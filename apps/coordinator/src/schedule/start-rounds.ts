@@ -17,6 +17,7 @@ import { type RuntimeState } from '../state/runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { TASKS } from '../tasks';
 import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
+import { planCarrying } from '../planning/carry';
 import { withTargetCost } from '../planning/round-cost';
 import { isUnconverted, withSignedUnit } from '../planning/conversion';
 import { getActiveDuration } from '../planning/duration';
@@ -257,6 +258,7 @@ export const createAnnouncementStep =
     const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, withRosterLimit(state.view, plan)));
     assertMinimumAccepted(state.view, sized);
     const durationMs = getActiveDuration(state.view, plan);
-    const planned = withTargetCost(state, withSignedUnit(sized), now());
-    return announceRound(state, context, { ...planned, startMs, durationMs }, now(), force);
+    const carrying = planCarrying(state, sized, { marks, durationMs, nowMs: now() });
+    const planned = withTargetCost(state, withSignedUnit({ ...sized, ...carrying }), now());
+    return announceRound(state, context, { ...planned, ...carrying, startMs }, now(), force);
   };

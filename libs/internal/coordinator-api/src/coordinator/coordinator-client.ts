@@ -43,6 +43,8 @@ import {
   memberViewsMessage,
   openRoundMessage,
   operatorRequestMessage,
+  CARRIED_HEADER,
+  formatRoundList,
   PERIOD_WAIT_HEADER,
   progressProofMessage,
   roundConfigMessage,
@@ -210,6 +212,7 @@ export class CoordinatorClient extends PartyClient {
       declines?: string;
       mark_ms?: number;
       periodWaitMs?: number;
+      retainedRounds?: readonly number[];
     },
     call?: CallOptions,
   ): Promise<OpenRound | undefined> {
@@ -220,9 +223,13 @@ export class CoordinatorClient extends PartyClient {
       declines: 'plain',
       mark_ms: 'plain',
       periodWaitMs: 'plain',
+      retainedRounds: 'plain',
     });
-    const { periodWaitMs, ...parameters } = query;
-    const headers = periodWaitMs === undefined ? undefined : { [PERIOD_WAIT_HEADER]: String(periodWaitMs) };
+    const { periodWaitMs, retainedRounds = [], ...parameters } = query;
+    const headers = {
+      ...(periodWaitMs !== undefined && { [PERIOD_WAIT_HEADER]: String(periodWaitMs) }),
+      ...(retainedRounds.length > 0 && { [CARRIED_HEADER]: formatRoundList(retainedRounds) }),
+    };
     return (await this.poll(openRoundMessage, `${clusterPath(cluster)}/rounds/open`, parameters, call, headers))?.value;
   }
 

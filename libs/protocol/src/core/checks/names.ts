@@ -54,6 +54,7 @@ export const checks = {
   'policy.verified_inputs': 'the round verifies inputs, within the limits of the policy, if the policy requires it',
   // Periods
   'period.length': 'the round has a period exactly if the policy requires one, and the period is long enough',
+  'carry.participants': "three quarters of the cluster's routers supply each earlier period that a round carries",
   'period.participants': "a round with a period opens one sum over at least three quarters of the cluster's routers",
   'period.mark': 'a router contributes to a period only if it still has all of its data from that period',
   'period.elapsed': "at least nine tenths of a period have passed on the router's own clock",

@@ -92,6 +92,8 @@ export interface RoundPlan extends LayoutPlan {
   };
   /** The start of the round's period. Required exactly if the cluster's policy has periods. */
   readonly startMs?: number;
+  /** The earlier totals that routers add. The minimum of participants must allow for the routers that lack them. */
+  readonly carried?: RoundConfig['carried'];
   readonly sendDelayMs: number;
   readonly durationMs: number;
 }
@@ -141,6 +143,7 @@ export function planRound(
     cluster: plan.cluster,
     round: plan.round,
     ...(plan.startMs !== undefined && { start_ms: plan.startMs }),
+    ...(plan.carried && { carried: plan.carried }),
     round_time_ms: nowMs,
     send_from_ms: nowMs + plan.sendDelayMs,
     deadline_ms: nowMs + plan.durationMs,

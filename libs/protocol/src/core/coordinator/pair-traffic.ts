@@ -3,7 +3,7 @@
  * period of another length would open (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md).
  */
 import { type RoundConfig } from '@secagg/schema';
-import { DAY_MS, findPresence, isWatchKey } from '@secagg/schema/internal';
+import { DAY_MS, findPresence, isWatchKey, listSpanStarts } from '@secagg/schema/internal';
 import { hidesCounts } from '../round/openings';
 import { getPresenceThreshold, listOpenPairs } from '../round/pair-minimum';
 import { noiseVariance } from '../round/privacy';
@@ -67,16 +67,22 @@ export function summariseTraffic(
   const isAllClosed = keys.every((key, k) => isWatchKey(key) || !open[k]);
   const hasHiddenRequests =
     isHidden && isAllClosed && keys.some((_, k) => counts[k * fields.length + presence] / scale > noise);
+  const spanStarts = listSpanStarts(config);
   const previous = new Map(before?.pairs.map((pair) => [pair.key, pair]));
   const pairs = keys.flatMap((key, k): PairTraffic[] => {
     if (isWatchKey(key)) return [];
-    const isOpen = open[k];
-    const count = sums[k * fields.length + (isOpen ? samples : presence)] / scale;
-    const requests = count > noise ? Math.round(count) : 0;
+    const count = sums[k * fields.length + (open[k] ? samples : presence)] / scale;
+    // A carried count covers a longer span, so it does not show that this period alone would have opened the pair.
+    const spanStartMs = spanStarts?.[key]?.requests;
+    const isOpen = open[k] && spanStartMs === undefined;
+    const requests = count > noise ? Math.round((count * summary.lengthMs) / (endMs - (spanStartMs ?? startMs))) : 0;
     const pair = { key, requests, isOpen, isAtLimit: requests >= minimum.routers * limit - noise };
     const earlier = previous.get(key);
     const mayBeCapped = isHidden ? !isAllClosed || hasHiddenRequests : requests >= minimum.requests - noise;
-    const failure = before && earlier && updateFailure(before, earlier, summary, pair, mayBeCapped);
+    const failure =
+      spanStartMs === undefined
+        ? before && earlier && updateFailure(before, earlier, summary, pair, mayBeCapped)
+        : earlier?.failure;
     return failure ? [{ ...pair, failure }] : requests > 0 ? [pair] : [];
   });
   return { ...summary, ...(hasHiddenRequests && { hasHiddenRequests }), pairs };

@@ -4,10 +4,11 @@
  * memory soon after they finish.
  */
 import { WordSum } from '@secagg/crypto/internal';
-import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
+import { carriesTotals, DEFAULT_WITHHOLD_BELOW } from '@secagg/schema/internal';
 import { implausibility } from '../../accountability/plausibility';
 import { listRouters } from '../round/periods';
 import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';
+import { advanceSchedule } from '../round/span-schedule';
 import { addSampledRound } from '../../stored-rounds/sampled-ledger';
 import { summariseTraffic } from './pair-traffic';
 import { type CoordinatorState, type Fruitless, type PastRounds, type RoundState } from './state';
@@ -65,6 +66,7 @@ export function noteOutcome(state: CoordinatorState, round: RoundState): void {
   noteExact(state, round);
   notePeriod(state, round);
   noteTraffic(state, round);
+  noteSpans(state, round);
   const before = pastRounds(state, cluster);
   if (number < before.ended || !isFinished(round)) return;
   const why = getFruitlessReason(round);
@@ -116,17 +118,34 @@ function notePeriod(state: CoordinatorState, round: RoundState): void {
     state.pastRounds.set(cluster, { ...before, period: { endMs, participants } });
 }
 
+function addGroups({ verified: { config, dimension } }: RoundState, groups: RoundState['result'] = []): Float64Array {
+  const sum = new WordSum(dimension, config.layout.word_bits);
+  for (const { words } of groups) sum.addPacked(words);
+  return sum.toSigned();
+}
+
+function noteSpans(state: CoordinatorState, round: RoundState): void {
+  const { config } = round.verified;
+  const { spans: earlier, ...others } = pastRounds(state, config.cluster);
+  const { participants } = countParticipants(round);
+  if (participants === undefined || !round.result || (!earlier && !carriesTotals(config.layout.fields))) return;
+  if (earlier?.rounds.some((entry) => entry.round === config.round)) return;
+  const later = earlier?.rounds.filter((entry) => entry.round > config.round) ?? [];
+  // A round that is published late makes its routers delete values of all the rounds before it.
+  const spans =
+    earlier && later.length > 0
+      ? { ...earlier, rounds: later }
+      : advanceSchedule(earlier, config, participants, addGroups(round, round.result));
+  state.pastRounds.set(config.cluster, { ...others, ...(spans && { spans }) });
+}
+
 function noteTraffic(state: CoordinatorState, round: RoundState): void {
-  const { config, dimension } = round.verified;
+  const { config } = round.verified;
   const { traffic: earlier, ...others } = pastRounds(state, config.cluster);
   const { participants } = countParticipants(round);
   if (participants === undefined || !round.result || config.round_time_ms <= (earlier?.endMs ?? 0)) return;
   if (!earlier && !config.layout.pair_minimum) return;
-  const [sums, counts] = [round.result, round.presence?.parts.sums ?? []].map((groups) => {
-    const sum = new WordSum(dimension, config.layout.word_bits);
-    for (const { words } of groups) sum.addPacked(words);
-    return sum.toSigned();
-  });
+  const [sums, counts] = [round.result, round.presence?.parts.sums ?? []].map((groups) => addGroups(round, groups));
   const traffic = summariseTraffic(earlier, config, participants, sums, counts);
   state.pastRounds.set(config.cluster, { ...others, ...(traffic && { traffic }) });
 }

@@ -25,6 +25,7 @@ import {
   type Vote,
   type VoteBody,
 } from '@secagg/schema';
+import { type SpanSchedule } from '../round/span-schedule';
 import { type VerifiedEpoch } from '../epoch/verified-epoch';
 import { type Misbehaviour } from '../../accountability/evidence/verify-evidence';
 import { type FleetDocuments, type FleetView } from '../fleet/fleet-view';
@@ -201,6 +202,8 @@ export interface PastRounds {
       readonly failure?: { readonly endMs: number; readonly lengthMs: number; readonly dailyRequests: number };
     }[];
   };
+  /** Present if the latest published round let its routers retain totals. */
+  readonly spans?: SpanSchedule;
   /** The highest finished round. */
   readonly ended: number;
   /**

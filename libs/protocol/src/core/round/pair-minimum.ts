@@ -39,7 +39,7 @@ export interface RoundTerms extends Pick<RoundConfig, 'layout'> {
   readonly privacy: Pick<RoundConfig['privacy'], 'noise_variance_numerator' | 'noise_variance_denominator'>;
 }
 
-const readVariance = (privacy: RoundTerms['privacy']): Variance => ({
+export const readVariance = (privacy: RoundTerms['privacy']): Variance => ({
   numerator: privacy.noise_variance_numerator,
   denominator: privacy.noise_variance_denominator,
 });

@@ -3,12 +3,16 @@
  * participation reveals individual inputs across rounds (So et al., arXiv:2106.03328), so the minimum is high.
  */
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
-import { findConflict, getModes } from '@secagg/schema/internal';
+import { type Carried, findConflict, getModes } from '@secagg/schema/internal';
 import { type FleetView, listEligibleRouters } from '../fleet/fleet-view';
 import { createPolicyCheck } from './privacy';
 
 /** Returns how many of a cluster's routers must take part in a round with a period. */
 export const getPeriodQuorum = (routers: number): number => Math.ceil((3 * routers) / 4);
+
+/** Returns the number of participants among which the routers that carry each earlier round still form that quorum. */
+export const getCarryingMinimum = (routers: number, carried: Carried | undefined): number =>
+  getPeriodQuorum(routers) + Math.max(0, ...(carried?.rounds ?? []).map(({ without = [] }) => without.length));
 
 /** Returns the number of routers that the roster assigns to a cluster. */
 export const countRouters = (view: FleetView, policy: ClusterPolicy): number => listRouters(view, policy).length;
@@ -37,6 +41,12 @@ export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config:
     'period.participants',
     announced >= minimum,
     `periods require a minimum of ${minimum} routers, got ${announced}`,
+  );
+  const carrying = getCarryingMinimum(countRouters(view, policy), config.carried);
+  rejectUnless(
+    'carry.participants',
+    announced >= carrying,
+    `its carried rounds require a minimum of ${carrying} routers, got ${announced}`,
   );
 }
 

@@ -19,6 +19,8 @@ export const PREPARATION_MS = {
   maxForStore: 20_000,
   perCoordinate: 0.01,
   perProvenCoordinate: 0.25,
+  /** Applies to each round that a round carries. */
+  perCarriedCoordinate: 0.002,
   /**
    * A vector round has no allowance for requests to absorb a cold start. After a start, 100,000 elements take about
    * 450 ms instead of 60 ms, because the noise sampler has not been compiled yet.

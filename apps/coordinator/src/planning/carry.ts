@@ -1,0 +1,60 @@
+/** Adds the totals that are due to a round's plan (docs/reference/rounds.md, "Carried totals"). */
+import {
+  type CoordinatorState,
+  countRouters,
+  getCarryingMinimum,
+  getPeriodQuorum,
+  pastRounds,
+  planCarried,
+  PREPARATION_MS,
+  type RoundPlan,
+} from '@secagg/protocol/internal';
+import { type ClusterPlan } from '../cluster-config';
+import { findCluster } from '../fleet/routers';
+import { withActiveFields } from './active-fields';
+import { findNextPeriod, type Marks } from './periods';
+
+type TimedPlan = Pick<RoundPlan, 'carried' | 'durationMs' | 'minParticipantsPerGroup'>;
+
+/**
+ * Returns the parts of the next round that depend on what its routers have retained. The polls are only hints: a wrong
+ * one makes a node decline the round, and never weakens privacy.
+ * @param durationMs the round's duration if it carries nothing
+ */
+export function planCarrying(
+  state: CoordinatorState,
+  plan: ClusterPlan,
+  { marks, durationMs, nowMs }: { readonly marks: Marks; readonly durationMs: number; readonly nowMs: number },
+): TimedPlan {
+  const { view, numbering } = state;
+  const { spans, aborted } = pastRounds(state, plan.cluster);
+  const [policy, period] = [findCluster(view, plan.cluster), findNextPeriod(state, plan, marks)];
+  const plain = { durationMs, minParticipantsPerGroup: plan.minParticipantsPerGroup };
+  const { count = 0, ids: absent = [] } = aborted?.absent ?? {};
+  // A retry must not depend on a router that has just failed to take part, because carrying may have been the cause.
+  if (!spans || !policy || !period || count > absent.length) return plain;
+  const retained = period.routers
+    .filter((router) => !absent.includes(router))
+    .map((router) => {
+      const ranges = marks.get(router)?.retained ?? [];
+      return [router, { has: (round: number) => ranges.some(([from, to]) => from <= round && round <= to) }] as const;
+    });
+
+  // A restored journal can lack a round that has already tried these totals again.
+  const rounds = spans.rounds.filter(({ endMs }) => endMs > (numbering.restoredAtMs ?? 0));
+  const layout = withActiveFields(view, plan);
+  const routers = countRouters(view, policy);
+  const carried = planCarried(
+    { ...spans, rounds },
+    { layout, startMs: period.startMs, nowMs },
+    { retained: new Map(retained), quorum: getPeriodQuorum(routers) },
+  );
+  const minimum = getCarryingMinimum(routers, carried);
+  if (!carried || minimum > plan.maxParticipants) return plain;
+  const coordinates = carried.rounds.length * layout.keys.length * layout.fields.length;
+  return {
+    carried,
+    durationMs: durationMs + Math.ceil(PREPARATION_MS.perCarriedCoordinate * coordinates),
+    minParticipantsPerGroup: Math.max(plan.minParticipantsPerGroup, minimum),
+  };
+}
