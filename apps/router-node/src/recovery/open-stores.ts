@@ -23,6 +23,7 @@ import { type StartFiles } from '../secrets/key-files';
 import { KeyBackup } from './key-backup';
 import { detectLostLedger, maintainLedgerMarker } from './lost-ledger';
 import { type Node } from '../node';
+import { RetainedRounds } from '../rounds/retained-rounds';
 import { type ObservationStore } from '../worker/observation-store';
 import { observationSettings, type ObservationStoreOptions } from '../worker/messages';
 import { OBSERVATIONS_FILE } from '../store/observations/observation-migrations';
@@ -87,9 +88,11 @@ export async function openStores(
     }
     if (restoreFlag) await recoverFromBackup(node, restoreFlag, store, observations);
     maintainLedgerMarker(config, log, store);
-    const claims = new ClaimSettler(store.claimOutcomes, observations, node.tasks);
+    const claims = new ClaimSettler(store.claimOutcomes, store.history, observations, node.tasks);
     await recoverClaims(store, observations, claims);
-    return { store, observations, claims, seats, close };
+    const retained = new RetainedRounds(node, store.journal, await observations.listRetainedRounds());
+    claims.onSettled.push((roundKey, outcome) => retained.settle(roundKey, outcome));
+    return { store, observations, claims, retained, seats, close };
   } catch (error) {
     // Report the original error, not an error from closing.
     await close().catch(() => undefined);

@@ -29,6 +29,7 @@ import { type ConversionConsent } from './conversion-consent';
 import { type Exposure } from './exposure';
 import { type PeriodService } from './period-service';
 import { findChargedLimits } from './privacy-bound';
+import { type RetainedRounds } from './retained-rounds';
 import { getRouterState } from './router-state';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
 import { type TermsConsent } from './terms-consent';
@@ -54,6 +55,7 @@ export interface EnteredRound {
 }
 
 export interface JoinParts extends PreparationParts, Pick<Node, 'fleet'> {
+  readonly retained: RetainedRounds;
   readonly values: ValueLog;
 }
 
@@ -79,8 +81,10 @@ export async function enterRound(
   const { config } = round;
   if (config.layout.vector) router.vectors.learn(config.layout.vector, config.round);
   else router.values.learn(config.layout);
+  router.retained.check(config, round.policy.layout);
   const slot = chooseSlot(config, { ...router.config, pairs: round.policy.layout?.pairs }, seenAtMs);
   router.periods.admitAttempt(config, checkedAtMs);
+  router.retained.enter(config);
   const preparation = prepareRound(router, { open, round, checkedAtMs }, slot, signal);
   return { preparation, slot };
 }

@@ -170,6 +170,7 @@ export class Participant {
     if (markMs !== undefined) {
       query.mark_ms = markMs;
       query.periodWaitMs = periods.findPolledWait(markMs);
+      query.retainedRounds = this.router.retained.list(periods.terms?.layout);
     }
     return contact.poll('rounds', 'open-round', () => client.openRound(config.cluster, query, { signal, silenceMs }));
   }

@@ -43,7 +43,10 @@ const getRowsMs = (config: RoundConfig, limits: SlotConfig): number =>
 
 /** Returns an upper bound on the preparation time. It depends on limits and settings, never on the node's data. */
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>
-  limits.prepareMs + getRowsMs(config, limits) + getMsPerCoordinate(config) * layoutDimension(config.layout);
+  limits.prepareMs +
+  getRowsMs(config, limits) +
+  (getMsPerCoordinate(config) + PREPARATION_MS.perCarriedCoordinate * (config.carried?.rounds.length ?? 0)) *
+    layoutDimension(config.layout);
 
 /**
  * Chooses a send time that is no earlier than the announced time and leaves enough time for preparation. Random jitter

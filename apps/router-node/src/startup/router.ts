@@ -16,6 +16,7 @@ import { ConversionConsent } from '../rounds/conversion-consent';
 import { Exposure } from '../rounds/exposure';
 import { PeriodService } from '../rounds/period-service';
 import { ResultSchedule } from '../rounds/result-schedule';
+import { type RetainedRounds } from '../rounds/retained-rounds';
 import { RoundFeed } from '../rounds/round-feed';
 import { RoundMembers } from '../rounds/round-members';
 import { TermsConsent } from '../rounds/terms-consent';
@@ -38,6 +39,7 @@ export interface RouterParts extends Node, IngestParts {
   readonly store: RouterStore;
   readonly observations: ObservationStore;
   readonly claims: ClaimSettler;
+  readonly retained: RetainedRounds;
   readonly misbehaviour: MisbehaviourTracker;
   readonly names: Names;
   readonly reports: Reports;
@@ -82,6 +84,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     ...node,
     store,
     claims,
+    retained: stores.retained,
     misbehaviour,
     values,
     observations,

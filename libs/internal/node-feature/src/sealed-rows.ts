@@ -18,6 +18,7 @@ export const SEALED_TABLES = [
   'shared_comparisons',
   'contributed_pairs',
   'account_settlement',
+  'carried_totals',
 ] as const;
 export type SealedTable = (typeof SEALED_TABLES)[number];
 

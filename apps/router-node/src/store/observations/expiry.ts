@@ -49,6 +49,7 @@ export function deleteExpiredChunk(
     const signals = tables.localSignal.dropExpired(nowMs);
     tables.localVector.deleteOlderThan(observedBeforeMs);
     tables.contributed.deleteOlderThan(observedBeforeMs);
+    tables.carried.deleteExpired(nowMs);
     tables.account.correctFutureTimes();
     tables.account.deleteExpired(nowMs);
     let deferred = 0;
@@ -84,6 +85,7 @@ export function deleteAllData(tables: ObservationTables, nowMs: number): void {
     tables.localVector.clear();
     tables.claims.clear();
     tables.contributed.clear();
+    tables.carried.clear();
     tables.account.clear(nowMs);
     tables.trial.close(nowMs);
     tables.features.notify({ kind: 'cleared' });

@@ -355,4 +355,11 @@ export const observationMigrations: readonly Migration[] = [
       -- deleted: the rows that a claim without a period has lost before its outcome.
       ALTER TABLE claim ADD COLUMN deleted INTEGER NOT NULL DEFAULT 0;
     `,
+  `
+      -- carried: what the round carries, until its outcome is known. carried-totals.ts explains the other columns.
+      CREATE TABLE carried_totals (
+        id INTEGER PRIMARY KEY AUTOINCREMENT, round_key TEXT NOT NULL UNIQUE, round INTEGER NOT NULL, time_ms INTEGER NOT NULL,
+        fields TEXT NOT NULL, is_verified INTEGER NOT NULL DEFAULT 0, carried TEXT, body TEXT NOT NULL
+      );
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -7,6 +7,7 @@ import { HOUR_MS } from '../retention-limits';
 import { AcceptedBatches } from './links/accepted-batches';
 import { AccountTable } from './claims/account-table';
 import { Catalogue } from './sample/catalogue';
+import { CarriedTotals } from './claims/carried-totals';
 import { Claims, type ClaimOutcome } from './claims/claims';
 import { ContributedPairs } from './claims/contributed-pairs';
 import { Discards } from './sample/discards';
@@ -138,6 +139,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       excluded,
       pairDraws,
       contributed,
+      carried: new CarriedTotals(database, sealed),
       account,
       tally,
       claims,

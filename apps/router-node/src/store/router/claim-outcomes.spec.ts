@@ -25,7 +25,10 @@ function createSettler(failures: number) {
     if (left-- > 0) throw new Error('no');
     done.push(`${roundKey} ${how}`);
   };
-  return { done, claims: new ClaimSettler(table, { settleClaim }, createTasks()) };
+  return {
+    done,
+    claims: new ClaimSettler(table, { getUnlessDamaged: () => undefined }, { settleClaim }, createTasks()),
+  };
 }
 
 describe('the outcome of a claim', () => {

@@ -5,28 +5,44 @@
  */
 import { type BackgroundTasks } from '@secagg/host';
 import { type Database } from '@secagg/journal/sqlite';
+import { ofRoundKey } from '@secagg/protocol/internal';
 import { TASKS } from '../../tasks';
+import { type PublishedSums } from '../observations/claims/carried-totals';
 import { type ClaimOutcome } from '../observations/claims/claims';
+import { type RoundHistory } from './round-history';
 
 export class ClaimSettler {
+  /** Called as soon as an outcome is recorded, so the time of a call does not depend on the store. */
+  readonly onSettled: ((roundKey: string, outcome: ClaimOutcome) => void)[] = [];
+
   constructor(
     private readonly table: ClaimOutcomeTable,
-    private readonly observations: { settleClaim(ended: EndedClaim): Promise<void> },
+    private readonly history: Pick<RoundHistory, 'getUnlessDamaged'>,
+    private readonly observations: { settleClaim(ended: EndedClaim & { published?: PublishedSums }): Promise<void> },
     private readonly tasks: BackgroundTasks,
   ) {}
 
   /** Records an outcome, in the transaction that settles the round or on its own. The store is notified afterwards. */
   settle(roundKey: string, outcome: ClaimOutcome): void {
     this.table.put(roundKey, outcome);
+    for (const notify of this.onSettled) notify(roundKey, outcome);
     // The task starts after the caller's transaction. If the node stops first, its next start settles the claim.
     void this.tasks.runUntilDone(TASKS.claims, () => this.settlePending());
   }
 
   async settlePending(): Promise<void> {
     for (let [next] = this.table.all(); next; [next] = this.table.all()) {
-      await this.observations.settleClaim(next);
+      await this.observations.settleClaim({ ...next, published: this.findPublished(next) });
       this.table.remove(next.roundKey);
     }
+  }
+
+  /** The transaction that records the outcome also stores the result. */
+  private findPublished({ roundKey, outcome }: EndedClaim): PublishedSums | undefined {
+    if (outcome !== 'published') return undefined;
+    const { cluster, round } = ofRoundKey(roundKey);
+    const known = this.history.getUnlessDamaged(cluster, round);
+    return known !== 'damaged' && known?.source.kind === 'sums' ? known.source : undefined;
   }
 }
 

@@ -15,8 +15,10 @@ import {
   getVectorShape,
   isWatchKey,
   limitPresence,
+  type PeriodTotals,
   selectPairs,
   sumPairs,
+  sumRequestTotals,
   type VectorLayout,
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
@@ -32,6 +34,8 @@ import { readUncountedScores } from './uncounted-scores';
 export interface ChosenData {
   /** One integer for each coordinate, in the units of the layout. All zeros if there is no data. */
   readonly vector: Float64Array;
+  /** The totals of signals before they were scaled to the limits. Observations are never scaled. */
+  readonly unscaled?: PeriodTotals;
   /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
   readonly observations: number;
   /** The number of requests in the listed pairs of signals. Undefined unless the round uses signals. */
@@ -116,8 +120,10 @@ function choosePeriod(
   const range = claims.findUnclaimedRange();
   const rows = observations.waiting.countByPeriod(range.after, startMs);
   const unlisted = sumPairs(selectPairs(matched, config.layout, false), 'requests');
+  const listed = selectPairs(matched, config.layout, true);
   return {
     vector,
+    unscaled: { totals: sumRequestTotals(config.layout, listed), isRounded: listed.bounds.rounded !== undefined },
     observations: 0,
     signalRequests: report.requests - unlisted,
     expired: { missed_period: earlier + rows.earlier, unlisted, displaced: rows.current },

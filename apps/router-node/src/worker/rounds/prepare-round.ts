@@ -15,6 +15,7 @@ import { type RoundConfig } from '@secagg/schema';
 import { coversExchange } from '@secagg/schema/internal';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
+import { applyCarrying } from './carry-totals';
 import { chooseData, type ChosenData, type SelectionLimits } from './choose-data';
 import { getRequestLimit, type ObservationStoreOptions, type Preparation, type Prepared } from '../messages';
 import { readRequestCounts } from '../account/request-counts';
@@ -44,8 +45,7 @@ export class RoundPreparation {
     const wasStoreFull = tables.sample.sampler.isFull;
     const begun = tables.durably('observations-taken', () => {
       const data = chooseData(tables, round, this.findLimits());
-      data.take(round.key);
-      this.recordPeriod(data);
+      this.take(data);
       return data.read ? { data, read: data.read } : this.contribute(data);
     });
     if (!('read' in begun)) return { ...begun, wasStoreFull };
@@ -54,8 +54,7 @@ export class RoundPreparation {
     yield;
     const data = yield* begun.read(round.key, begun.data);
     const prepared = tables.transaction(() => {
-      data.take(round.key);
-      this.recordPeriod(data);
+      this.take(data);
       return this.contribute(data);
     });
     this.isIncomplete = false;
@@ -71,6 +70,14 @@ export class RoundPreparation {
       minVectorAfter: this.preparation.minVectorAfter,
       nowMs: this.now(),
     };
+  }
+
+  private take(data: ChosenData): void {
+    const { tables, round } = this;
+    // The features must learn the vector that the node sends, so this comes first.
+    if (!data.read) applyCarrying(tables.carried, this.options, round.config, data, this.now());
+    data.take(round.key);
+    this.recordPeriod(data);
   }
 
   private recordPeriod({ signalRequests, observations, expired = {} }: ChosenData): void {

@@ -1,5 +1,6 @@
 /** The store's service for rounds. It applies the policy's terms, builds contributions and settles their claims. */
-import { type SignedPairs } from '@secagg/schema/internal';
+import { buildSignedFields, type SignedPairs } from '@secagg/schema/internal';
+import { type PublishedSums, type RetainedRound } from '../../store/observations/claims/carried-totals';
 import { evictClaimSurplus } from '../../store/observations/claims/claim-surplus';
 import { type ClaimOutcome } from '../../store/observations/claims/claims';
 import { type PeriodTerms, type StoreAge } from '../../store/observations/claims/periods';
@@ -11,6 +12,7 @@ import { type Steps } from './read-places';
 interface Settlement {
   readonly roundKey: string;
   readonly outcome: ClaimOutcome;
+  readonly published?: PublishedSums | undefined;
 }
 
 const ignore = (): void => undefined;
@@ -26,8 +28,10 @@ export class RoundJobs {
 
   /** Applies the policy's terms to later reports, and returns how far back the store's data reaches. */
   setPeriodTerms(terms: PeriodTerms | undefined): Promise<StoreAge> {
-    const { jobs, tables, sample } = this.parts;
+    const { jobs, tables, sample, options } = this.parts;
+    const retains = terms !== undefined && options.config.requestsPerRequester === undefined;
     return jobs.once('round', () => {
+      tables.carried.retainOnly(retains ? buildSignedFields(terms.layout) : undefined);
       tables.periods.setTerms(terms);
       sample.reset();
       return tables.periods.age;
@@ -41,6 +45,10 @@ export class RoundJobs {
       sample.reset();
       tables.sample.setSignedPairs(pairs);
     });
+  }
+
+  listRetainedRounds(): Promise<RetainedRound[]> {
+    return this.parts.jobs.once('round', () => this.parts.tables.carried.list());
   }
 
   /** Counts a request that was eligible for the trial. It skips the job queue, so that it precedes the report. */
@@ -82,11 +90,14 @@ export class RoundJobs {
   }
 
   /** Deletes the data of a round, or returns it to the waiting state. The call is idempotent. */
-  async settleClaim({ roundKey, outcome }: Settlement): Promise<void> {
+  async settleClaim({ roundKey, outcome, published }: Settlement): Promise<void> {
     const { jobs, tables, sample, account } = this.parts;
     const step = (): boolean => {
       const isDone = tables.claims.settleNextChunk(roundKey, outcome, {
-        beforeRelease: () => account.settle(roundKey, outcome),
+        beforeRelease() {
+          account.settle(roundKey, outcome);
+          tables.carried.settle(roundKey, outcome, published);
+        },
         afterReturn: () => tables.sample.sampler.reviewReturnedRows(),
       });
       // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.

@@ -1,0 +1,85 @@
+/**
+ * Tracks the rounds whose totals this node can carry, for its polls (docs/design/protocol.md, "Carried totals").
+ *
+ * The store decides what a contribution contains. This copy exists because the time at which the store settles a round
+ * depends on the node's data, so a poll must not follow the store.
+ */
+import { type Participation, roundKey as getRoundKey } from '@secagg/protocol/internal';
+import { type RoundConfig } from '@secagg/schema';
+import {
+  buildSignedFields,
+  carriesTotals,
+  createCarryError,
+  MAX_CARRIED_ROUNDS,
+  MAX_CARRY_MS,
+  nameFields,
+  roundConfigMessage,
+  type SignedLayout,
+} from '@secagg/schema/internal';
+import { type Node } from '../node';
+import { type RetainedRound } from '../store/observations/claims/carried-totals';
+import { type ClaimOutcome } from '../store/observations/claims/claims';
+import { type RouterStore } from '../store/router/router-store';
+
+const readConfig = ({ announcement }: Participation): RoundConfig => roundConfigMessage.decode(announcement.body);
+
+export class RetainedRounds {
+  private readonly rounds: Map<string, RetainedRound>;
+  private checkedLayout: SignedLayout | undefined;
+
+  /** @param stored the store's rounds at startup */
+  constructor(
+    private readonly node: Pick<Node, 'config' | 'now'>,
+    private readonly journal: RouterStore['journal'],
+    stored: readonly RetainedRound[],
+  ) {
+    const own = stored.filter(({ roundKey, round }) => roundKey === getRoundKey(node.config.cluster, round));
+    this.rounds = new Map(own.map((entry) => [entry.roundKey, entry]));
+  }
+
+  /** Records a round that the node is about to prepare. It can be carried only after {@link settle}. */
+  enter({ cluster, round, round_time_ms: timeMs, layout: { fields } }: RoundConfig): void {
+    if (!carriesTotals(fields)) return;
+    const roundKey = getRoundKey(cluster, round);
+    this.rounds.set(roundKey, { roundKey, round, timeMs, fields: nameFields(fields), isVerified: false });
+  }
+
+  settle(roundKey: string, outcome: ClaimOutcome): void {
+    const entry = this.rounds.get(roundKey);
+    const participation = this.journal.state.participations.get(roundKey);
+    if (entry && outcome === 'published') this.rounds.set(roundKey, { ...entry, isVerified: true });
+    else if (outcome === 'abandoned' && participation && readConfig(participation).carried) this.rounds.clear();
+    else this.rounds.delete(roundKey);
+  }
+
+  /** @param layout the layout of the latest policy */
+  list(layout: SignedLayout | undefined): number[] {
+    const nowMs = this.node.now();
+    this.prune(layout, nowMs);
+    // Until its deadline, the existence of a contribution would reveal that it is ready.
+    const isCarrying = [...this.journal.state.participations.values()]
+      .filter(({ outcome }) => outcome === undefined)
+      .map(readConfig)
+      .some(({ carried, deadline_ms: deadlineMs }) => carried && deadlineMs < nowMs);
+    if (isCarrying || this.node.config.requestsPerRequester !== undefined) return [];
+    const verified = [...this.rounds.values()].filter(({ isVerified }) => isVerified);
+    return verified.slice(-MAX_CARRIED_ROUNDS).map(({ round }) => round);
+  }
+
+  /** Throws `policy` if the round names an earlier one that this node must carry, but has not retained. */
+  check({ round, carried }: RoundConfig, layout: SignedLayout | undefined): void {
+    if (!carried) return;
+    const retained = new Set(this.list(layout));
+    const isExempt = (without: readonly string[] = []): boolean => without.includes(this.node.config.id);
+    const missing = carried.rounds.find((entry) => !retained.has(entry.round) && !isExempt(entry.without));
+    if (missing) throw createCarryError(round, `it has not retained round ${missing.round}`);
+  }
+
+  private prune(layout: SignedLayout | undefined, nowMs: number): void {
+    for (const [key, { timeMs }] of this.rounds) if (timeMs < nowMs - MAX_CARRY_MS) this.rounds.delete(key);
+    if (layout && layout === this.checkedLayout) return;
+    this.checkedLayout = layout;
+    const active = layout && nameFields(buildSignedFields(layout));
+    if ([...this.rounds.values()].some(({ fields }) => fields !== active)) this.rounds.clear();
+  }
+}
