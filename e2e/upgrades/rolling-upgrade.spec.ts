@@ -76,6 +76,10 @@ describe.each([
           for (const party of parties) await upgrade(party);
         }));
 
+      if (index === 0)
+        it('signs no term that a party of the last release would reject', () =>
+          expect(fleet.operate('fleet upgrade')).rejects.toThrow('0.20.0'));
+
       // The last release still runs the coordinator, or most of the nodes.
       if (index === 1)
         it("publishes a round after a hand-over of the authority's key", async () => {
@@ -90,6 +94,14 @@ describe.each([
   it('passes the audit of the last release', async () => {
     expect(await runReleased('audit')).toMatchObject({ verified: true, round: rounds });
   });
+
+  if (steps[0][0] === 'coordinator')
+    it('publishes a round after `fleet upgrade` has hidden the closed counts', async () => {
+      await fleet.operate('fleet upgrade');
+      expect(fleet.directory.policy().clusters[0].layout?.pairs?.minimum?.hides_counts).toBe(true);
+      await fleet.waitForPolicy(fleet.ids);
+      await expectRound();
+    });
 });
 
 describe('on PostgreSQL', () => {
