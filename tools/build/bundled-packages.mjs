@@ -8,8 +8,8 @@ export const BUNDLED_PACKAGES = [
   '@opentelemetry/exporter-trace-otlp-proto',
   '@opentelemetry/resources',
   '@opentelemetry/sdk-trace',
-  'csv-parse',
   'kysely',
+  'papaparse',
   'preact',
   'uplot',
 ];

@@ -2,6 +2,7 @@
 export { type CsvHeader, type HeaderCandidate, normaliseName } from './csv-header';
 export { type CsvOptions } from './csv-rows';
 export { readJsonRows } from './json-rows';
-export { readRows } from './read-rows';
-export { type FileRow, MAX_ROW_BYTES } from './row';
+export { JsonSplitter } from './json-splitter';
+export { EmptyFileError, readRowBatches, readRows } from './read-rows';
+export { type FileRow, type LogRules, MAX_ROW_BYTES, parseChunks } from './row';
 export { streamText } from './text-stream';

@@ -98,7 +98,7 @@ describe('JSON', () => {
     ['[{},\n]', 'at line 2 (row 2)'],
     ['[{}\n{}]', 'at line 2 (row 2)'],
     ['{}\n{"a": 1, "b": {"a": 2}, "\\u0061": 3}', 'has the key "a" twice at line 2 (row 2)'],
-    ['['.repeat(65), 'nested more than 64 levels deep at line 1 (row 1)'],
+    ['['.repeat(66) + ']'.repeat(66), 'nested more than 64 levels deep at line 1 (row 1)'],
     ['{}\n{"a":\n', 'ends in the middle of row 2, which starts in line 2'],
     ['\n[{},\n{}', 'ends in the middle of the array that starts in line 2'],
   ])('locates the error in %j', (text, message) => expect(read(text)).rejects.toThrow(message));

@@ -3,9 +3,11 @@ import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { InvalidValueError } from '@secagg/host';
 import { createTextDecoder } from '@secagg/schema/internal';
+import { explainBinaryFormat, SIGNATURE_BYTES } from './binary-formats';
 
-/** The length of gzip's signature, and of a byte order mark in UTF-16. */
-const SIGNATURE_BYTES = 2;
+const GZIP_SIGNATURE = Buffer.from('1f8b', 'hex');
+/** Ends the text of a log that is known to be incomplete. No text contains this character, so its row is damaged. */
+export const CUT_MARK = '\0';
 
 /** On Windows, writing CRLF to a file in text mode produces CR CR LF, which is still one line break. */
 const normalise = (text: string): string => text.replace(/\r\r?\n|\r/g, '\n').replaceAll('\uFEFF', '');
@@ -15,6 +17,8 @@ export interface TextOptions {
   readonly checkSize?: (bytes: number) => void;
   /** Follows the error for a file in another encoding. */
   readonly encodingHint?: string;
+  /** Accepts the zero bytes that rotation leaves at a file's start, and marks a cut with {@link CUT_MARK}. */
+  readonly isLog?: boolean;
 }
 
 /** Returns the first chunks, which have at least `length` elements unless the stream is shorter, and the whole stream. */
@@ -43,33 +47,58 @@ export async function peek<T extends string | Buffer>(
  * @throws InvalidValueError if the content is damaged or not text, with a message that continues the file's name
  */
 export async function* streamText(file: AsyncIterable<Buffer>, options: TextOptions = {}): AsyncGenerator<string> {
-  const [head, chunks] = await peek(decompress(file), SIGNATURE_BYTES);
-  const decode = createTextDecoder(Buffer.concat(head), (problem) => {
-    throw new InvalidValueError(options.encodingHint ? `${problem} (${options.encodingHint})` : problem);
+  const { checkSize, encodingHint, isLog = false } = options;
+  let isCut = false;
+  const bytes = decompress(file, () => (isCut = isLog));
+  const [head, chunks] = await peek(isLog ? skipLeadingZeros(bytes) : bytes, SIGNATURE_BYTES);
+  const start = Buffer.concat(head);
+  const binaryFormat = explainBinaryFormat(start);
+  if (binaryFormat) throw new InvalidValueError(binaryFormat);
+  const decode = createTextDecoder(start, (problem) => {
+    throw new InvalidValueError(encodingHint ? `${problem} (${encodingHint})` : problem);
   });
   let size = 0;
   let pending = '';
   for await (const chunk of chunks) {
     size += chunk.length;
-    options.checkSize?.(size);
+    checkSize?.(size);
     const text = pending + decode(chunk, false);
     // A chunk can end in the middle of a line break.
     [pending] = /\r*$/.exec(text.slice(-2))!;
     yield normalise(text.slice(0, text.length - pending.length));
   }
-  // The decoder throws if the file ends in the middle of a character.
-  decode(new Uint8Array(), true);
-  yield normalise(pending);
+  try {
+    // The decoder throws if the file ends in the middle of a character.
+    decode(new Uint8Array(), true);
+  } catch (error) {
+    if (!isLog) throw error;
+    isCut = true;
+  }
+  yield normalise(pending) + (isCut ? CUT_MARK : '');
 }
 
-async function* decompress(file: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const [head, chunks] = await peek(file, SIGNATURE_BYTES);
-  const isCompressed = Buffer.concat(head).toString('hex', 0, SIGNATURE_BYTES) === '1f8b';
+async function* skipLeadingZeros(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let hasStarted = false;
+  for await (const chunk of chunks) {
+    const start: number = hasStarted ? 0 : chunk.findIndex((byte) => byte !== 0);
+    hasStarted = start >= 0;
+    if (hasStarted) yield chunk.subarray(start);
+  }
+}
+
+/** @param acceptCut is called if the compressed data ends early, and returns false if that is an error */
+async function* decompress(file: AsyncIterable<Buffer>, acceptCut: () => boolean): AsyncGenerator<Buffer> {
+  const [head, chunks] = await peek(file, GZIP_SIGNATURE.length);
+  if (!GZIP_SIGNATURE.equals(Buffer.concat(head).subarray(0, GZIP_SIGNATURE.length))) return yield* chunks;
+  const gunzip = createGunzip();
   try {
     // The iteration throws any error that the callback receives.
-    yield* isCompressed ? pipeline(chunks, createGunzip(), () => undefined) : chunks;
+    yield* pipeline(chunks, gunzip, () => undefined);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    throw String(code).startsWith('Z_') ? new InvalidValueError('is a damaged gzip file') : error;
+    if (code !== 'Z_BUF_ERROR' || !acceptCut())
+      throw String(code).startsWith('Z_') ? new InvalidValueError('is a damaged gzip file') : error;
+    // The error overtakes the data that the stream has buffered.
+    for (let rest: unknown = gunzip.read(); rest !== null; rest = gunzip.read()) yield rest as Buffer;
   }
 }
