@@ -1,5 +1,6 @@
 /** Accounts for every row of a log. */
 import { type RewardObservation } from '@secagg/schema';
+import { type ExportName, EXPORTS } from './exports/known-exports';
 
 /** Further reasons are counted together, so that the account does not grow with the file. */
 const MAX_REASONS = 20;
@@ -20,7 +21,7 @@ interface Rejection {
 }
 
 export interface LogAccount {
-  readonly format: 'observations' | 'litellm' | 'otlp';
+  readonly format: 'observations' | 'litellm' | 'otlp' | ExportName;
   /** The sum of the counted calls, the scores, and the skipped and rejected rows. */
   readonly rows: number;
   readonly counted: number;
@@ -29,6 +30,8 @@ export interface LogAccount {
   /** The number of valid rows that would not enter a round, for each of the node's reasons. */
   readonly skipped: Readonly<Record<string, number>>;
   readonly rejected: readonly Rejection[];
+  /** Present if the counted calls do not show the success rate. The text continues "because". */
+  readonly unknownSuccess: string | undefined;
   /** The counted calls that have no time. */
   readonly untimed: number;
   readonly firstTimeMs: number | undefined;
@@ -41,6 +44,7 @@ export interface LogAccount {
 export class AccountBuilder {
   scores = 0;
   readonly notes = new Set<string>();
+  private unknownSuccess: string | undefined;
   private counted = 0;
   private untimed = 0;
   private firstTimeMs = Infinity;
@@ -49,7 +53,7 @@ export class AccountBuilder {
   private readonly rejected = new Map<string, Rejection>();
 
   constructor(
-    private readonly format: LogAccount['format'],
+    public format: LogAccount['format'],
     private readonly onCall: (call: LoggedCall) => void,
   ) {}
 
@@ -73,8 +77,12 @@ export class AccountBuilder {
     this.rejected.set(reason, { reason, rows: (earlier?.rows ?? 0) + rows, first: earlier?.first ?? place });
   }
 
+  withholdSuccess(cause: string): void {
+    this.unknownSuccess ??= cause;
+  }
+
   build(): LogAccount {
-    const { format, counted, scores, untimed } = this;
+    const { format, counted, scores, untimed, unknownSuccess } = this;
     const rejected = [...this.rejected.values()];
     const uncounted = [...this.skipped.values(), ...rejected.map(({ rows }) => rows)];
     const hasTimes = counted > untimed;
@@ -85,6 +93,7 @@ export class AccountBuilder {
       scores,
       skipped: Object.fromEntries([...this.skipped].sort(([, a], [, b]) => b - a)),
       rejected,
+      unknownSuccess,
       untimed,
       firstTimeMs: hasTimes ? this.firstTimeMs : undefined,
       lastTimeMs: hasTimes ? this.lastTimeMs : undefined,
@@ -93,7 +102,12 @@ export class AccountBuilder {
   }
 }
 
-const FORMAT_NAMES = { observations: 'observations', litellm: "LiteLLM's log", otlp: 'OTLP' } as const;
+const FORMATS = {
+  observations: { title: 'observations' },
+  litellm: { title: "LiteLLM's log" },
+  otlp: { title: 'OTLP' },
+  ...EXPORTS,
+};
 
 const formatCount = (count: number): string => count.toLocaleString('en-US');
 
@@ -108,14 +122,15 @@ export function describeUncountedRows({ skipped, rejected }: LogAccount): string
 
 /** Returns a summary for a terminal, followed by indented lines with the uncounted rows and the notes. */
 export function describeAccount(account: LogAccount): string[] {
-  const { format, rows, counted, scores, notes } = account;
+  const { format, rows, counted, scores, unknownSuccess, notes } = account;
   const details = [
     ...(scores > 0 ? [`read ${formatCount(scores)} as scores of other calls`] : []),
     ...describeUncountedRows(account),
+    ...(unknownSuccess === undefined ? [] : [`the success rate is unknown, because ${unknownSuccess}`]),
     ...notes,
   ];
   return [
-    `counted ${formatCount(counted)} of ${formatCount(rows)} ${rows === 1 ? 'row' : 'rows'} (${FORMAT_NAMES[format]})`,
+    `counted ${formatCount(counted)} of ${formatCount(rows)} ${rows === 1 ? 'row' : 'rows'} (${FORMATS[format].title})`,
     ...details.map((line) => `  ${line}`),
   ];
 }

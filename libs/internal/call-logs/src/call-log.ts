@@ -5,7 +5,7 @@ import { streamText } from '@secagg/row-files';
 import { AccountBuilder, describeUncountedRows, type LogAccount, type LoggedCall } from './account';
 import { type ColumnMap } from './columns';
 import { readGatewayLog } from './gateway-reader';
-import { detectFormat } from './log-format';
+import { detectFormat, type FileFormat } from './log-format';
 import { TableReader } from './table-reader';
 
 export interface LogOptions {
@@ -31,7 +31,7 @@ export class CallLog {
   private readonly table: TableReader;
   /** A reader that stops early leaves its stream open. */
   private readonly streams: ReadStream[] = [];
-  private format: LogAccount['format'] | undefined;
+  private format: FileFormat | undefined;
   /** Every pass reads this many bytes, because a gateway may still be appending to the file. */
   private fileBytes: number | undefined;
 

@@ -1,6 +1,7 @@
 /** Finds the columns of each row, because the rows of a JSON file can have different keys. */
 import { asObject } from '@secagg/gateway-formats/json-values';
 import { InvalidValueError } from '@secagg/host';
+import { type CsvHeader, type HeaderCandidate } from '@secagg/row-files';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { quote } from './cell-errors';
 import {
@@ -10,8 +11,11 @@ import {
   listMissingFields,
   listUnusedColumns,
   matchColumns,
+  selectHeader,
 } from './columns';
-import { type Cells } from './row-parser';
+import { ExportColumns } from './exports/export-columns';
+import { type ExportName, EXPORTS, recogniseExport } from './exports/known-exports';
+import { type Cells, type TableRow } from './row-parser';
 
 const MAX_CACHED_SHAPES = 1000;
 const MAX_LISTED_COLUMNS = 20;
@@ -34,9 +38,25 @@ function flatten(cells: Cells): Cells {
   return Object.fromEntries(entries);
 }
 
+const isSameList = (a: readonly string[], b: readonly string[]): boolean =>
+  a === b || (a.length === b.length && a.every((name, i) => name === b[i]));
+
 const formatName = (name: string): string => (/^[\w.]{1,60}$/.test(name) ? name : quote(name));
 
+/**
+ * Selects the header of a known export, or else the first line that names all required fields.
+ * @throws InvalidValueError if the file has neither
+ */
+export function findHeader(candidates: readonly HeaderCandidate[], map: ColumnMap | undefined): CsvHeader {
+  const header = candidates.find(({ names }) => recogniseExport(names));
+  return header ? { ...header, usedColumns: [] } : selectHeader(candidates, map);
+}
+
 export class ColumnFinder {
+  /** The export to which the file belongs. The first row with its signature decides for all further rows. */
+  exportName: ExportName | undefined;
+  private exportColumns: ExportColumns | undefined;
+  private latestKeys: readonly string[] = [];
   private latest: Shape | undefined;
   private readonly shapes = new Map<string, Shape>();
   private readonly unused = new Set<string>();
@@ -45,19 +65,23 @@ export class ColumnFinder {
 
   constructor(private readonly map: ColumnMap | undefined) {}
 
+  /** The reason for which the rows so far may hide failures. */
+  get unknownSuccess(): string | undefined {
+    return this.exportColumns?.unknownSuccess;
+  }
+
   /**
    * Returns the row's cells and columns, or the reason to reject it.
    * @throws InvalidValueError if two of its keys name the same field
    */
-  find(value: unknown, place: string): { cells: Cells; columns: Columns } | string {
+  find(value: unknown, place: string): TableRow | string {
     const row = asObject(value);
     if (!row) return 'a row must be an object of at most 4 MiB';
-    const cells = flatten(row);
-    const { columns, problem } = this.findShape(Object.keys(cells), place);
-    if (problem !== undefined) return problem;
-    const task = columns.task === undefined ? '' : (cells[columns.task] ?? '');
+    const found = this.exportColumns?.find(row) ?? this.findInTable(row, place);
+    if (typeof found === 'string' || found.facts?.skip) return found;
+    const task = found.columns.task === undefined ? '' : (found.cells[found.columns.task] ?? '');
     if (typeof task === 'string' && task.trim() === '') this.tasklessRows += 1;
-    return { cells, columns };
+    return found;
   }
 
   /** Reports what the rows so far lack, and which of their columns were ignored. */
@@ -66,17 +90,34 @@ export class ColumnFinder {
     const unused = [...this.unused].map(formatName);
     if (unused.length > MAX_LISTED_COLUMNS) unused.splice(MAX_LISTED_COLUMNS, Infinity, 'and more');
     if (unused.length > 0) notes.push(`ignored unused columns: ${unused.join(', ')}`);
-    for (const [field, column] of this.map?.entries ?? [])
-      if (column !== '' && !this.usedFields.has(field))
-        notes.push(`found no column ${formatName(column)} for ${field}`);
+    if (this.exportColumns) notes.push(...this.exportColumns.notes);
+    else
+      for (const [field, column] of this.map?.entries ?? [])
+        if (column !== '' && !this.usedFields.has(field))
+          notes.push(`found no column ${formatName(column)} for ${field}`);
     if (this.tasklessRows > 0)
       notes.push(`used the task ${GENERAL_TASK} for rows that name none: ${this.tasklessRows.toLocaleString('en-US')}`);
     return notes;
   }
 
+  private findInTable(row: Cells, place: string): TableRow | string {
+    const keys = Object.keys(row);
+    if (!isSameList(keys, this.latestKeys)) {
+      this.latestKeys = keys;
+      this.exportName = recogniseExport(keys);
+      if (this.exportName) {
+        this.exportColumns = new ExportColumns(EXPORTS[this.exportName], this.map, row);
+        return this.exportColumns.find(row);
+      }
+    }
+    const cells = flatten(row);
+    const { columns, problem } = this.findShape(cells === row ? this.latestKeys : Object.keys(cells), place);
+    return problem ?? { cells, columns };
+  }
+
   private findShape(names: readonly string[], place: string): Shape {
     const { latest, shapes } = this;
-    if (latest?.names.length === names.length && latest.names.every((name, i) => name === names[i])) return latest;
+    if (latest && isSameList(latest.names, names)) return latest;
     if (shapes.size >= MAX_CACHED_SHAPES) shapes.clear();
     const key = JSON.stringify(names);
     this.latest = shapes.get(key) ?? this.createShape(names, place);

@@ -13,6 +13,8 @@ const COLUMN_NAMES = {
   model: ['model', 'model_name'],
   task: ['task', 'task_name', 'task_type'],
   success: ['success', 'succeeded', 'is_success', 'ok', 'status'],
+  http_status: ['http_status'],
+  cache_hit: ['cache_hit'],
   latency_s: nameLatencies('s', 'sec', 'secs', 'seconds'),
   latency_ms: nameLatencies('ms', 'millis', 'milliseconds'),
   latency_us: nameLatencies('us', 'µs', 'microseconds'),
@@ -21,6 +23,7 @@ const COLUMN_NAMES = {
   latency: LATENCY_NAMES,
   cost: ['cost', 'total_cost', 'spend'],
   cost_usd: ['cost_usd', 'total_cost_usd', 'spend_usd', 'response_cost'],
+  cost_cents: ['cost_cents'],
   quality: ['quality'],
   tokens: ['tokens', 'total_tokens', 'usage.total_tokens'],
   input_tokens: ['input_tokens', 'prompt_tokens', 'context_tokens', 'tokens_in', 'usage.prompt_tokens'],
@@ -45,8 +48,10 @@ export type Columns = Readonly<Partial<Record<Field, string>>>;
 const FIELDS = Object.keys(COLUMN_NAMES) as Field[];
 export const LATENCY_FIELDS = ['latency_s', 'latency_ms', 'latency_us', 'latency_ns', 'latency'] as const;
 export const TIME_FIELDS = ['time', 'date', 'start', 'end'] as const;
+export const COST_FIELDS = ['cost_usd', 'cost_cents', 'cost'] as const;
+export const OUTCOME_FIELDS: readonly Field[] = ['success', 'http_status', 'cache_hit'];
 /** A table supplies at most one field of each group. */
-const GROUPS: readonly (readonly Field[])[] = [LATENCY_FIELDS, ['cost_usd', 'cost']];
+const GROUPS: readonly (readonly Field[])[] = [LATENCY_FIELDS, COST_FIELDS];
 /** `readRows` names a CSV column by its position if its name is blank or repeated. */
 const UNNAMED_COLUMN = /^column_\d+$/;
 
@@ -86,14 +91,14 @@ export function parseColumnMap(text: string, previous?: ColumnMap): ColumnMap {
 }
 
 /** Gives `Latency (ms)`, `latencyMs` and `latency_ms` the same form. */
-const foldName = (name: string): string =>
+export const foldName = (name: string): string =>
   name
     .normalize('NFKC')
     .toLowerCase()
     .replace(/(us)?\$/, 'usd')
     .replace(/[^\p{L}\p{N}\p{Sc}%]/gu, '');
 
-const listGroup = (field: Field): readonly Field[] => GROUPS.find((group) => group.includes(field)) ?? [field];
+export const listGroup = (field: Field): readonly Field[] => GROUPS.find((group) => group.includes(field)) ?? [field];
 
 /**
  * Matches a table's columns to fields. The user's entries take precedence, if the table has their columns.
@@ -122,7 +127,7 @@ export function matchColumns(names: readonly string[], map: ColumnMap | undefine
 
 /** Returns the required fields that have no column. */
 export const listMissingFields = (columns: Columns): string[] =>
-  ['model', 'success'].filter((field) => !(field in columns));
+  ['model', ...('http_status' in columns ? [] : ['success'])].filter((field) => !(field in columns));
 
 /** A row can lack its latency, but a header without one more likely has a column with an unknown name. */
 function needsLatencyColumn(columns: Columns, map: ColumnMap | undefined): boolean {
@@ -138,7 +143,8 @@ export function explainMissingFields(missing: readonly string[], place: string):
   const unit = missing.includes('latency_s')
     ? ', with latency_ms for milliseconds, or latency_s= if there is none'
     : '';
-  return `has no column for ${missing.join(', ')} in ${place}; add or rename columns, or pass --columns ${option}${unit}`;
+  const status = missing.includes('success') ? '; for an HTTP status, use http_status in place of success' : '';
+  return `has no column for ${missing.join(', ')} in ${place}; add or rename columns, or pass --columns ${option}${unit}${status}`;
 }
 
 /**

@@ -4,6 +4,7 @@ import { AmbiguousCellError, InvalidCellError, quote } from './cell-errors';
 type Mark = '.' | ',';
 
 const INTEGER = /^\d+$/;
+const DECIMAL = /^\d+(?:\.\d+)?$/;
 /** The mark in `1.234` and `1,234` can separate decimals or thousands. */
 const EITHER_MARK = /^[-+]?[1-9]\d{0,2}([.,])\d{3}$/;
 const UNGROUPED = /^[-+]?(?:\d+|(?=[.,]\d))(?:([.,])\d*)?(?:e[-+]?\d+)?$/i;
@@ -48,7 +49,7 @@ export class NumberReader {
    * @throws AmbiguousCellError if the cells so far do not decide its value
    */
   read(text: string, isCount: boolean): number {
-    if (INTEGER.test(text)) return Number(text);
+    if ((this.mark === '.' && !isCount ? DECIMAL : INTEGER).test(text)) return Number(text);
     if (!this.observe(text, isCount)) throw new InvalidCellError('must be a number');
     const either = this.mark === undefined || isCount ? EITHER_MARK.exec(text) : null;
     if (either && (this.mark === undefined || this.mark === either[1]))
@@ -72,6 +73,7 @@ export class NumberReader {
 
 /** Splits a cell such as `$0.25` or `1,7 s` into its number and its unit, which is in lower case. */
 export function splitUnit(text: string): [number: string, unit: string] {
+  if (DECIMAL.test(text)) return [text, ''];
   const [, prefix = '', number = text, suffix = ''] = /^([^\d.,+-]*)(.*\d\.?)(\D*)$/s.exec(text) ?? [];
   return [number, (prefix.trim() + suffix.trim()).toLowerCase()];
 }

@@ -7,15 +7,9 @@ import { SecaggError } from '@secagg/schema';
 import { isWatchKey, joinKey } from '@secagg/schema/internal';
 import { type AccountBuilder, type LoggedCall } from './account';
 import { AmbiguousCellError, InvalidCellError } from './cell-errors';
-import { ColumnFinder } from './column-finder';
-import { type ColumnMap, type Columns, selectHeader } from './columns';
-import { type Cells, RowParser } from './row-parser';
-
-interface TableRow {
-  readonly place: string;
-  readonly cells: Cells;
-  readonly columns: Columns;
-}
+import { ColumnFinder, findHeader } from './column-finder';
+import { type ColumnMap } from './columns';
+import { RowParser, type SkippedCall, type TableRow } from './row-parser';
 
 export class TableReader {
   private readonly parser: RowParser;
@@ -40,22 +34,24 @@ export class TableReader {
         account.reject(found, place);
         continue;
       }
-      const row = { place, ...found };
-      let result = this.tryParse(row);
+      let result = this.tryParse(found);
       while (result instanceof AmbiguousCellError) {
-        await this.searchForEvidence(result, row);
-        result = this.tryParse(row);
+        await this.searchForEvidence(result, found, place);
+        result = this.tryParse(found);
       }
       if (typeof result === 'string') account.reject(result, place);
+      else if ('skip' in result) account.skip(result.skip);
       else countCall(result, ids, account);
     }
+    if (finder.exportName) account.format = finder.exportName;
+    if (finder.unknownSuccess) account.withholdSuccess(finder.unknownSuccess);
     for (const note of [...finder.listNotes(), ...this.parser.times.notes]) account.notes.add(note);
   }
 
   private readRows(file: AsyncIterable<Buffer>): ReturnType<typeof readRows> {
     return readRows(file, {
       selectHeader: (candidates) => {
-        const header = selectHeader(candidates, this.map);
+        const header = findHeader(candidates, this.map);
         this.delimiter = header.delimiter;
         return header;
       },
@@ -63,9 +59,9 @@ export class TableReader {
   }
 
   /** Returns a text if only this row is invalid. */
-  private tryParse({ cells, columns }: TableRow): LoggedCall | string | AmbiguousCellError {
+  private tryParse(row: TableRow): LoggedCall | SkippedCall | string | AmbiguousCellError {
     try {
-      return this.parser.parse(cells, columns);
+      return this.parser.parse(row);
     } catch (error) {
       if (error instanceof AmbiguousCellError) return error;
       if (error instanceof InvalidCellError) return `${this.parser.column} ${error.message}`;
@@ -78,12 +74,12 @@ export class TableReader {
    * Reads ahead until another row decides the meaning of an ambiguous cell, as 13/02/2026 does for 01/02/2026.
    * @throws InvalidValueError if no other row can decide it
    */
-  private async searchForEvidence(ambiguity: AmbiguousCellError, row: TableRow): Promise<void> {
+  private async searchForEvidence(ambiguity: AmbiguousCellError, row: TableRow, rowPlace: string): Promise<void> {
     const { parser } = this;
     const { evidence } = ambiguity;
     const toFileError = ({ message }: Error, place: string): Error =>
       new InvalidValueError(`is ambiguous in ${place}: ${parser.column} ${message}`);
-    if (evidence === undefined || this.searched.has(evidence)) throw toFileError(ambiguity, row.place);
+    if (evidence === undefined || this.searched.has(evidence)) throw toFileError(ambiguity, rowPlace);
     this.searched.add(evidence);
     const hasPoint = !String(row.cells[parser.column]).includes(',');
 

@@ -19,8 +19,12 @@ const ZONE = /\s*(?:(?:utc|gmt)?([+-])(\d\d?)(?::?(\d\d))?(?:\s*(?:\[.*\]|\(.*\)
   .source;
 const TIME_OF_DAY = new RegExp(`${CLOCK}(?:${ZONE})?`, 'i');
 const COMPACT = /^(20\d\d)([01]\d)([0-3]\d)(?:[t_ ]?(\d\d)(\d\d)(\d\d)?([.,]\d+)?(z|[+-]\d{4})?)?$/i;
+/** Nearly all logs use this form, which needs far less work. */
+const ISO_TIME = /^\d{4}-\d\d-\d\d[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1,9})?Z?$/;
 const NUMBER = /^\d+([.,]\d+)?(e\+?\d+)?$/i;
 const FILLERS = /\b(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*|at|of)\b|(?<=\d)(?:st|nd|rd|th|t)\b/gi;
+const ZERO = '0'.charCodeAt(0);
+const NO_ZONE_NOTE = 'read times without a zone as UTC';
 const FORMAT_HINT = 'write times as in 2026-01-31T12:00:00Z';
 
 /** The possible meanings of a date, as the start of the day in UTC. */
@@ -110,6 +114,8 @@ export class TimeReader {
    * @throws AmbiguousCellError if the cells so far do not decide its value
    */
   read(cell: string, field: string, column: string): number {
+    const isoMs = ISO_TIME.test(cell) ? this.readIsoTime(cell) : undefined;
+    if (isoMs !== undefined) return isoMs;
     const text = expandCompactTime(cell);
     if (NUMBER.test(text)) return this.readNumber(text);
     const clock = TIME_OF_DAY.exec(text);
@@ -125,8 +131,19 @@ export class TimeReader {
       );
     }
     if (!clock) this.notes.add('read dates without a time of day as midnight UTC');
-    else if (clock[6] === undefined && clock[9] === undefined) this.notes.add('read times without a zone as UTC');
+    else if (clock[6] === undefined && clock[9] === undefined) this.notes.add(NO_ZONE_NOTE);
     return day + (clock ? readClock(clock) : 0);
+  }
+
+  private readIsoTime(text: string): number | undefined {
+    const day = this.findDays(text.slice(0, 10)).at(0);
+    if (day === undefined) return undefined;
+    const hasZone = text.endsWith('Z');
+    if (!hasZone) this.notes.add(NO_ZONE_NOTE);
+    const readPair = (at: number): number => 10 * (text.charCodeAt(at) - ZERO) + text.charCodeAt(at + 1) - ZERO;
+    const fraction = text.slice(20, hasZone ? -1 : undefined);
+    const wholeSeconds = 60 * (60 * readPair(11) + readPair(14)) + readPair(17);
+    return day + 1000 * wholeSeconds + (1000 * Number(fraction)) / 10 ** fraction.length;
   }
 
   private readNumber(text: string): number {

@@ -29,19 +29,22 @@ import { type Names } from './names';
 import { mayAddTools } from './offered-tools';
 import { nameUnknownOperation } from './operations';
 import { findFinishStatus } from './provider-codes';
-import { type CallTimes, idsOfLitellm, isCallId, type Row } from './rows';
+import { type CallTimes, idsOfLitellm, isCallId, type ReportedRow, type SkippedRow } from './rows';
 import { type FormatSettings } from './settings';
 import { followsToolResult, isEndOfClaudeTurn, namesClaude } from './silent-turns';
 import { epochSeconds } from './timestamps';
 import { countPayloadTokens, hasMediaTokens, paysOnlyFee, readCount, readPayloadCost } from './token-usage';
 import { listUnknownReasons } from './unknown-names';
 
-interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'> {
+export interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'> {
   readonly names: Names;
 }
 
 /** @throws SecaggError `invalid` if the payload does not form an observation. `details.path` names the field. */
-export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }: PayloadSettings): Row {
+export function mapPayload(
+  value: unknown,
+  { names, countRateLimits, hasOwnTag }: PayloadSettings,
+): ReportedRow | SkippedRow {
   const payload = asObject(value);
   if (!payload) throw invalid('', 'must be an object');
   // LiteLLM's log repeats the call tag in the metadata, and the hook's row repeats it as the call id.

@@ -4,13 +4,12 @@ import { addPayloadRetryMark, addSpanRetryMark } from './client-retries';
 import { type JsonObject } from './fields';
 import { jsonReader, type YieldToEventLoop, type RowReader } from './json/json-rows';
 import { buildInFull } from './json/value-limit';
-import { hasSeveralAnswers, mapPayload } from './litellm';
-import { type Names } from './names';
+import { hasSeveralAnswers, mapPayload, type PayloadSettings } from './litellm';
 import { LOGS, type Signal, TRACES } from './otlp/format';
 import { type GenAiSettings, mapLogRecord, mapSpan } from './otlp/gen-ai';
 import { withSpanContext } from './otlp/span-context';
 import { addPayloadRankingId, addSpanRankingId } from './reported-ranking';
-import { mapScore, type Row } from './rows';
+import { mapScore, type ReportedRow, type Row, type SkippedRow } from './rows';
 import { lacksDeploymentModel, readServedModel } from './served-model';
 import { readPayloadUsage } from './token-usage';
 
@@ -24,15 +23,19 @@ export interface BodyFormat {
 
 /** A mapper throws a SecaggError if its report is invalid. */
 export const MAPPERS: Record<ReportSource, (value: unknown, settings: GenAiSettings) => Row | readonly Row[]> = {
-  litellm: (value, settings) => completePayloadRow(mapPayload(value, settings), value as JsonObject, settings.names),
+  litellm: mapLoggedPayload,
   traces: (value, settings) =>
     mapSpan(value, settings).map((row) => addSpanRetryMark(addSpanRankingId(row, value), value as JsonObject)),
   logs: mapLogRecord,
   scores: mapScore,
 };
 
-function completePayloadRow(row: Row, payload: JsonObject, { aliases }: Names): Row {
+/** @throws SecaggError `invalid` if LiteLLM's payload does not form an observation */
+export function mapLoggedPayload(value: unknown, settings: PayloadSettings): ReportedRow | SkippedRow {
+  const row = mapPayload(value, settings);
   if (row.kind !== 'observation') return row;
+  const payload = value as JsonObject;
+  const { aliases } = settings.names;
   // Comparisons read the request only after a random draw, which must not decide whether the row is rejected.
   for (const part of [payload.messages, payload.model_parameters]) buildInFull(part);
   const call = {
@@ -42,7 +45,7 @@ function completePayloadRow(row: Row, payload: JsonObject, { aliases }: Names): 
   };
   const lacksRequestedModel = lacksDeploymentModel(payload, aliases) || undefined;
   const completed = { ...row, call, servedModel: readServedModel(payload, aliases), lacksRequestedModel };
-  return addPayloadRetryMark(addPayloadRankingId(completed, payload), payload);
+  return addPayloadRetryMark(addPayloadRankingId(completed, payload), payload) as ReportedRow;
 }
 
 export function openReader(body: BodyFormat, settings: GenAiSettings, yieldToEventLoop: YieldToEventLoop): RowReader {
