@@ -52,10 +52,8 @@ export function buildResult(router: ResultParts, opened: OpenedSums, { isOurs, i
   };
   const evidence = roundEvidence(opened, published);
   const vector = buildVectorResult(router.store, opened, rest, isOurs);
-  const { start_ms: startMs, round_time_ms: endMs } = opened.round.config;
-  const period = startMs === undefined ? undefined : { startMs, endMs };
   const absence = isForgotten ? 'other_copy' : left_out?.find((entry) => entry.router === router.config.id)?.reason;
-  const known: Result['known'] = evidence && { ...evidence, isOurs, period, ...(absence && { absence }) };
+  const known: Result['known'] = evidence && { ...evidence, isOurs, ...(absence && { absence }) };
   return { opened, published, known, routers: findRouters(opened), vector };
 }
 

@@ -10,8 +10,6 @@ export interface KnownRound extends CataloguedRound {
   readonly isOurs: boolean;
   /** Why the sums lack this node's contribution, if the transcript shows a reason. */
   readonly absence?: 'other_copy' | 'unusable' | 'group_too_small' | undefined;
-  /** The period that the round covered. Absent if it had none, or if an earlier release stored the round. */
-  readonly period?: { readonly startMs: number; readonly endMs: number } | undefined;
 }
 
 export interface ScoredRequest {

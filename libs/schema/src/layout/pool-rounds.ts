@@ -12,6 +12,7 @@ import { findHistogram, readKnotCounts } from './histogram';
 import { type RoundLayout } from './layout';
 import { isClosed, listClosedOffsets, omitMeasurePresence } from './presence';
 import { estimateScoreBias } from './selection-bias';
+import { type RoundSpans } from './spans';
 
 /** A sum has at most 46 bits, so the total of this many rounds is still an exact integer. */
 export const MAX_POOLED_ROUNDS = 100;
@@ -41,7 +42,7 @@ export interface PooledSums extends NoisySums {
 }
 
 /** A round whose groups were added. The protocol's `roundEvidence` has this shape. */
-export interface PoolableRound {
+export interface PoolableRound extends RoundSpans {
   readonly round: number;
   readonly timeMs: number;
   readonly participants: number;

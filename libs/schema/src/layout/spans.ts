@@ -30,6 +30,20 @@ export function listSpanStarts({ layout, carried }: SpannedRound): Record<string
   return Object.fromEntries(entries);
 }
 
+/** The times that a round's values cover. */
+export interface RoundSpans {
+  /** Absent if the round had no period, or if an earlier release stored the round without it. */
+  readonly period?: { readonly startMs: number; readonly endMs: number } | undefined;
+  /** By model–task pair. Each span ends with `period`. Absent if the round carried nothing. */
+  readonly spans?: Readonly<Record<string, SpanStarts>> | undefined;
+}
+
+export function readRoundSpans(config: SpannedRound & Pick<RoundConfig, 'start_ms' | 'round_time_ms'>): RoundSpans {
+  const { start_ms: startMs, round_time_ms: endMs } = config;
+  const spans = listSpanStarts(config);
+  return { ...(startMs !== undefined && { period: { startMs, endMs } }), ...(spans && { spans }) };
+}
+
 /** Returns whether a value of the key at index `k` stayed encrypted in a round with these published sums. */
 export const isValueClosed = (layout: KeyedLayout, sums: ArrayLike<number>, k: number, value: CarriedValue): boolean =>
   value === 'requests' ? isClosed(layout, sums, k) : isMeasureClosed(layout, sums, k, 'quality');

@@ -23,6 +23,7 @@ interface Stored {
   readonly isOurs: boolean;
   readonly absence?: KnownRound['absence'];
   readonly period?: KnownRound['period'];
+  readonly spans?: KnownRound['spans'];
   readonly epsilon?: number;
   readonly drawnEpsilon?: number;
   readonly layout: SummedRound['layout'];
@@ -38,13 +39,14 @@ export class RoundHistory {
 
   /** Stores a round, in the transaction that records its result. */
   put(round: KnownRound, nowMs: number, routers?: readonly string[]): void {
-    const { cluster, source, layout, participants, isOurs, absence, period, epsilon, drawnEpsilon } = round;
+    const { cluster, source, layout, participants, isOurs, absence, period, spans, epsilon, drawnEpsilon } = round;
     const stored: Stored = {
       participants,
       routers,
       isOurs,
       absence,
       period,
+      spans,
       layout,
       epsilon,
       drawnEpsilon,

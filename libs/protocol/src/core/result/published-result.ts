@@ -3,7 +3,7 @@
  * and compared (docs/design/protocol.md, "The signal" and "Privacy cost and ledger").
  */
 import { type Combination, type DecodedSums, type PartyId } from '@secagg/schema';
-import { decodeSums, type PrivacyUnit } from '@secagg/schema/internal';
+import { decodeSums, type PrivacyUnit, readRoundSpans } from '@secagg/schema/internal';
 import { implausibility, type ImplausibleGroup } from '../../accountability/plausibility';
 import { computeRobustResult, type RobustReport } from '../../stored-rounds/groups/robust-result';
 import { noiseVariance, withNoise } from '../round/privacy';
@@ -170,6 +170,7 @@ export function roundEvidence(
     cluster: config.cluster,
     round: config.round,
     timeMs: config.deadline_ms,
+    ...readRoundSpans(config),
     participants: signal.participant_count,
     ...(withNoise(config) && privacy.epsilon !== null ? { epsilon: privacy.epsilon } : {}),
     ...(privacy.sampling && { drawnEpsilon: privacy.sampling.drawn_epsilon }),
