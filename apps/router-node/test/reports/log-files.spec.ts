@@ -26,6 +26,8 @@ describe("LiteLLM's log", () => {
   it.each<[string, string | Uint8Array]>([
     ['JSON Lines', lines.join('\n')],
     ['compressed JSON Lines', gzipSync(lines.join('\r\n'))],
+    ['joined objects', lines.join('')],
+    ['pages', `{"data":[${lines.slice(0, 9).join()}],"page":1}{"page":2,"data":[${lines.slice(9).join()}]}`],
     ['one array for each batch', `[${lines.slice(0, 9).join()}]\n[${lines.slice(9).join(',\n')}]\n`],
   ])('accounts for every row of %s', async (_, content) => {
     const { account } = await readLog(content);
@@ -39,7 +41,7 @@ describe("LiteLLM's log", () => {
 
   it('rejects only the line that is cut off', async () => {
     const { account } = await readLog([...lines, lines[0].slice(0, 40)].join('\n'));
-    expect(account).toMatchObject({ rows: 26, counted: 16, rejected: [{ rows: 1, first: 'row 26' }] });
+    expect(account).toMatchObject({ rows: 26, counted: 16, rejected: [{ rows: 1, first: 'line 26' }] });
   });
 
   const row = {
@@ -93,6 +95,7 @@ describe('OTLP JSON', () => {
   it.each([
     ["the Collector's lines", lines.join('\n')],
     ['an indented array', JSON.stringify(exports, null, 2)],
+    ['snake case', lines.join('').replace(/(?<=[a-z])[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)],
   ])('counts nested spans once in %s', async (_, content) => {
     const { calls, account } = await readLog(content);
     expect(calls).toEqual([
@@ -107,10 +110,18 @@ describe('OTLP JSON', () => {
   });
 
   it.each([
-    ['a cut-off export', lines[0].slice(0, 90), 'cannot be read in the JSON value that starts in line 4'],
-    ["protobuf's field names", '{"resource_spans":[]}', 'export in line 4 that does not start with resourceSpans'],
-    ['other text', 'exporter stopped', 'has text that is not JSON in line 4'],
-  ])('rejects a file with %s', async (_, line, message) => {
-    await expect(readLog([...lines, line].join('\n'))).rejects.toThrow(message);
+    ['a cut-off export', lines[0].slice(0, 90), 'the rest of the export is cut off'],
+    ['a long export that is broken', `{"resourceSpans":[{"a":x${' '.repeat(6e5)}}]}`, 'the rest of the export'],
+    ['the end of an export', lines[0].slice(90), 'the text is not an export'],
+  ])('rejects only %s', async (_, line, reason) => {
+    const { account } = await readLog([line, ...lines, line].join('\n'));
+    const rejected = [{ reason: expect.stringContaining(reason), rows: 2, first: 'line 1' }];
+    expect(account).toMatchObject({ counted: 1, skipped: { duplicate: 1 }, rejected });
+  });
+
+  it('withholds the success rate if only failures are rejected', async () => {
+    const createFailure = (id: number): object => createSpan(id, { endTimeUnixNano: '1', status: { code: 2 } });
+    const { account } = await readLog(JSON.stringify(createExport(createSpan(1), createFailure(2), createFailure(3))));
+    expect(account.unknownSuccess).toContain('"m" from 100.0% to 33.3%');
   });
 });

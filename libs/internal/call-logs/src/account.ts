@@ -1,6 +1,8 @@
 /** Accounts for every row of a log. */
+import { type RejectedCall } from '@secagg/gateway-formats/log-replay';
 import { type RewardObservation } from '@secagg/schema';
 import { type ExportName, EXPORTS } from './exports/known-exports';
+import { SuccessBias } from './success-bias';
 
 /** Further reasons are counted together, so that the account does not grow with the file. */
 const MAX_REASONS = 20;
@@ -44,13 +46,14 @@ export interface LogAccount {
 export class AccountBuilder {
   scores = 0;
   readonly notes = new Set<string>();
-  private unknownSuccess: string | undefined;
   private counted = 0;
   private untimed = 0;
   private firstTimeMs = Infinity;
   private lastTimeMs = -Infinity;
   private readonly skipped = new Map<string, number>();
   private readonly rejected = new Map<string, Rejection>();
+  private readonly bias = new SuccessBias();
+  private unknownSuccess: string | undefined;
 
   constructor(
     public format: LogAccount['format'],
@@ -59,6 +62,7 @@ export class AccountBuilder {
 
   count(call: LoggedCall): void {
     this.counted += 1;
+    this.bias.count({ model: call.observation.model, success: Boolean(call.observation.success) });
     if (call.timeMs === undefined) this.untimed += 1;
     else {
       this.firstTimeMs = Math.min(this.firstTimeMs, call.timeMs);
@@ -77,12 +81,18 @@ export class AccountBuilder {
     this.rejected.set(reason, { reason, rows: (earlier?.rows ?? 0) + rows, first: earlier?.first ?? place });
   }
 
+  /** Adds what is known about some rejected rows. Any other rejected row may have either outcome. */
+  describeRejected(call: RejectedCall): void {
+    this.bias.reject(call);
+  }
+
+  /** @param cause continues "because" */
   withholdSuccess(cause: string): void {
     this.unknownSuccess ??= cause;
   }
 
   build(): LogAccount {
-    const { format, counted, scores, untimed, unknownSuccess } = this;
+    const { format, counted, scores, untimed } = this;
     const rejected = [...this.rejected.values()];
     const uncounted = [...this.skipped.values(), ...rejected.map(({ rows }) => rows)];
     const hasTimes = counted > untimed;
@@ -93,10 +103,10 @@ export class AccountBuilder {
       scores,
       skipped: Object.fromEntries([...this.skipped].sort(([, a], [, b]) => b - a)),
       rejected,
-      unknownSuccess,
       untimed,
       firstTimeMs: hasTimes ? this.firstTimeMs : undefined,
       lastTimeMs: hasTimes ? this.lastTimeMs : undefined,
+      unknownSuccess: this.unknownSuccess ?? this.bias.explain(rejected.reduce((sum, { rows }) => sum + rows, 0)),
       notes: [...this.notes],
     };
   }

@@ -1,8 +1,7 @@
 import { appendFileSync, rmSync, truncateSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { collectCalls, readLog, withLog } from '../test/read-log';
-import { CallLog, describeAccount, LogError, parseColumnMap } from '.';
+import { describeAccount, LogError, parseColumnMap } from '.';
 
 const PLAIN = [
   'timestamp,model,task,success,latency_s,cost_usd,context_tokens,generated_tokens',
@@ -97,6 +96,7 @@ describe('the account', () => {
       '  rejected 2, starting at line 7: latency_s must be a number',
       expect.stringContaining('rejected 1, starting at line 9: observation latency_s'),
       '  rejected 1, starting at line 10: success must be true, false, 1 or 0',
+      expect.stringContaining('the success rate is unknown, because the rejected rows could change'),
       '  ignored unused columns: note',
       '  used the task general for rows that name none: 2',
     ]);
@@ -164,7 +164,6 @@ describe('an unusable file', () => {
     ['only a header', PLAIN[0], 'contains no rows'],
     ['no header', 'a,b\n1,2', 'has no header with the columns model, success and latency_s'],
     ['a missing column', 'Title\nmodel,task,success\nm,t,1', 'has no column for latency_s in line 2'],
-    ['a comment before JSON', `// calls\n${JSON_ROWS[0]}`, 'has other text before the JSON in line 2'],
     ['missing keys', '{"llm":"m","success":1,"latency_s":1}', 'pass --columns model=COLUMN'],
     ['a repeated column', withColumn('Model', 'n'), 'two columns named model in line 1'],
     ['two spellings of a column', withColumn('latencyS', '2'), 'has the columns "latency_s" and "latencys"'],
@@ -198,12 +197,6 @@ describe('an unusable file', () => {
     withLog('', undefined, async (log) => {
       rmSync(log.path);
       await expect(collectCalls(log)).rejects.toThrow(`${log.path}: no such file`);
-    }));
-
-  it('is rejected if it is a directory', () =>
-    withLog('', undefined, async ({ path }) => {
-      const log = new CallLog(dirname(path), { findNodeProgram: () => '' });
-      await expect(collectCalls(log)).rejects.toThrow('is a directory');
     }));
 });
 

@@ -17,5 +17,5 @@ export class AmbiguousCellError extends Error {
 const MAX_SHOWN_LENGTH = 60;
 
 /** Quotes a part of a file for a terminal, without control characters. */
-export const quote = (text: string): string =>
-  JSON.stringify(text.slice(0, MAX_SHOWN_LENGTH)).replace(/[\p{Cc}\p{Cf}]/gu, '\uFFFD');
+export const quote = (text: string, maxLength = MAX_SHOWN_LENGTH): string =>
+  JSON.stringify(text.slice(0, maxLength)).replace(/[\p{Cc}\p{Cf}]/gu, '\uFFFD');

@@ -1,45 +1,44 @@
 /** Detects a log's format from its content, because file names are unreliable. */
-import { jsonReader } from '@secagg/gateway-formats/json/json-rows';
 import { asObject } from '@secagg/gateway-formats/json-values';
-import { SecaggError } from '@secagg/schema';
+import { MAX_ROW_BYTES } from '@secagg/gateway-formats/reader-limits';
+import { createJsonParser, type LogRules, parseChunks } from '@secagg/row-files';
 import { recogniseExport } from './exports/known-exports';
+import { type LogFiles } from './log-files';
 
-/** Known exports are read like tables of observations. */
-export type FileFormat = 'observations' | 'litellm' | 'otlp';
-
-const HEAD_LENGTH = 1024;
-const OTLP = /^\s*(?:\[\s*)?\{\s*"resource_?(?:spans|logs|metrics)"/i;
+const OTLP = /^\s*(?:\[\s*)?\{\s*"resource_?(?:spans|logs|metrics)"/im;
 /** A log that starts in the middle of a row, or with a damaged one, is still recognised. */
 const MAX_EXAMINED_ROWS = 10;
 /** A table can have times and a status too, but none of these fields. */
 const LITELLM_FIELDS = ['call_type', 'model_group', 'litellm_call_id', 'secagg'];
 
-/** @param text the file, of which this function reads only the start */
-export async function detectFormat(text: AsyncIterable<string>): Promise<FileFormat> {
-  const read = jsonReader(() => Promise.resolve());
-  let head = '';
+/** Known exports are read like tables of observations. */
+export type FileFormat = 'observations' | 'litellm' | 'otlp';
+
+/** Reads only the start of the log. */
+export async function detectFormat(files: LogFiles, rules: LogRules): Promise<FileFormat> {
   let examinedRows = 0;
-  const examine = async (chunk: string, isLast: boolean): Promise<FileFormat | undefined> => {
-    for await (const rows of read(Buffer.from(chunk), isLast))
-      for (const row of rows) {
-        const fields = 'value' in row ? asObject(row.value) : undefined;
-        if (fields && ('success' in fields || recogniseExport(Object.keys(fields)))) return 'observations';
-        if (fields && 'startTime' in fields && LITELLM_FIELDS.some((name) => name in fields)) return 'litellm';
-        if (++examinedRows === MAX_EXAMINED_ROWS) return 'observations';
-      }
-    return undefined;
-  };
-  try {
+  for await (const format of files.readTexts((text) => examineRows(text, rules)))
+    if (format || ++examinedRows === MAX_EXAMINED_ROWS) return format ?? 'observations';
+  return 'observations';
+}
+
+/** Yields the format of each row, or undefined if the row does not reveal it. */
+async function* examineRows(text: AsyncIterable<string>, rules: LogRules): AsyncGenerator<FileFormat | undefined> {
+  let isOtlp = false;
+  // An export can be larger than any row.
+  async function* readUntilExport(): AsyncGenerator<string> {
     for await (const chunk of text) {
-      if (head.length < HEAD_LENGTH) head = (head + chunk).trimStart();
-      if (OTLP.test(head)) return 'otlp';
-      const format = await examine(chunk, false);
-      if (format) return format;
+      isOtlp = OTLP.test(chunk);
+      if (isOtlp) return;
+      yield chunk;
     }
-    return (await examine('', true)) ?? 'observations';
-  } catch (error) {
-    // The reader of tables reports the errors of a file that is not JSON.
-    if (error instanceof SecaggError) return 'observations';
-    throw error;
   }
+  for await (const rows of parseChunks(readUntilExport(), createJsonParser(MAX_ROW_BYTES, rules)))
+    yield* isOtlp ? (['otlp'] as const) : rows.map((row) => recogniseRow(row.value));
+}
+
+function recogniseRow(value: unknown): FileFormat | undefined {
+  const fields = asObject(value) ?? {};
+  if ('success' in fields || recogniseExport(Object.keys(fields))) return 'observations';
+  return 'startTime' in fields && LITELLM_FIELDS.some((name) => name in fields) ? 'litellm' : undefined;
 }

@@ -4,7 +4,6 @@ import { taskSchema } from '@secagg/schema/internal';
 import * as fc from 'fast-check';
 import { collectCalls, readLog, withLog } from '../test/read-log';
 import { LogError } from '.';
-import { BodySplitter } from './request-bodies';
 
 const pad = (value: number): string => String(value).padStart(2, '0');
 const formatClock = (date: Date): string => date.toISOString().slice(11, 19);
@@ -145,19 +144,5 @@ it('accounts for every row of arbitrary cells, or rejects the file', () => {
       expect(result.calls.filter(({ timeMs }) => Number.isNaN(timeMs))).toEqual([]);
     }),
     { numRuns: 300 },
-  );
-});
-
-it('finds the same exports wherever the chunks end', () => {
-  const exports = fc.array(fc.array(fc.jsonValue({ maxDepth: 2 }), { maxLength: 3 }), { maxLength: 4 });
-  return fc.assert(
-    fc.property(exports, fc.constantFrom(0, 2), fc.integer({ min: 1, max: 40 }), (items, indent, size) => {
-      const texts = items.map((resourceSpans) => JSON.stringify({ resourceSpans }, null, indent));
-      const bytes = Buffer.from(texts.join('\n'));
-      const splitter = new BodySplitter('otlp');
-      const parts = [];
-      for (let at = 0; at < bytes.length; at += size) parts.push(...splitter.write(bytes.subarray(at, at + size)));
-      expect([...parts, ...splitter.end()].map((part) => Buffer.from(part.bytes).toString())).toEqual(texts);
-    }),
   );
 });

@@ -1,15 +1,19 @@
 /** Reads a table of observations, in CSV or JSON. */
 import { toIncomingRow } from '@secagg/gateway-formats/observations';
-import { DEFAULT_REMEMBERED_REQUESTS } from '@secagg/gateway-formats/request-ids';
 import { InvalidValueError } from '@secagg/host';
-import { readRows } from '@secagg/row-files';
+import { type CsvHeader, type FileRow, type HeaderCandidate, type LogRules } from '@secagg/row-files';
 import { SecaggError } from '@secagg/schema';
 import { isWatchKey, joinKey } from '@secagg/schema/internal';
 import { type AccountBuilder, type LoggedCall } from './account';
+import { RecentIds, repairId, ROUNDED_IDS_NOTE } from './call-ids';
 import { AmbiguousCellError, InvalidCellError } from './cell-errors';
 import { ColumnFinder, findHeader } from './column-finder';
 import { type ColumnMap } from './columns';
+import { type LogFiles, type ProgressListener } from './log-files';
 import { RowParser, type SkippedCall, type TableRow } from './row-parser';
+
+/** If more rows of a CSV file are damaged, the cause is its dialect, and the readable rows are no random sample. */
+const MAX_DAMAGED_SHARE = 0.1;
 
 export class TableReader {
   private readonly parser: RowParser;
@@ -18,44 +22,58 @@ export class TableReader {
   private delimiter: string | undefined;
 
   constructor(
-    private readonly open: () => AsyncIterable<Buffer>,
+    private readonly files: LogFiles,
+    private readonly rules: LogRules,
     private readonly map: ColumnMap | undefined,
   ) {
     this.parser = new RowParser(map?.dateOrder);
   }
 
   /** @throws InvalidValueError if the table is malformed or ambiguous, with a message that continues the file's name */
-  async read(file: AsyncIterable<Buffer>, account: AccountBuilder): Promise<void> {
+  async read(account: AccountBuilder, onProgress?: ProgressListener): Promise<void> {
     const finder = new ColumnFinder(this.map);
     const ids = new RecentIds();
-    for await (const { place, value } of this.readRows(file)) {
-      const found = finder.find(value, place);
-      if (typeof found === 'string') {
-        account.reject(found, place);
-        continue;
+    let [total, damaged] = [0, 0];
+    let firstDamaged: FileRow | undefined;
+    for await (const rows of this.readRows(onProgress)) {
+      total += rows.length;
+      for (const fileRow of rows) {
+        const { place, value, damage } = fileRow;
+        if (damage !== undefined && this.delimiter !== undefined && damaged++ === 0) firstDamaged = fileRow;
+        const found = damage ?? finder.find(value, place);
+        if (typeof found === 'string') {
+          account.reject(found, place);
+          continue;
+        }
+        let result = this.tryParse(found);
+        while (result instanceof AmbiguousCellError) {
+          await this.searchForEvidence(result, found, place);
+          result = this.tryParse(found);
+        }
+        if (typeof result === 'string') {
+          account.reject(result, place);
+          account.describeRejected({ ...this.parser.describeInvalid(found), rows: 1 });
+        } else if ('skip' in result) account.skip(result.skip);
+        else countCall(result, ids, account);
       }
-      let result = this.tryParse(found);
-      while (result instanceof AmbiguousCellError) {
-        await this.searchForEvidence(result, found, place);
-        result = this.tryParse(found);
-      }
-      if (typeof result === 'string') account.reject(result, place);
-      else if ('skip' in result) account.skip(result.skip);
-      else countCall(result, ids, account);
     }
+    if (firstDamaged && damaged > 1 + MAX_DAMAGED_SHARE * total)
+      throw new InvalidValueError(
+        `has ${damaged} damaged rows of ${total}, starting at ${firstDamaged.place}: ${firstDamaged.damage}; ` +
+          'give each row one cell for each column, with double quotes around a cell that contains the delimiter',
+      );
     if (finder.exportName) account.format = finder.exportName;
     if (finder.unknownSuccess) account.withholdSuccess(finder.unknownSuccess);
     for (const note of [...finder.listNotes(), ...this.parser.times.notes]) account.notes.add(note);
   }
 
-  private readRows(file: AsyncIterable<Buffer>): ReturnType<typeof readRows> {
-    return readRows(file, {
-      selectHeader: (candidates) => {
-        const header = findHeader(candidates, this.map);
-        this.delimiter = header.delimiter;
-        return header;
-      },
-    });
+  private readRows(onProgress?: ProgressListener): AsyncGenerator<FileRow[]> {
+    const select = (candidates: readonly HeaderCandidate[]): CsvHeader => {
+      const header = findHeader(candidates, this.map);
+      this.delimiter = header.delimiter;
+      return header;
+    };
+    return this.files.readRows({ selectHeader: select, log: this.rules }, onProgress);
   }
 
   /** Returns a text if only this row is invalid. */
@@ -84,43 +102,29 @@ export class TableReader {
     const hasPoint = !String(row.cells[parser.column]).includes(',');
 
     const finder = new ColumnFinder(this.map);
-    for await (const { place, value } of this.readRows(this.open())) {
-      const found = finder.find(value, place);
-      try {
-        if (typeof found !== 'string') parser.observe(found.cells, found.columns);
-      } catch (error) {
-        if (error instanceof AmbiguousCellError) throw toFileError(error, place);
-        if (!(error instanceof InvalidCellError)) throw error;
+    for await (const rows of this.readRows())
+      for (const { place, value } of rows) {
+        const found = finder.find(value, place);
+        try {
+          if (typeof found !== 'string') parser.observe(found.cells, found.columns);
+        } catch (error) {
+          if (error instanceof AmbiguousCellError) throw toFileError(error, place);
+          if (!(error instanceof InvalidCellError)) throw error;
+        }
+        if (evidence === 'date order' ? parser.times.hasOrder : parser.numbers.hasMark) return;
       }
-      if (evidence === 'date order' ? parser.times.hasOrder : parser.numbers.hasMark) return;
-    }
     // A spreadsheet with decimal commas separates its cells with another character.
     if (evidence === 'decimal mark' && hasPoint && (this.delimiter ?? ',') === ',') parser.numbers.assumePoint();
   }
 }
 
 /** Skips the calls that the node's `decideFate` keeps out of rounds. A log cannot show that a call was in the trial. */
-function countCall(call: LoggedCall, ids: RecentIds, account: AccountBuilder): void {
+function countCall(parsed: LoggedCall, ids: RecentIds, account: AccountBuilder): void {
+  const call = repairId(parsed);
+  if (call !== parsed && call.observation.id === undefined) account.notes.add(ROUNDED_IDS_NOTE);
   const { id, model, task, ranking_id: rankingId } = toIncomingRow(call.observation).observation;
   if (id !== undefined && !ids.add(id)) account.skip('duplicate');
   else if (isWatchKey(joinKey(model, task))) account.skip('reserved_name');
   else if (rankingId !== undefined) account.skip('routed');
   else account.count(call);
-}
-
-/** Remembers as many ids as a node does by default. */
-class RecentIds {
-  private readonly ids = new Set<string>();
-  private readonly order: string[] = [];
-  private next = 0;
-
-  /** Returns false if the id is a duplicate. */
-  add(id: string): boolean {
-    if (this.ids.has(id)) return false;
-    this.ids.delete(this.order[this.next]);
-    this.ids.add(id);
-    this.order[this.next] = id;
-    this.next = (this.next + 1) % DEFAULT_REMEMBERED_REQUESTS;
-    return true;
-  }
 }

@@ -90,12 +90,12 @@ export class DailyRejections {
 }
 
 /** The total of all models also reveals the rejected calls that name none. */
-function findDistortion(outcomes: readonly ModelOutcomes[]): Distortion | undefined {
+export function findDistortion(outcomes: readonly ModelOutcomes[], minCalls = MIN_CALLS): Distortion | undefined {
   const total = new OutcomeCounts();
   total.addAll(outcomes.map((counts) => ({ ...counts, model: undefined })));
   const getShift = ({ counted, reported }: Distortion): number => Math.abs(counted - reported);
   return [...outcomes.filter(({ model }) => model !== undefined), ...total.list()]
-    .filter(({ accepted, rejected }) => accepted.calls > 0 && rejected.calls >= MIN_CALLS)
+    .filter(({ accepted, rejected }) => accepted.calls > 0 && rejected.calls >= minCalls)
     .map(({ model, accepted, rejected }) => ({
       model,
       counted: accepted.successes / accepted.calls,

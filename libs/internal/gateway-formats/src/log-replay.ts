@@ -13,8 +13,8 @@ export interface LogReplayRequest {
 /** A part of a request's body. The parts of one body are consecutive. */
 export interface BodyPart {
   readonly source: ReportSource;
-  /** The line of the file in which the body starts. */
-  readonly line: number;
+  /** The place at which the body starts, such as `line 7`. */
+  readonly place: string;
   readonly bytes: Uint8Array;
   readonly endsBody: boolean;
 }
@@ -26,10 +26,17 @@ export interface ReplayStep {
 
 export interface ReplayRejection {
   readonly message: string;
-  /** The line in which the body starts. */
-  readonly line: number;
-  /** The row's position in the body, counting from 0. Undefined for the rows that the response only counts. */
+  /** The place at which the body starts. */
+  readonly place: string;
+  /** The row's position in the body, counting from 0. Undefined for the rows that the response only counts, and for a broken body. */
   readonly index: number | undefined;
+  readonly rows: number;
+}
+
+/** What some rejected rows show about their calls. */
+export interface RejectedCall {
+  readonly model: string | undefined;
+  readonly success: boolean | undefined;
   readonly rows: number;
 }
 
@@ -38,9 +45,10 @@ export interface ReplayOutcome {
   readonly calls: { readonly observation: RewardObservation; readonly timeMs: number | undefined }[];
   readonly skipped: [reason: string, rows: number][];
   readonly rejected: ReplayRejection[];
+  readonly rejectedCalls: RejectedCall[];
   scores: number;
   /** The scores so far that have found no call that counts. */
   unmatchedScores: number;
-  /** Present if the rest of a body cannot be read. */
-  problem?: { readonly message: string; readonly line: number };
+  /** Present if a body is valid JSON, but the node cannot count it. */
+  problem?: { readonly message: string; readonly place: string };
 }

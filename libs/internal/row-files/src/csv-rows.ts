@@ -82,7 +82,8 @@ export class CsvRowParser implements RowParser {
     if (cells.some((cell, i) => startsWithDigit(cell) && !startsWithDigit(names[i] ?? ''))) return false;
     const found = cells.map(normaliseName);
     if (!this.options.log) return found.every((name, i) => name === names[i]);
-    return this.header.usedColumns.filter((name) => found.includes(name)).length >= 2;
+    const [before, after] = [names, found].map((list) => new Set(list.filter((name) => name !== '')));
+    return before.intersection(after).size > Math.max(1, Math.min(before.size, after.size) / 2);
   }
 
   private toRow({ cells, line }: CsvRecord, { keys, template }: ColumnNames): FileRow {

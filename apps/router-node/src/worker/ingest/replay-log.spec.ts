@@ -22,7 +22,12 @@ async function replay(rows: readonly object[]): Promise<ReplayOutcome[]> {
   const log = new LogReplay({ log: { listedTasks: undefined } }, 2);
   const outcomes: ReplayOutcome[] = [];
   for (const [i, row] of rows.entries()) {
-    const part = { source: 'litellm', line: i + 1, bytes: Buffer.from(JSON.stringify(row)), endsBody: true } as const;
+    const part = {
+      source: 'litellm',
+      place: 'line 1',
+      bytes: Buffer.from(JSON.stringify(row)),
+      endsBody: true,
+    } as const;
     outcomes.push(await log.step({ parts: [part], endsLog: i === rows.length - 1 }));
   }
   return outcomes;

@@ -28,7 +28,14 @@ interface OpenCall {
   exclusion?: ExclusionReason;
 }
 
-const createOutcome = (): ReplayOutcome => ({ calls: [], skipped: [], rejected: [], scores: 0, unmatchedScores: 0 });
+const createOutcome = (): ReplayOutcome => ({
+  calls: [],
+  skipped: [],
+  rejected: [],
+  rejectedCalls: [],
+  scores: 0,
+  unmatchedScores: 0,
+});
 
 export class LogReplay {
   private readonly tables = openTablesInMemory(CAPACITY);
@@ -36,7 +43,8 @@ export class LogReplay {
   /** The accepted calls that are not released yet, by their id in the store. */
   private readonly openCalls = new Map<number, OpenCall>();
   private outcome = createOutcome();
-  private isInBody = false;
+  /** A body is broken after a syntax error, which makes its remaining parts unreadable. */
+  private body: 'open' | 'broken' | undefined;
   private unnamedRows = 0;
 
   constructor(
@@ -52,7 +60,6 @@ export class LogReplay {
   async step({ parts, endsLog }: ReplayStep): Promise<ReplayOutcome> {
     for (const part of parts) {
       await this.readPart(part);
-      if (this.outcome.problem) break;
       if (this.openCalls.size >= 2 * this.retainedCalls) this.release(this.openCalls.size - this.retainedCalls);
     }
     if (endsLog) this.release(this.openCalls.size);
@@ -63,17 +70,31 @@ export class LogReplay {
     return outcome;
   }
 
-  private async readPart({ source, line, bytes, endsBody }: BodyPart): Promise<void> {
-    const start = this.isInBody ? undefined : ({ source, format: 'json', bounds: DEFAULT_BOUNDS } as const);
-    this.isInBody = !endsBody;
-    const { result } = await this.batches.step({ id: 0, start, pieces: [bytes], end: endsBody ? 'whole' : undefined });
+  private async readPart({ source, place, bytes, endsBody }: BodyPart): Promise<void> {
+    const { body, outcome } = this;
+    this.body = endsBody ? undefined : (body ?? 'open');
+    if (body === 'broken') return;
+    const format = source === 'litellm' ? 'lines' : 'json';
+    const start = body ? undefined : ({ source, format, bounds: DEFAULT_BOUNDS } as const);
+    const step = { id: 0, start, pieces: [bytes], end: endsBody ? 'whole' : undefined } as const;
+    const { result, notes } = await this.batches.step(step);
+    for (const { model, rejected } of notes.flatMap(({ outcomes = [] }) => outcomes)) {
+      const { calls, successes } = rejected;
+      if (successes > 0) outcome.rejectedCalls.push({ model, success: true, rows: successes });
+      if (calls > successes) outcome.rejectedCalls.push({ model, success: false, rows: calls - successes });
+    }
     if (!result) return;
-    const { outcome } = this;
     const { skipped, rejected, rejected_not_listed: notListed } = result.answer;
+    const reject = (message: string, rows: number, index?: number): void =>
+      void outcome.rejected.push({ message, place, index, rows });
     outcome.skipped.push(...Object.entries(skipped));
-    for (const { message, index } of rejected) outcome.rejected.push({ message, line, index, rows: 1 });
-    if (notListed) outcome.rejected.push({ message: 'further invalid rows', line, index: undefined, rows: notListed });
-    if (result.problem) outcome.problem = { message: result.problem.message, line };
+    for (const { message, index } of rejected) reject(message, 1, index);
+    if (notListed) reject('further invalid rows', notListed);
+    if (!result.problem) return;
+    const { code, message } = result.problem;
+    if (code === 'malformed') reject('the rest of the export is cut off, or is not valid JSON', 1);
+    else outcome.problem = { message, place };
+    if (!endsBody) this.body = 'broken';
   }
 
   private async acceptRows(store: IngestStore, reported: readonly IncomingRow[]): Promise<readonly RowOutcome[]> {
