@@ -12,7 +12,7 @@ import {
   toStatedEpsilon,
 } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { buildSignedFields, findScoreTarget, type PrivacyUnit, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { readEffectiveSettings } from '../node/effective-settings';
 import { type NodeSettings } from '../node/node-directory';
 import { describeOwnLimits } from './own-limits';
@@ -38,8 +38,9 @@ const EXPOSURE = {
   ],
 };
 
-function describeMember(settings: NodeSettings): Member {
-  const { scoresPerPair } = readEffectiveSettings(settings);
+function describeMember({ layout }: ClusterPolicy, settings: NodeSettings): Member {
+  const { scoresPerPair: setting } = readEffectiveSettings(settings);
+  const scoresPerPair = findScoreTarget(setting, { ...layout, fields: layout ? buildSignedFields(layout) : [] });
   return {
     delta: Number(settings.budgetDelta ?? DEFAULT_DELTA),
     unit: (settings.privacyUnit ?? 'request') as PrivacyUnit,
@@ -74,7 +75,7 @@ const hasScoredPairs = ({ layout }: ClusterPolicy): boolean =>
   layout?.pairs !== undefined && layout.measures.includes('quality');
 
 export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
-  const member = describeMember(settings);
+  const member = describeMember(policy, settings);
   const { delta, unit } = member;
   const pairs = policy.layout?.pairs;
   const budget = clusterBudget(policy);
@@ -91,7 +92,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
 
 /** Shortens {@link describeGuarantee} for a terminal. */
 export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
-  const member = describeMember(settings);
+  const member = describeMember(policy, settings);
   const { delta, unit } = member;
   return [
     `Noise protects each ${unit}${unit === 'example' ? ' that your trainer clips' : ''} with an epsilon of at most ` +

@@ -5,7 +5,7 @@
 import { pause } from '@secagg/coordinator-api';
 import { ensure, findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
-import { layoutDimension, type SignedPairs } from '@secagg/schema/internal';
+import { findScoreTarget, layoutDimension, type SignedPairs } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { getSampleLimits } from '../store/observations/sample/sample-limits';
 import { getRequestLimit } from '../worker/messages';
@@ -38,8 +38,10 @@ function getStoreMs({ layout }: RoundConfig, limits: SlotConfig): number {
 }
 
 const getRowsMs = (config: RoundConfig, limits: SlotConfig): number =>
-  findQuotaRowsMs(limits.pairs, config.layout.keys.length, limits) ??
-  getStoreMs(config, limits) + PREPARATION_MS.perRequest * getRequestLimit(config, limits);
+  findQuotaRowsMs(limits.pairs, config.layout.keys.length, {
+    ...limits,
+    scoresPerPair: findScoreTarget(limits.scoresPerPair, config.layout),
+  }) ?? getStoreMs(config, limits) + PREPARATION_MS.perRequest * getRequestLimit(config, limits);
 
 /** Returns an upper bound on the preparation time. It depends on limits and settings, never on the node's data. */
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>

@@ -1,6 +1,7 @@
 /** Lists the terms of a policy. To add one, declare it in `terms`, and name it here and in choices.ts. */
 import { type Term } from './term';
 import { budgetDays, budgetEpsilon, budgetProtects, unit } from './terms/budget';
+import { carry } from './terms/carry';
 import { clipping } from './terms/clipping';
 import { candidates, committee, maxEpochHours, maxPerOrganisation, threshold } from './terms/committee';
 import { sealing, suites } from './terms/cryptography';
@@ -64,6 +65,7 @@ const TERMS: { readonly [Name in TermName]: Term<TermValues[Name]> } = {
   clipping,
   periods,
   everyS,
+  carry,
   readers,
 };
 

@@ -45,6 +45,7 @@ export interface TermValues {
   clipping: boolean;
   periods: boolean;
   everyS: number;
+  carry: 'on' | 'off';
   readers: 'members' | 'anyone';
 }
 export type TermName = keyof TermValues;

@@ -85,11 +85,12 @@ describe('a new fleet of several owners', () => {
               minimum: {
                 routers: 3,
                 requests: 400,
-                measures: { quality: 250, cost: 508, speed: 587 },
+                measures: { quality: 250, cost: 559, speed: 645 },
                 hides_counts: true,
               },
               quota: 12_500,
               max_scores: 250,
+              carry: true,
             },
           },
         },
@@ -116,16 +117,17 @@ describe.each<[string, PolicyChoices, string]>([
   ['clipping', { input: 'signals', clipping: false }, '0.19.0'],
   ['hiddenCounts', { hiddenCounts: false }, '0.20.0'],
 ])('an earlier fleet without the term %s', (term, options, release) => {
-  const policy = create(options);
+  const policy = create({ ...options, carry: 'off' });
+  const declined = ['--carry off'];
 
   it('gains it in an upgrade, which needs the release of the term', () => {
     const upgraded = change(policy, {}, { added: [term] });
-    expect(listMissing(select(upgraded), 'several')).toEqual([]);
+    expect(listMissing(select(upgraded), 'several', declined)).toEqual([]);
     expect(findRequiredRelease(policy, upgraded)).toBe(release);
   });
 
   it('lacks a protection that no option declines', () =>
-    expect(listMissing(select(policy), 'several')).toMatchObject([{ term, declinedBy: null }]));
+    expect(listMissing(select(policy), 'several', declined)).toMatchObject([{ term, declinedBy: null }]));
 
   it('retains every term in its next policy', () => expect(change(policy, {})).toEqual({ ...policy, version: 2 }));
 });
@@ -140,11 +142,16 @@ it('fits the caps to the measures and the limit on scores', () => {
 
 describe.each<[string, PolicyChoices, string[]]>([
   ['--readers anyone', { readers: 'anyone' }, ['readers']],
-  ['--dev', { dev: true }, ['periods']],
-  ['--min-routers-per-pair 1', { minRoutersPerPair: 1 }, ['minRoutersPerPair']],
+  ['--dev', { dev: true }, ['periods', 'carry']],
+  ['--carry off', { carry: 'off' }, ['carry']],
+  ['--min-routers-per-pair 1', { minRoutersPerPair: 1 }, ['minRoutersPerPair', 'carry']],
   ['--max-scores-per-pair off', { maxScoresPerPair: 'off' }, ['maxScoresPerPair']],
-  ['--quotas off', NO_QUOTAS, ['quotas', 'maxScoresPerPair']],
-  ['--verified-inputs off', { verifiedInputs: 'off', minRoutersPerPair: 1 }, ['verifiedInputs', 'minRoutersPerPair']],
+  ['--quotas off', NO_QUOTAS, ['quotas', 'maxScoresPerPair', 'carry']],
+  [
+    '--verified-inputs off',
+    { verifiedInputs: 'off', minRoutersPerPair: 1 },
+    ['verifiedInputs', 'minRoutersPerPair', 'carry'],
+  ],
 ])('a fleet that was created with %s', (option, options, terms) => {
   const policy = create(options);
 

@@ -25,9 +25,19 @@ export const listDeclined = (
     return options[flag] === value ? { ...protection, declinedBy } : [];
   });
 
-/** Lists the protections that are recommended for these owners, and that the cluster lacks. */
-export const listMissing = (signed: SignedCluster, owners: Owners): NamedProtection[] =>
-  PROTECTIONS.filter((protection) => protection.isMissing(signed, owners));
+/**
+ * Lists the protections that are recommended for these owners, and that the cluster lacks.
+ * @param declined the options with which the operator has declined protections
+ */
+export function listMissing(
+  signed: SignedCluster,
+  owners: Owners,
+  declined: readonly string[] = [],
+): NamedProtection[] {
+  const missing = PROTECTIONS.filter(({ isMissing }) => isMissing(signed, owners));
+  const unwanted = missing.filter(({ declinedBy }) => declinedBy !== null && declined.includes(declinedBy));
+  return missing.filter(({ term, needs = [] }) => !unwanted.some((other) => [term, ...needs].includes(other.term)));
+}
 
 /** States the effects of the protections that an upgrade adds. */
 export const describeAdditions = (before: SignedCluster, after: SignedCluster): string[] =>

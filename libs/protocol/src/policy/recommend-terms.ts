@@ -28,8 +28,8 @@ interface TermChoices extends FleetChoices {
 export interface RecommendedTerms extends RecommendedQuorum {
   readonly committee: { readonly size: number; readonly threshold: number };
   readonly measures: readonly string[];
-  /** The options of `createSignedLayout` for signed pairs, apart from their names and their minimum. */
-  readonly pairs: Omit<LayoutDraft['pairs'], 'models' | 'tasks' | 'minimum'>;
+  /** The options of `createSignedLayout` for signed pairs, apart from their names, their minimum and carrying. */
+  readonly pairs: Omit<LayoutDraft['pairs'], 'models' | 'tasks' | 'minimum' | 'carry'>;
   /** The minimum of routers per pair, or undefined if the fleet needs none or cannot have one. */
   readonly routersPerPair: number | undefined;
   readonly epsilon: number;
@@ -48,7 +48,7 @@ export function recommendTerms(choices: TermChoices): RecommendedTerms {
     models: numberRouters(choices.pairs ?? 1),
   };
   const [{ policy, layout, chosen }] = draftPolicy(undefined, UNNAMED_CLUSTER, options, { nowMs: 0, nodes });
-  const { models: _models, minimum, ...pairs } = layout.pairs;
+  const { models: _models, minimum, carry: _carry, ...pairs } = layout.pairs;
   const speedVersions = layout.measures.includes('speed') ? [LAYOUT_V2_ROUND_VERSION] : [];
   return {
     committee: { size: policy.committee.size, threshold: policy.committee.threshold },

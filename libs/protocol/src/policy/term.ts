@@ -7,6 +7,7 @@ import { type PrivacyUnit, type SignedPairs } from '@secagg/schema/internal';
 import type * as z from 'zod';
 import { type Owners } from '../core/fleet/recommended-terms';
 import { type ExpectedRound } from '../core/round/pair-minimum';
+import { type TermName } from './choices';
 import { type Draft, type SignedCluster } from './draft';
 
 type Parser<Value> = (text: string) => Value;
@@ -64,6 +65,8 @@ export interface Reliance<Value = unknown> {
   readonly key: string;
   readonly schema: z.ZodType<Value>;
   read(signed: ClusterWithRoster): Value;
+  /** The value that an earlier release accepted without recording it, because it rejected every other value. */
+  readonly unrecorded?: Value;
   /** Returns a clause that states the change if the active value is or may be weaker, and otherwise false. */
   describeWeaker(earlier: Value, active: Value): string | false;
   /** Combines several earlier values, so that the clause of a `note` states every change. */
@@ -84,6 +87,8 @@ interface Protection {
   /** The option that declines it, as the operator types it, or null if none does. Fleet directories store this text. */
   readonly declinedBy: string | null;
   isMissing(signed: SignedCluster, owners: Owners): boolean;
+  /** Its prerequisites. An operator who declines one of them also declines this protection. */
+  readonly needs?: readonly TermName[];
   /** States an effect of `secagg fleet upgrade` adding it, apart from those that any change reports. */
   describeAddition?(after: ClusterPolicy): Optional;
 }

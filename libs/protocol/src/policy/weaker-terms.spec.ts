@@ -124,7 +124,8 @@ it.each([
 
 it('records the values under the keys that stored records have', () => {
   expect(Object.keys(read()).sort().join(' ')).toBe(
-    'allows_x25519 assumed_colluders candidates clock_tolerance_s freshness_hours has_measure_minimum has_proofs ' +
+    'allows_x25519 assumed_colluders candidates carries_totals ' +
+      'clock_tolerance_s freshness_hours has_measure_minimum has_proofs ' +
       'has_quotas hides_counts input max_epoch_hours ' +
       'max_per_organisation measures measures_speed min_routers_per_pair period_hours quorum readers ' +
       'requests_per_pair scores_per_pair threshold',

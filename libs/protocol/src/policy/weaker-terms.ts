@@ -26,6 +26,10 @@ export function findReliedTerms(view: FleetView, hash: ClusterHash): ReliedTerms
   return cluster && getReliedTerms({ policy, cluster, roster: listEligibleRouters(view, { members: [] }) });
 }
 
+/** An empty record belongs to a node that has accepted no terms yet, and not to an earlier release. */
+const readValue = ({ key, unrecorded }: Reliance, terms: ReliedTerms): unknown =>
+  terms[key] === undefined && Object.values(terms).some((value) => value !== undefined) ? unrecorded : terms[key];
+
 export interface WeakerTerm {
   /** The option of `secagg fleet policy` that sets the term. */
   readonly option: string;
@@ -36,9 +40,10 @@ export interface WeakerTerm {
 
 /** Lists each term that is or may be weaker than in one of the earlier policies. */
 export const listWeakerTerms = (stated: readonly ReliedTerms[], active: ReliedTerms): WeakerTerm[] =>
-  RELIANCES.flatMap(({ reliance: { key, describeWeaker, combine, note }, option }) => {
+  RELIANCES.flatMap(({ reliance, option }) => {
+    const { key, describeWeaker, combine, note } = reliance;
     const stronger = stated
-      .map((terms) => terms[key])
+      .map((terms) => readValue(reliance, terms))
       .filter((value) => value !== undefined && describeWeaker(value, active[key]));
     if (stronger.length === 0) return [];
     const earlier = combine?.(stronger, active[key]) ?? stronger[0];
@@ -53,7 +58,7 @@ export const strengthenTerms = (accepted: ReliedTerms, active: ReliedTerms): Rel
   Object.fromEntries(
     RELIANCES.map(({ reliance }) => [
       reliance.key,
-      chooseValue(reliance, accepted[reliance.key], active[reliance.key]),
+      chooseValue(reliance, readValue(reliance, accepted), active[reliance.key]),
     ]),
   );
 

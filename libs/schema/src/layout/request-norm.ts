@@ -32,6 +32,12 @@ function getExchangeExcess(fields: readonly FieldSpec[]): bigint {
   return excess > 0n ? excess : 0n;
 }
 
+/** Returns the larger scale of the counts that decide whether a pair and its quality open. */
+function getDecidingScale(fields: readonly FieldSpec[]): number {
+  const quality = locateGatedMeasures(fields).filter(({ name }) => name === 'quality');
+  return Math.max(...[findPresence(fields), ...quality.map(({ presence }) => presence)].map((f) => fields[f].scale));
+}
+
 /**
  * Returns the norm for which a round's noise is calibrated. If routers carry totals, it covers a request's second
  * attempt together with the count that its first has revealed (docs/design/privacy-analysis.md, "Carried totals").
@@ -40,7 +46,9 @@ export function requestNorm({ fields }: Fields): number {
   if (!carriesTotals(fields)) return getRowNorm({ fields });
   const rounding = 2n * ceilSqrt(BigInt(fields.length));
   const once = ceilSqrt(sumSquares(listRowKinds(fields).request) + getExchangeExcess(fields)) + rounding;
-  const quality = locateGatedMeasures(fields).filter(({ name }) => name === 'quality');
-  const deciding = [findPresence(fields), ...quality.map(({ presence }) => presence)].map((f) => fields[f].scale);
-  return Number(ceilSqrt(square(once) + square(Math.max(...deciding))));
+  return Number(ceilSqrt(square(once) + square(getDecidingScale(fields))));
 }
+
+/** Returns the most that an attempt costs if it stays closed, as a share of a request's rho. */
+export const getFirstAttemptShare = (fields: readonly FieldSpec[]): number =>
+  (getDecidingScale(fields) / requestNorm({ fields })) ** 2;

@@ -4,7 +4,7 @@
  * Kaplan, "Summarizing data using bottom-k sketches", PODC 2007).
  */
 import { encodeValue } from './encode';
-import { findScoreLimit } from './fields';
+import { carriesTotals, findScoreLimit } from './fields';
 import { type RoundLayout } from './layout';
 import { isWatchKey } from '../signal/watch-keys';
 import { type DrawnRow, groupRows, selectLowest } from './select-rows';
@@ -14,6 +14,12 @@ import { type DrawnRow, groupRows, selectLowest } from './select-rows';
  * lets large routers dominate quality more often.
  */
 export const SCORES_PER_PAIR = 250;
+
+/** Returns a node's `scoresPerPair`. Its owner has consented to the value of a new member if the fleet carries totals. */
+export const findScoreTarget = (
+  setting: number | undefined,
+  { input, fields }: Pick<RoundLayout, 'input' | 'fields'>,
+): number | undefined => setting ?? (input === 'requests' && carriesTotals(fields) ? SCORES_PER_PAIR : undefined);
 
 export interface ScoredRow extends DrawnRow {
   readonly quality: number;

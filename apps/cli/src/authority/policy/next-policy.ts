@@ -189,7 +189,8 @@ export function describePolicy({ terms, cluster: identity, expected }: NextPolic
     ...(planned && {
       minimum:
         `a pair is decrypted if it has more than about ${planned.neededRequests} requests in a round, of which each ` +
-        `router supplies at most ${planned.minimum.requests}; a pair with fewer stays encrypted, and its requests are lost` +
+        `router supplies at most ${planned.minimum.requests}; a pair with fewer stays encrypted, ` +
+        (pairs?.carry ? 'and is tried once more with the requests of one or four weeks' : 'and its requests are lost') +
         describeNeededValues(planned.neededValues),
     }),
     periods: cluster && describePeriods(cluster),

@@ -47,6 +47,5 @@ export function listMissingProtections(
   signed: SignedCluster,
   owners: Owners,
 ): NamedProtection[] {
-  const declined = readDeclined(directory, signed.cluster);
-  return listMissing(signed, owners).filter(({ declinedBy }) => declinedBy === null || !declined.includes(declinedBy));
+  return listMissing(signed, owners, readDeclined(directory, signed.cluster));
 }

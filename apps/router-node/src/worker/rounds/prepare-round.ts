@@ -12,7 +12,7 @@ import {
   readAnnouncement,
 } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
-import { coversExchange } from '@secagg/schema/internal';
+import { coversExchange, findScoreTarget } from '@secagg/schema/internal';
 import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { applyCarrying } from './carry-totals';
@@ -66,7 +66,7 @@ export class RoundPreparation {
     return {
       requestsPerRequester: config.requestsPerRequester ?? Number.MAX_SAFE_INTEGER,
       maxRequests: getRequestLimit(this.round.config, config),
-      scoresPerPair: config.scoresPerPair,
+      scoresPerPair: findScoreTarget(config.scoresPerPair, this.round.config.layout),
       minVectorAfter: this.preparation.minVectorAfter,
       nowMs: this.now(),
     };
