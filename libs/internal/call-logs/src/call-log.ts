@@ -4,10 +4,12 @@ import { InvalidValueError } from '@secagg/host';
 import { type LogRules } from '@secagg/row-files';
 import { AccountBuilder, describeUncountedRows, type LogAccount, type LoggedCall } from './account';
 import { type ColumnMap } from './columns';
+import { isSpanExport, SPAN_EXPORTS } from './exports/known-exports';
 import { readLiteLlmLog, readOtlpLog } from './gateway-reader';
 import { LogFiles, type ProgressListener } from './log-files';
 import { detectFormat, type FileFormat } from './log-format';
 import { NodeReplay } from './node-replay';
+import { readSpanExport } from './span-export-reader';
 import { TableReader } from './table-reader';
 
 export interface LogOptions {
@@ -86,7 +88,10 @@ export class CallLog {
     const replay = new NodeReplay(this.options.findNodeProgram(), this.options.listedTasks, account);
     const log = { files: this.files, replay, onProgress };
     try {
-      await (format === 'otlp' ? readOtlpLog(log, account) : readLiteLlmLog(log, this.rules, account));
+      const { rules, options } = this;
+      if (isSpanExport(format))
+        await readSpanExport(log, { declaration: SPAN_EXPORTS[format], rules, map: options.columns }, account);
+      else await (format === 'otlp' ? readOtlpLog(log, account) : readLiteLlmLog(log, rules, account));
       await replay.finish();
     } finally {
       await replay.close();

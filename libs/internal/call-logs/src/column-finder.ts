@@ -14,7 +14,7 @@ import {
   selectHeader,
 } from './columns';
 import { ExportColumns } from './exports/export-columns';
-import { type ExportName, EXPORTS, recogniseExport } from './exports/known-exports';
+import { CALL_EXPORTS, type ExportName, isSpanExport, recogniseExport } from './exports/known-exports';
 import { type Cells, type TableRow } from './row-parser';
 
 const MAX_CACHED_SHAPES = 1000;
@@ -104,9 +104,10 @@ export class ColumnFinder {
     const keys = Object.keys(row);
     if (!isSameList(keys, this.latestKeys)) {
       this.latestKeys = keys;
-      this.exportName = recogniseExport(keys);
-      if (this.exportName) {
-        this.exportColumns = new ExportColumns(EXPORTS[this.exportName], this.map, row);
+      const name = recogniseExport(keys);
+      if (name && !isSpanExport(name)) {
+        this.exportName = name;
+        this.exportColumns = new ExportColumns(CALL_EXPORTS[name], this.map, row);
         return this.exportColumns.find(row);
       }
     }

@@ -6,7 +6,7 @@ import { ExportSplitter } from './export-splitter';
 import { type Locate, type LogFiles, type ProgressListener } from './log-files';
 import { type NodeReplay } from './node-replay';
 
-interface GatewayLog {
+export interface GatewayLog {
   readonly files: LogFiles;
   readonly replay: NodeReplay;
   readonly onProgress: ProgressListener | undefined;
@@ -23,7 +23,7 @@ export async function readLiteLlmLog(
         if (row === undefined) account.reject(damage, locate(place));
         else yield [row, locate(place)];
   }
-  for await (const [row, place] of files.readTexts(split, onProgress)) await replay.addRow(row, place);
+  for await (const [row, place] of files.readTexts(split, onProgress)) await replay.addRow('litellm', row, place);
 }
 
 export async function readOtlpLog({ files, replay, onProgress }: GatewayLog, account: AccountBuilder): Promise<void> {

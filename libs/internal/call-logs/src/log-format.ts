@@ -1,8 +1,8 @@
 /** Detects a log's format from its content, because file names are unreliable. */
 import { asObject } from '@secagg/gateway-formats/json-values';
 import { MAX_ROW_BYTES } from '@secagg/gateway-formats/reader-limits';
-import { createJsonParser, type LogRules, parseChunks } from '@secagg/row-files';
-import { recogniseExport } from './exports/known-exports';
+import { createJsonParser, type CsvHeader, type HeaderCandidate, type LogRules, parseChunks } from '@secagg/row-files';
+import { isSpanExport, recogniseExport, type SpanExportName } from './exports/known-exports';
 import { type LogFiles } from './log-files';
 
 const OTLP = /^\s*(?:\[\s*)?\{\s*"resource_?(?:spans|logs|metrics)"/im;
@@ -11,15 +11,33 @@ const MAX_EXAMINED_ROWS = 10;
 /** A table can have times and a status too, but none of these fields. */
 const LITELLM_FIELDS = ['call_type', 'model_group', 'litellm_call_id', 'secagg'];
 
-/** Known exports are read like tables of observations. */
-export type FileFormat = 'observations' | 'litellm' | 'otlp';
+/** Exports that have no spans are read like tables of observations. */
+export type FileFormat = 'observations' | 'litellm' | 'otlp' | SpanExportName;
 
 /** Reads only the start of the log. */
 export async function detectFormat(files: LogFiles, rules: LogRules): Promise<FileFormat> {
   let examinedRows = 0;
-  for await (const format of files.readTexts((text) => examineRows(text, rules)))
-    if (format || ++examinedRows === MAX_EXAMINED_ROWS) return format ?? 'observations';
-  return 'observations';
+  for await (const format of files.readTexts((text) => examineRows(text, rules))) {
+    if (format === 'litellm' || format === 'otlp') return format;
+    if (format || ++examinedRows === MAX_EXAMINED_ROWS) break;
+  }
+  return (await findSpanExport(files, rules)) ?? 'observations';
+}
+
+/** Such an export can be CSV or JSON. */
+async function findSpanExport(files: LogFiles, rules: LogRules): Promise<SpanExportName | undefined> {
+  const selectHeader = (lines: readonly HeaderCandidate[]): CsvHeader => ({
+    ...(lines.find(({ names }) => recogniseExport(names)) ?? lines[0]),
+    usedColumns: [],
+  });
+  let examinedRows = 0;
+  for await (const rows of files.readRows({ selectHeader, log: rules }))
+    for (const { value } of rows) {
+      const name = recogniseExport(Object.keys(asObject(value) ?? {}));
+      if (isSpanExport(name)) return name;
+      if (++examinedRows === MAX_EXAMINED_ROWS) return undefined;
+    }
+  return undefined;
 }
 
 /** Yields the format of each row, or undefined if the row does not reveal it. */

@@ -12,12 +12,18 @@ import { type AccountBuilder } from './account';
 import { PART_LENGTH } from './export-splitter';
 import { startNodeThread } from './node-thread';
 
+type RowSource = 'litellm' | 'traces';
+
+const joinRows = (source: RowSource, rows: readonly string[]): string =>
+  source === 'litellm' ? rows.join('\n') : `{"resourceSpans":[{"scopeSpans":[{"spans":[${rows.join()}]}]}]}`;
+
 export class NodeReplay {
   private readonly worker: Worker;
   private readonly messages: AsyncIterator<unknown[]>;
   private readonly parts: BodyPart[] = [];
-  /** LiteLLM's rows that will form the next body, and their places. */
+  /** The payloads or spans that will form the next body, and their places. */
   private readonly rows: string[] = [];
+  private rowSource: RowSource = 'litellm';
   private readonly places: string[] = [];
   private length = 0;
 
@@ -37,8 +43,12 @@ export class NodeReplay {
     if ((this.length += part.bytes.length) >= PART_LENGTH) await this.send(false);
   }
 
-  /** @param text one of LiteLLM's payloads */
-  async addRow(text: string, place: string): Promise<void> {
+  /**
+   * @param source the same for all rows
+   * @param text one of LiteLLM's payloads, or a span in OTLP JSON
+   */
+  async addRow(source: RowSource, text: string, place: string): Promise<void> {
+    this.rowSource = source;
     this.rows.push(text.replaceAll('\n', ' '));
     this.places.push(place);
     if ((this.length += text.length) >= PART_LENGTH) await this.send(false);
@@ -56,8 +66,8 @@ export class NodeReplay {
 
   private async send(endsLog: boolean): Promise<ReplayOutcome> {
     const [parts, places] = [this.parts.splice(0), this.places.splice(0)];
-    const bytes = new TextEncoder().encode(this.rows.splice(0).join('\n'));
-    if (places.length > 0) parts.push({ source: 'litellm', place: places[0], bytes, endsBody: true });
+    const bytes = new TextEncoder().encode(joinRows(this.rowSource, this.rows.splice(0)));
+    if (places.length > 0) parts.push({ source: this.rowSource, place: places[0], bytes, endsBody: true });
     this.length = 0;
     this.worker.postMessage({ parts, endsLog });
     const { done, value } = await this.messages.next();

@@ -38,6 +38,9 @@ export interface CallExport extends Declaration {
 
 /** An export of a tracing tool. Several of its rows can describe one call, so the node's store must count them. */
 export interface SpanExport extends Declaration {
-  /** Returns the row as a span in OTLP JSON. */
-  readonly toSpan: (row: ExportRow) => JsonObject;
+  /**
+   * Returns the row as a span in OTLP JSON.
+   * @param task the value of the column that `--columns` has chosen for the task, if there is one
+   */
+  readonly toSpan: (row: ExportRow, task: unknown) => JsonObject;
 }

@@ -1,10 +1,11 @@
 /** Lists the exports that the reader knows, and recognises them. */
 import { foldName } from '../columns';
-import { type CallExport } from './declaration';
+import { type CallExport, type SpanExport } from './declaration';
 import { BEDROCK, CLOUDFLARE, ENVOY, HELICONE, KONG, OPENROUTER, PORTKEY } from './gateways';
 import { LITELLM_SPEND } from './litellm-spend';
+import { LANGFUSE, PHOENIX } from './tracers';
 
-export const EXPORTS = {
+export const CALL_EXPORTS = {
   litellm_spend: LITELLM_SPEND,
   openrouter: OPENROUTER,
   portkey: PORTKEY,
@@ -15,7 +16,15 @@ export const EXPORTS = {
   bedrock: BEDROCK,
 } as const satisfies Record<string, CallExport>;
 
+export const SPAN_EXPORTS = { langfuse: LANGFUSE, phoenix: PHOENIX } as const satisfies Record<string, SpanExport>;
+
+export const EXPORTS = { ...CALL_EXPORTS, ...SPAN_EXPORTS };
+
 export type ExportName = keyof typeof EXPORTS;
+export type SpanExportName = keyof typeof SPAN_EXPORTS;
+
+export const isSpanExport = (name: string | undefined): name is SpanExportName =>
+  name !== undefined && Object.hasOwn(SPAN_EXPORTS, name);
 
 const SIGNATURES = Object.entries(EXPORTS).map(
   ([name, { signature }]) => [name as ExportName, signature.map(foldName)] as const,
