@@ -230,6 +230,7 @@ describe('times', () => {
     ['calls without a time', () => [save(omitTimes(generate()))], /500 of 500 calls .* have no time; .*--covers/],
     ['a log shorter than a period', () => [save(generate({ days: 0.25 }))], /span 6 hours.*--covers/],
     ['logs of different days', () => [save(generate()), save(shift(generate(), 5))], /overlap for less.*--covers/],
+    ['consecutive files', () => [save(generate()), save(shift(generate(), 1)), '--covers', '1d'], /in a directory/],
     ['a length that the times contradict', () => [save(generate({ days: 3 })), '--covers', '1d'], /span 3 days, but/],
   ])('rejects %s', async (_, listArguments, message) =>
     expect(await secagg('preview', ...listArguments())).toMatchObject({
@@ -375,6 +376,7 @@ it('writes no file, and repeats its report', async () => {
 
 it.each([
   ['a.csv ./a.csv', 'listed twice'],
+  ['logs/a.csv logs', 'already a part of logs'],
   ['a b c d e f g --routers 6', '7 files for 6 routers'],
   ['a --routers 6 --nodes a,b', 'cannot be combined'],
   ['a --routers 1', 'from 3 to 1000'],

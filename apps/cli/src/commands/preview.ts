@@ -50,7 +50,11 @@ export function previewCommand(): Commander {
     DIAGNOSIS_FORMS.preview,
     NO_TARGET,
   )
-    .argument('<files...>', 'one log for each router', withRole('input', several(parseText)))
+    .argument(
+      '<files...>',
+      'one log for each router: a file, or a directory of files',
+      withRole('input', several(parseText)),
+    )
     .option(
       '--routers <n>',
       `the size of the fleet; routers without a log resemble the others (default: the number of files, and at least ${ASSUMED_ROUTERS})`,

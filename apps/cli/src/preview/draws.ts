@@ -10,6 +10,30 @@ export function drawNumber(id: number, stream: number): number {
   return (mixed ^ (mixed >>> 16)) >>> 0;
 }
 
+/** A cutoff lies among the draws that share their first 8 bits with it, so only those are sorted. */
+const BUCKET_SHIFT = 24;
+
+/**
+ * Returns the highest of the `size` lowest draws of the ids below `count`, for each size. The draws up to it are the
+ * sample that `selectLowest` would select, which needs an object for each call and sorts them all.
+ */
+export function findCutoffs(count: number, stream: number, sizes: readonly number[]): number[] {
+  if (sizes.every((size) => size >= count)) return sizes.map(() => Infinity);
+  const buckets = new Uint32Array(2 ** (32 - BUCKET_SHIFT));
+  for (let id = 0; id < count; id++) buckets[drawNumber(id, stream) >>> BUCKET_SHIFT]++;
+  return sizes.map((size) => {
+    if (size >= count) return Infinity;
+    let [bucket, rank] = [0, size];
+    while (rank > buckets[bucket]) rank -= buckets[bucket++];
+    const draws = new Uint32Array(buckets[bucket]);
+    for (let id = 0, found = 0; found < draws.length; id++) {
+      const draw = drawNumber(id, stream);
+      if (draw >>> BUCKET_SHIFT === bucket) draws[found++] = draw;
+    }
+    return size === 0 ? -1 : draws.sort()[rank - 1];
+  });
+}
+
 export function createFixedRandom(): RandomBytes {
   const keystream = createCipheriv('aes-128-ctr', new Uint8Array(16), new Uint8Array(16));
   return (length) => new Uint8Array(keystream.update(new Uint8Array(length)));

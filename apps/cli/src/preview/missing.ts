@@ -1,6 +1,7 @@
 /** Explains why a result lacks a pair, or one of a pair's measures. */
 import { type Withheld } from '@secagg/schema';
 import {
+  type DisplayedQuantity,
   findEntry,
   findPresence,
   locateGatedMeasures,
@@ -17,16 +18,24 @@ import { type PairTruth } from './true-values';
 export interface Missing {
   /** The measure's name in the policy. Absent if the whole pair is missing. */
   readonly measure?: string;
-  /** The reason in the result, `no_requests` for an unused pair, or `not_logged` for a measure that no call has. */
-  readonly reason: Withheld['reason'] | 'no_requests' | 'not_logged';
+  /** The reason in the result, `no_requests` for an unused pair, `not_logged` for a measure that no call has, or `unknown` for a success rate that a log does not show. */
+  readonly reason: Withheld['reason'] | 'no_requests' | 'not_logged' | 'unknown';
   /** The numbers behind the reason. */
   readonly detail: string;
 }
 
 export const formatCount = (count: number): string => count.toLocaleString('en');
 
+/** Returns true if the report must hide a value of the simulated result. */
+export const isUnknown = (missing: readonly Missing[], name: DisplayedQuantity): boolean =>
+  name === 'success_rate' && missing.some(({ reason }) => reason === 'unknown');
+
 /** Returns nothing for a pair that is published with every measure of the policy. */
-export function explainMissing(simulated: SimulatedWeek, pair: number, { supply }: PairTruth): Missing[] {
+export function explainMissing(
+  simulated: SimulatedWeek,
+  pair: number,
+  { supply, hasUnknownSuccess }: PairTruth,
+): Missing[] {
   const { plan, traffic, result, week } = simulated;
   const { key, requests, presence } = traffic[pair];
   const withheld = result.withheld.filter((entry) => entry.key === key);
@@ -40,15 +49,19 @@ export function explainMissing(simulated: SimulatedWeek, pair: number, { supply 
     return [{ reason, detail: `requests: ${describeSupply('success')}${progress}` }];
   }
 
+  const unknown: Missing[] = hasUnknownSuccess
+    ? [{ measure: 'success', reason: 'unknown', detail: 'a log does not show it' }]
+    : [];
   const isMissing = ({ policyName, quantities }: MeasureSpec): boolean =>
     plan.measures.includes(policyName) &&
     quantities.every(({ name }) => !readCell(result, key, QUANTITY_BY_NAME[name]));
-  return MEASURES.filter(isMissing).map(({ policyName: measure, plural, quantities }) => {
+  const absent = MEASURES.filter(isMissing).map(({ policyName: measure, plural, quantities }): Missing => {
     if (supply[measure].requests === 0) return { measure, reason: 'not_logged', detail: `no ${plural}` };
     const stated = withheld.find((entry) => quantities.some(({ name }) => name === entry.measure));
     const detail = `${plural}: ${describeSupply(measure)} in ${pluralise(week.rounds, 'round')}`;
     return { measure, reason: stated?.reason ?? 'noise', detail };
   });
+  return [...unknown, ...absent];
 }
 
 /** A round decrypts a sum only above `needed` values, of which one router supplies at most `per_router`. */

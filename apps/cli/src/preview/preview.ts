@@ -1,8 +1,10 @@
 /** Shows what a fleet would publish for some routers' logs (docs/reference/preview.md). */
-import { resolve } from 'node:path';
+import { resolve, sep } from 'node:path';
 import { type ColumnMap } from '@secagg/call-logs';
 import { ASSUMED_ROUTERS, type PolicyChoices } from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal';
+import { MAX_PARTICIPANTS } from '../authority/policy/first-plan';
 import { UsageError } from '../base/output';
 import { findChanges } from './changes';
 import { type FleetPlan, nameRouters, planFleet, proposeFleet } from './fleet-plan';
@@ -10,7 +12,7 @@ import { simulateOneOwner } from './one-owner';
 import { readLog, type RouterLog, type ShowProgress } from './read-logs';
 import { buildReport, type Preview } from './report';
 import { type SimulatedWeek, simulateWeek } from './simulate-week';
-import { findTimeline } from './timeline';
+import { DIRECTORY_HINT, findTimeline } from './timeline';
 
 export interface PreviewOptions extends PolicyChoices {
   readonly routers?: number;
@@ -32,7 +34,10 @@ export async function runPreview(
   { routers, nodes, columns, covers, ...choices }: PreviewOptions,
   showProgress: ShowProgress,
 ): Promise<{ readonly report: Preview; readonly simulated: SimulatedWeek }> {
-  const given = { nodes: nodes ?? nameRouters(routers ?? Math.max(ASSUMED_ROUTERS, paths.length)), ...choices };
+  const given = {
+    nodes: nodes ?? nameRouters(routers ?? clamp(paths.length, ASSUMED_ROUTERS, MAX_PARTICIPANTS)),
+    ...choices,
+  };
   checkFiles(paths, given.nodes.length);
   if (choices.input === 'signals')
     throw new UsageError(
@@ -72,6 +77,12 @@ function checkFiles(paths: readonly string[], routers: number): void {
   const repeated = paths.find((_, index) => resolved.indexOf(resolved[index]) < index);
   if (repeated !== undefined)
     throw new UsageError(`${repeated} is listed twice; to assume more routers with the same calls, raise --routers`);
+  for (const [index, directory] of resolved.entries()) {
+    const inner = resolved.findIndex((path) => path.startsWith(directory + sep));
+    if (inner >= 0) throw new UsageError(`${paths[inner]} is already a part of ${paths[index]}; pass only one of them`);
+  }
   if (paths.length > routers)
-    throw new UsageError(`each file is one router's log, but there are ${paths.length} files for ${routers} routers`);
+    throw new UsageError(
+      `each file is one router's log, but there are ${paths.length} files for ${routers} routers; ${DIRECTORY_HINT}`,
+    );
 }

@@ -1,13 +1,18 @@
 /** Reads each router's log once, and divides the fleet's routers among the logs. */
+import { statSync } from 'node:fs';
 import { CallLog, type ColumnMap, type LogAccount, LogError } from '@secagg/call-logs';
 import { requireProgram } from '../base/executables';
 import { CommandError } from '../base/output';
 import { CallTable } from './call-table';
+import { findTimeRange, type TimeRange } from './time-range';
 
 export interface RouterLog {
   readonly path: string;
   readonly calls: CallTable;
   readonly account: LogAccount;
+  readonly isDirectory: boolean;
+  /** Undefined if no call has a time. */
+  readonly range: TimeRange | undefined;
 }
 
 /** Receives a description of the current step, as often as that step likes. */
@@ -32,7 +37,7 @@ export async function readLog(
       ({ observation, timeMs }) => calls.add(observation, timeMs),
       (bytes, fileBytes) => showProgress(`Reading ${path}: ${Math.floor((100 * bytes) / fileBytes)}%`),
     );
-    return { path, calls, account };
+    return { path, calls, account, isDirectory: statSync(path).isDirectory(), range: findTimeRange(calls) };
   } catch (error) {
     throw error instanceof LogError ? new CommandError(error.message) : error;
   }

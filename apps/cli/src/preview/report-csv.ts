@@ -2,6 +2,7 @@
 import { QUANTITIES } from '@secagg/schema/internal';
 import { readCell } from '../rounds/result-cells';
 import { formatCells, formatNumber, joinCsvLines, quoteName } from '../rounds/result-csv';
+import { isUnknown } from './missing';
 import { type Preview, type PreviewedPair } from './report';
 import { type SimulatedWeek } from './simulate-week';
 
@@ -33,7 +34,7 @@ export function formatPreviewCsv(report: Preview, { result }: SimulatedWeek): st
       ...QUANTITIES.flatMap((quantity) => {
         const truth = values[quantity.name]?.true;
         return [
-          ...formatCells(readCell(result, key, quantity)),
+          ...formatCells(isUnknown(missing, quantity.name) ? undefined : readCell(result, key, quantity)),
           truth === undefined ? '' : formatNumber(quantity.factor * truth),
         ];
       }),

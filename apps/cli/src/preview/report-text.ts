@@ -5,7 +5,7 @@ import { alignColumns, pluralise } from '../base/output';
 import { wrap } from '../base/text-layout';
 import { explainCells } from '../rounds/result-notes';
 import { tabulateResult } from '../rounds/result-output';
-import { formatCount, type Missing } from './missing';
+import { formatCount, isUnknown, type Missing } from './missing';
 import { type Outcome } from './outcome';
 import { NAMES_NOTICE, type Preview, type PreviewedChange, type PreviewedPair } from './report';
 import { type SimulatedWeek } from './simulate-week';
@@ -78,7 +78,8 @@ function formatTable({ pairs, rounds }: Preview, { result, plan }: SimulatedWeek
   const lines = keys.flatMap((key, index) => {
     const pair = byKey.get(key) as PreviewedPair;
     const label = pair.open_rounds < rounds ? `  true (${pair.open_rounds} of ${rounds} rounds open)` : '  true';
-    return [rows[index], [label, ...columns.map((column) => formatTrueValue(pair, column))]];
+    const row = rows[index].map((cell, i) => (i > 0 && isUnknown(pair.missing, columns[i - 1].name) ? '-' : cell));
+    return [row, [label, ...columns.map((column) => formatTrueValue(pair, column))]];
   });
   const partial = pairs.flatMap(({ key, is_published: isPublished, measure_open_rounds: open }) =>
     Object.entries(open).flatMap(([measure, count]) =>
@@ -98,6 +99,7 @@ function explainReason({ measure, reason }: Missing, { minimums }: Preview): str
   // The layout counts a latency only if the call succeeded.
   if (reason === 'not_logged' && measure === 'latency') return `${subject} has no successful call with a latency`;
   if (reason === 'not_logged') return `${subject} is not in the logs`;
+  if (reason === 'unknown') return 'The success rate is withheld, because a log does not show it';
   if (reason === 'no_requests') return `${subject} has no requests`;
   if (reason === 'noise' || reason === 'no_samples') return `${subject} is withheld, because it is mostly noise`;
   const threshold = minimums[measure ?? 'requests'];
@@ -122,7 +124,7 @@ function formatMissing(report: Preview): string[] {
       group.map(({ key }) => key),
       MAX_LISTED,
     );
-    if (['no_requests', 'not_logged'].includes(group[0].reason)) return wrap(`${title}: ${keys}.`, WIDTH);
+    if (['no_requests', 'not_logged', 'unknown'].includes(group[0].reason)) return wrap(`${title}: ${keys}.`, WIDTH);
     const listed = alignColumns(group.slice(0, MAX_LISTED).map(({ key, detail }) => [key, detail]));
     const rest = group.length - listed.length;
     return [

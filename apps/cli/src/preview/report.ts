@@ -18,7 +18,7 @@ import { pluralise } from '../base/output';
 import { getExecutable } from '../base/own-command';
 import { type ChangeKind, type SimulatedChange } from './changes';
 import { type FleetPlan } from './fleet-plan';
-import { explainMissing, listThresholds, type Missing, type Threshold } from './missing';
+import { explainMissing, isUnknown, listThresholds, type Missing, type Threshold } from './missing';
 import { describeMissingQuality, type MissingQuality } from './missing-quality';
 import { type OneOwnerWeek } from './one-owner';
 import { countUnlisted, type Outcome, summariseWeek } from './outcome';
@@ -122,6 +122,19 @@ function listAssumptions({ plan, week, sources }: SimulatedWeek): string[] {
         exceedsLength(log, week.coveredMs) &&
         `The times in ${log.path} span ${formatDuration(getSpan(log), 'nearest')}, so that may overstate its traffic.`,
     ),
+    ...sources.flatMap(
+      ({
+        calls: {
+          log: { path, account, range },
+        },
+      }) => [
+        account.unknownSuccess !== undefined &&
+          `The success rate of the calls in ${path} is withheld, because ${account.unknownSuccess}.`,
+        range?.stray !== undefined &&
+          week.endMs !== undefined &&
+          `The rounds omit ${pluralise(range.stray.calls, 'call')} in ${path} whose time is far from the others, such as ${new Date(range.stray.timeMs).toISOString()}.`,
+      ],
+    ),
     week.repeats > 1 &&
       `Extrapolated: each call counts ${Number(week.repeats.toPrecision(3))} times, to fill one period of ${formatDuration(week.periodMs)}.`,
     week.rounds < week.fullRounds &&
@@ -155,8 +168,16 @@ function describePair(simulated: SimulatedWeek, pair: number, truth: PairTruth):
   const { key, openRounds, closedMeasures } = traffic[pair];
   const closed = [...Map.groupBy(closedMeasures, ({ measure }) => measure)];
   const omitted = MEASURES.filter(({ policyName }) => !plan.measures.includes(policyName)).map(({ name }) => name);
+  const missing = explainMissing(simulated, pair, truth);
   const values = QUANTITIES.filter(({ measure }) => !measure || !omitted.includes(measure)).map(
-    ({ name }) => [name, { true: truth.values[name], published: readPublished(result, key, name) }] as const,
+    ({ name }) =>
+      [
+        name,
+        {
+          true: truth.values[name],
+          published: isUnknown(missing, name) ? undefined : readPublished(result, key, name),
+        },
+      ] as const,
   );
   return {
     key,
@@ -165,7 +186,7 @@ function describePair(simulated: SimulatedWeek, pair: number, truth: PairTruth):
     open_rounds: openRounds,
     measure_open_rounds: Object.fromEntries(closed.map(([measure, { length }]) => [measure, openRounds - length])),
     values: Object.fromEntries(values),
-    missing: explainMissing(simulated, pair, truth),
+    missing,
   };
 }
 

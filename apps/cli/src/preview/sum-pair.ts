@@ -2,27 +2,23 @@
 import { type RoundLayout } from '@secagg/schema';
 import {
   addExtraScores,
-  type DrawnRow,
-  encodeObservation,
   findPairQuota,
+  getRequestAdder,
   joinKey,
   limitPresence,
   removeExcessScores,
   ROWS_PER_NODE,
   type ScoredRow,
   SCORES_PER_PAIR,
-  selectLowest,
   shareRows,
   type SignedPairs,
 } from '@secagg/schema/internal';
 import { type CallTable } from './call-table';
-import { drawNumber } from './draws';
+import { drawNumber, findCutoffs } from './draws';
 
-/** A pair's sums do not depend on its name, and a short name makes the encoder's lookup faster. */
+/** A pair's sums do not depend on its name. */
 const [MODEL, TASK] = ['m', 't'];
 const KEY = joinKey(MODEL, TASK);
-/** Like a node's store, the selection discards rows as it proceeds, which bounds the memory. */
-const BATCH_ROWS = 100_000;
 
 export interface PairLimits {
   /** The number of calls that a round counts. */
@@ -61,40 +57,24 @@ export function sumPair(layout: RoundLayout, calls: PairCalls, limits: PairLimit
   const { table, rows } = calls;
   // Repetitions beyond the quota would only be discarded again.
   const count = Math.min(calls.count, Math.max(rows.length, limits.quota));
-  const locate = (id: number): number => rows[Math.floor((id * rows.length) / count)];
-  const stored = drawRows(count, limits.quota, stream);
-  const counted = selectLowest(stored, limits.requests);
+  const counted = Math.min(count, limits.quota, limits.requests);
+  const [highestCounted, highestStored] = findCutoffs(count, stream, [counted, limits.quota]);
 
   const pairLayout = { ...layout, keys: [KEY] };
   const vector = new Float64Array(layout.fields.length);
-  const encoded = new Float64Array(vector.length);
-  let highestDraw = -1;
-  for (const { id, draw } of counted) {
-    encodeObservation(pairLayout, table.read(locate(id), MODEL, TASK), encoded);
-    for (let field = 0; field < vector.length; field++) vector[field] += encoded[field];
-    highestDraw = Math.max(highestDraw, draw);
-  }
-
+  const addRequest = getRequestAdder(layout.fields);
   const [countedScores, uncountedScores]: ScoredRow[][] = [[], []];
-  for (const { id, draw } of stored) {
-    const quality = table.getQuality(locate(id));
+  for (let id = 0; id < count; id++) {
+    const draw = drawNumber(id, stream);
+    if (draw > highestStored) continue;
+    const row = rows[Math.floor((id * rows.length) / count)];
+    if (draw <= highestCounted) addRequest(table.read(row, MODEL, TASK), vector);
+    const quality = table.getQuality(row);
     if (quality !== undefined)
-      (draw <= highestDraw ? countedScores : uncountedScores).push({ id, key: KEY, draw, quality });
+      (draw <= highestCounted ? countedScores : uncountedScores).push({ id, key: KEY, draw, quality });
   }
   const excess = removeExcessScores(pairLayout, vector, KEY, countedScores);
   if (countedScores.length < SCORES_PER_PAIR) addExtraScores(pairLayout, vector, uncountedScores, SCORES_PER_PAIR);
   limitPresence(pairLayout, vector);
-  return { vector, counted: counted.length, isSample: counted.length < count || excess > 0 };
-}
-
-/** Returns the ids below `count` that have the lowest draws. */
-function drawRows(count: number, quota: number, stream: number): readonly Pick<DrawnRow, 'id' | 'draw'>[] {
-  let stored: readonly Pick<DrawnRow, 'id' | 'draw'>[] = [];
-  for (let start = 0; start < count; start += BATCH_ROWS) {
-    const batch = [...stored];
-    for (let id = start; id < Math.min(count, start + BATCH_ROWS); id++)
-      batch.push({ id, draw: drawNumber(id, stream) });
-    stored = selectLowest(batch, quota);
-  }
-  return stored;
+  return { vector, counted, isSample: counted < count || excess > 0 };
 }

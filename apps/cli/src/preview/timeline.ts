@@ -1,5 +1,5 @@
 /** Determines the time that the logs cover, and assigns each call to one of the latest week's rounds. */
-import { clamp, formatDuration, isWithinDays, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { clamp, DAY_MS, formatDuration, isWithinDays, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { CommandError } from '../base/output';
 import { drawNumber } from './draws';
 import { type RouterLog } from './read-logs';
@@ -8,6 +8,7 @@ const WEEK_DAYS = 7;
 /** A log starts with its first call and ends with its last, so it is slightly shorter than the time that it covers. */
 const MISSING_SHARE = 0.1;
 const COVERS_HINT = 'state how long each log covers, such as --covers 7d';
+export const DIRECTORY_HINT = 'put the files of one router in a directory, and pass one directory for each router';
 
 export interface Timeline {
   readonly coveredMs: number;
@@ -25,16 +26,18 @@ export interface Week extends Timeline {
   readonly repeats: number;
 }
 
-export const getSpan = ({ account }: RouterLog): number => (account.lastTimeMs ?? 0) - (account.firstTimeMs ?? 0);
+export const getSpan = ({ range }: RouterLog): number => (range ? range.lastMs - range.firstMs : 0);
 export const exceedsLength = (log: RouterLog, lengthMs: number): boolean =>
   getSpan(log) > (1 + MISSING_SHARE) * lengthMs;
 const countPeriods = (coveredMs: number, periodMs: number): number => Math.floor(coveredMs / periodMs + MISSING_SHARE);
 
 /**
  * @param statedMs the value of `--covers`
- * @throws CommandError if the logs' own times do not cover a period, or contradict the stated length
+ * @throws CommandError if the logs' own times do not cover a period, contradict the stated length, or show that
+ * several files are parts of one log
  */
 export function findTimeline(logs: readonly RouterLog[], periodMs: number, statedMs: number | undefined): Timeline {
+  rejectConsecutiveFiles(logs);
   if (statedMs !== undefined) {
     // A log in which only some calls have a time cannot do without the option, so the report only warns about it.
     const longer = logs.find((log) => log.account.untimed === 0 && exceedsLength(log, statedMs));
@@ -55,8 +58,8 @@ export function findTimeline(logs: readonly RouterLog[], periodMs: number, state
         `the calls in ${log.path} span ${formatDuration(getSpan(log), 'nearest')}, which is less than ${period}; ${COVERS_HINT}`,
       );
   }
-  const starts = logs.map(({ account }) => account.firstTimeMs as number);
-  const ends = logs.map(({ account }) => account.lastTimeMs as number);
+  const starts = logs.map(({ range }) => range?.firstMs as number);
+  const ends = logs.map(({ range }) => range?.lastMs as number);
   const [startMs, endMs] = [Math.max(...starts), Math.min(...ends)];
   if (countPeriods(endMs - startMs, periodMs) > 0) return { coveredMs: endMs - startMs, endMs };
   throw new CommandError(
@@ -64,6 +67,23 @@ export function findTimeline(logs: readonly RouterLog[], periodMs: number, state
       `${new Date(startMs).toISOString()} and ${logs[ends.indexOf(endMs)].path} ends at ${new Date(endMs).toISOString()}; ` +
       `export the same days, or ${COVERS_HINT}`,
   );
+}
+
+/** Rotated files would pass for routers that all have the same traffic, and the report would not call that a best case. */
+function rejectConsecutiveFiles(logs: readonly RouterLog[]): void {
+  const files = logs.filter((log) => !log.isDirectory && log.range !== undefined);
+  for (const earlier of files) {
+    const { firstMs, lastMs } = earlier.range!;
+    const later = files.find(({ range }) => {
+      const gapMs = range!.firstMs - lastMs;
+      const overlapMs = MISSING_SHARE * Math.min(lastMs - firstMs, range!.lastMs - range!.firstMs);
+      return range!.lastMs > lastMs && gapMs >= -overlapMs && gapMs < DAY_MS;
+    });
+    if (later)
+      throw new CommandError(
+        `${later.path} starts when ${earlier.path} ends, but each file stands for a router; ${DIRECTORY_HINT}`,
+      );
+  }
 }
 
 /** Like the pages, a week includes every round that ends in it. It has fewer rounds if the logs are shorter. */

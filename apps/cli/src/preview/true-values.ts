@@ -7,6 +7,8 @@ export interface PairTruth {
   readonly values: Partial<Record<DisplayedQuantity, number>>;
   /** The number of the fleet's requests and routers that have each measure, by its name in the policy. */
   readonly supply: Readonly<Record<string, { readonly requests: number; readonly routers: number }>>;
+  /** True if a log with calls of the pair does not show its success rate, so that the simulated one is wrong too. */
+  readonly hasUnknownSuccess: boolean;
 }
 
 /** One log's values of a measure, and the number of routers for which the log stands. */
@@ -40,7 +42,11 @@ export function computeTruth({ sources, traffic, result, week }: SimulatedWeek, 
     for (const quantity of measure.quantities)
       values[quantity.name] = 'rank' in quantity ? findQuantile(samples, quantity.rank) : computeMean(samples, cap);
   }
-  return { values, supply };
+  const hasUnknownSuccess = sources.some(
+    ({ calls }) => calls.log.account.unknownSuccess !== undefined && calls.list(pair).length > 0,
+  );
+  if (hasUnknownSuccess) delete values.success_rate;
+  return { values, supply, hasUnknownSuccess };
 }
 
 /** Returns one sample for each of `MEASURES`. */

@@ -12,7 +12,7 @@ import {
   separatesComparisons,
   toComparisonField,
 } from './fields';
-import { encodeKnots, getKnots } from './histogram';
+import { addKnots, getKnots } from './histogram';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 import { limitPresence } from './presence';
 import { getPairLimit, getScoreLimit } from './signed-pairs';
@@ -24,11 +24,6 @@ function findSource({ name: field }: FieldSpec) {
   const [isCount, isDerived] = [measure !== field, isMeasureCount({ name: field })];
   return { field, measure, read, mean, isCount, isDerived, knots: getKnots(field) };
 }
-
-/** The latest source at each position. Consecutive calls nearly always have the same layout. */
-const sources: ReturnType<typeof findSource>[] = [];
-const getSource = (field: FieldSpec, f: number) =>
-  sources[f]?.field === field.name ? sources[f] : (sources[f] = findSource(field));
 
 /** Converts a non-negative value to units: rounds it (halves up), clamps it to the bound, and subtracts the centre. */
 export const encodeValue = (field: FieldSpec, value: number): number =>
@@ -47,24 +42,51 @@ export function encodeObservation(layout: RoundLayout, observation: RewardObserv
   const { fields } = layout;
   if (isWatchKey(layout.keys[index]) && separatesComparisons(fields))
     encodeComparison(fields, observation.quality, out);
-  else encodeRequest(fields, observation, out);
+  else getRequestAdder(fields)(observation, out.fill(0, 0, fields.length));
   return index;
 }
 
-const isClipped = (fields: readonly FieldSpec[], measure: string, value = 0): boolean =>
-  fields.some(({ name, scale, bound_units: bound }) => name === measure && Math.round(value * scale) > bound);
+/** Adds the units of one request to a pair's sum, which has one element per field. */
+type RequestAdder = (observation: RewardObservation, sum: Float64Array) => void;
 
-function encodeRequest(fields: readonly FieldSpec[], observation: RewardObservation, out: Float64Array): void {
-  for (let f = 0; f < fields.length;) {
-    const field = fields[f];
-    const { measure, read, isCount, isDerived, knots } = getSource(field, f);
-    const value = field.successes_only && !observation.success ? undefined : read(observation);
-    if (knots) encodeKnots({ offset: f, scale: field.scale, knots }, value, out);
-    else if (isDerived) out[f] = field.name.endsWith('_clipped') && isClipped(fields, measure, value) ? field.scale : 0;
-    else out[f] = value === undefined ? 0 : encodeValue(field, isCount ? 1 : value);
-    f += knots?.length ?? 1;
-  }
+const adders = new WeakMap<readonly FieldSpec[], RequestAdder>();
+
+/** Returns the encoder of {@link encodeObservation} for a pair that is not watched. It examines the fields only once. */
+export function getRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
+  let adder = adders.get(fields);
+  if (!adder) adders.set(fields, (adder = createRequestAdder(fields)));
+  return adder;
 }
+
+function createRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
+  const steps: {
+    read: MeasureSpec['read'];
+    omitsFailures: boolean;
+    add: (value: number, sum: Float64Array) => void;
+  }[] = [];
+  for (let next = 0; next < fields.length;) {
+    const [f, field] = [next, fields[next]];
+    const { measure, read, isCount, isDerived, knots } = findSource(field);
+    const addStep = (add: (typeof steps)[number]['add']): number =>
+      steps.push({ read, omitsFailures: Boolean(field.successes_only), add });
+    if (knots) {
+      const histogram = { offset: f, scale: field.scale, knots };
+      addStep((value, sum) => addKnots(histogram, value, sum));
+    } else if (!isDerived) addStep((value, sum) => (sum[f] += encodeValue(field, isCount ? 1 : value)));
+    else if (field.name.endsWith('_clipped'))
+      addStep((value, sum) => (sum[f] += isClipped(fields, measure, value) ? field.scale : 0));
+    next += knots?.length ?? 1;
+  }
+  return (observation, sum) => {
+    for (const { read, omitsFailures, add } of steps) {
+      const value = omitsFailures && !observation.success ? undefined : read(observation);
+      if (value !== undefined) add(value, sum);
+    }
+  };
+}
+
+const isClipped = (fields: readonly FieldSpec[], measure: string, value: number): boolean =>
+  fields.some(({ name, scale, bound_units: bound }) => name === measure && Math.round(value * scale) > bound);
 
 function encodeComparison(fields: readonly FieldSpec[], verdict: number | undefined, out: Float64Array): void {
   fields.map(toComparisonField).forEach((field, f) => {
@@ -117,6 +139,7 @@ export function encodeSignal(
     }
   }
   const hasScoreLimit = findScoreLimit(layout.fields) !== undefined;
+  const sources = layout.fields.map(findSource);
   let scaledBy = 1;
   for (const { key, start, entry } of known) {
     const limited = layout.max_requests_per_pair === undefined ? total : entry.total_samples;
@@ -125,7 +148,7 @@ export function encodeSignal(
     const requests = entry.total_samples * factor;
     const scores = hasScoreLimit ? Math.min(requests, getScoreLimit(layout, key)) : requests;
     layout.fields.forEach((field, f) => {
-      const { mean, isCount, isDerived, knots } = getSource(field, f);
+      const { mean, isCount, isDerived, knots } = sources[f];
       const value = mean && entry[mean];
       if (value !== undefined && !knots && !isDerived)
         vector[start + f] = encodeSum(field, isCount ? 1 : value, mean === 'quality_score' ? scores : requests);

@@ -35,17 +35,15 @@ export function findHistogram(
 }
 
 /**
- * Divides `scale` units between the two knots around a value, which preserves both the count and the sum. The parts are
+ * Adds `scale` units to the two knots around a value, which preserves both the count and the sum. The parts are
  * non-negative integers that add up to `scale`, so their L2 norm is at most `scale`.
  */
-export function encodeKnots({ offset, scale, knots }: Histogram, value: number | undefined, out: Float64Array): void {
-  out.fill(0, offset, offset + knots.length);
-  if (value === undefined) return;
+export function addKnots({ offset, scale, knots }: Histogram, value: number, sum: Float64Array): void {
   let upper = 1;
   while (upper < knots.length - 1 && knots[upper] < value) upper++;
   const units = Math.round(scale * Math.min(1, (value - knots[upper - 1]) / (knots[upper] - knots[upper - 1])));
-  out[offset + upper - 1] = scale - units;
-  out[offset + upper] = units;
+  sum[offset + upper - 1] += scale - units;
+  sum[offset + upper] += units;
 }
 
 /** Returns the noisy number of requests at each knot of the pair whose coordinates begin at `start`. */
