@@ -17,7 +17,7 @@ describe('a table with an HTTP status', () => {
     expect(calls.map(({ observation }) => observation.success)).toEqual([false, true, true]);
   });
 
-  it('is told how to map it', async () => {
+  it('receives advice if it is not mapped', async () => {
     await expect(readLog(toTable('status', '200'))).rejects.toThrow('pass --columns http_status=status');
   });
 

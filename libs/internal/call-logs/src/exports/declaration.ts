@@ -22,8 +22,8 @@ export interface RowFacts {
 
 interface Declaration {
   readonly title: string;
-  /** A row, or a header, belongs to the export if it has all of these keys. Their case and punctuation can differ. */
-  readonly signature: readonly string[];
+  /** A row, or a header, belongs to the export if it has all keys of one of these lists. */
+  readonly signatures: readonly (readonly string[])[];
 }
 
 /** An export in which each row describes a separate call. */

@@ -42,7 +42,7 @@ function readOpenRouterFacts(row: ExportRow): RowFacts {
 
 export const OPENROUTER: CallExport = {
   title: "OpenRouter's activity",
-  signature: ['generation_id', 'model_permaslug'],
+  signatures: [['generation_id', 'model_permaslug']],
   columns: {
     id: 'generation_id',
     model: 'model_permaslug',
@@ -71,7 +71,7 @@ function readPortkeyFacts(row: ExportRow): RowFacts {
 
 export const PORTKEY: CallExport = {
   title: "Portkey's logs",
-  signature: ['ai_model', 'ai_org'],
+  signatures: [['ai_model', 'ai_org']],
   columns: {
     id: 'id',
     model: 'ai_model',
@@ -112,7 +112,7 @@ function readHeliconeFacts(row: ExportRow): RowFacts {
 
 export const HELICONE: CallExport = {
   title: "Helicone's requests",
-  signature: ['response_status', 'delay_ms'],
+  signatures: [['response_status', 'delay_ms']],
   columns: {
     id: 'request_id',
     model: ['request_model', 'model'],
@@ -138,7 +138,7 @@ function readCloudflareFacts(row: ExportRow): RowFacts {
 
 export const CLOUDFLARE: CallExport = {
   title: "Cloudflare AI Gateway's logs",
-  signature: ['tokens_in', 'cached', 'provider', 'duration', 'created_at'],
+  signatures: [['tokens_in', 'cached', 'provider', 'duration', 'created_at']],
   columns: {
     id: 'id',
     model: 'model',
@@ -172,7 +172,7 @@ function readEnvoyFacts(row: ExportRow): RowFacts {
 
 export const ENVOY: CallExport = {
   title: "Envoy AI Gateway's access log",
-  signature: ['gen_ai.request.model', 'response_code', 'response_flags'],
+  signatures: [['gen_ai.request.model', 'response_code', 'response_flags']],
   columns: {
     id: 'x-request-id',
     model: 'gen_ai.request.model',
@@ -218,7 +218,7 @@ const isKongCacheHit = (plugin: unknown): boolean =>
 
 export const KONG: CallExport = {
   title: "Kong's log",
-  signature: ['started_at', 'latencies', 'request', 'response'],
+  signatures: [['started_at', 'latencies', 'request', 'response']],
   columns: {
     id: 'request.id',
     model: KONG_MODEL,
@@ -251,7 +251,7 @@ function readBedrockFacts(row: ExportRow): RowFacts {
 
 export const BEDROCK: CallExport = {
   title: "Bedrock's invocation log",
-  signature: ['schemaType', 'modelId', 'requestId'],
+  signatures: [['schemaType', 'modelId', 'requestId']],
   columns: {
     id: 'requestId',
     model: 'modelId',

@@ -1,5 +1,5 @@
 /** Lists the exports that the reader knows, and recognises them. */
-import { foldName } from '../columns';
+import { normaliseName } from '@secagg/row-files';
 import { type CallExport, type SpanExport } from './declaration';
 import { BEDROCK, CLOUDFLARE, ENVOY, HELICONE, KONG, OPENROUTER, PORTKEY } from './gateways';
 import { LITELLM_SPEND } from './litellm-spend';
@@ -26,24 +26,11 @@ export type SpanExportName = keyof typeof SPAN_EXPORTS;
 export const isSpanExport = (name: string | undefined): name is SpanExportName =>
   name !== undefined && Object.hasOwn(SPAN_EXPORTS, name);
 
-const SIGNATURES = Object.entries(EXPORTS).map(
-  ([name, { signature }]) => [name as ExportName, signature.map(foldName)] as const,
+/** The reader of CSV files normalises every key. */
+const SIGNATURES = Object.entries(EXPORTS).flatMap(([name, { signatures }]) =>
+  signatures.flatMap((keys) => [keys, keys.map(normaliseName)]).map((keys) => ({ name: name as ExportName, keys })),
 );
 
-const MAX_CACHED_KEYS = 1000;
-const MAX_KEY_LENGTH = 60;
-/** The rows of a JSON file can have other keys in every line, and folding a key is slow. */
-const foldedKeys = new Map<string, string>();
-
-function foldKey(key: string): string {
-  if (key.length > MAX_KEY_LENGTH) return key;
-  if (foldedKeys.size >= MAX_CACHED_KEYS) foldedKeys.clear();
-  if (!foldedKeys.has(key)) foldedKeys.set(key, foldName(key));
-  return foldedKeys.get(key)!;
-}
-
-/** @param keys the keys of a row, or the cells of a header */
-export function recogniseExport(keys: readonly string[]): ExportName | undefined {
-  const folded = new Set(keys.map(foldKey));
-  return SIGNATURES.find(([, signature]) => signature.every((key) => folded.has(key)))?.[0];
-}
+/** @param names the keys of a row, or the cells of a header */
+export const recogniseExport = (names: readonly string[]): ExportName | undefined =>
+  SIGNATURES.find(({ keys }) => keys.every((key) => names.includes(key)))?.name;

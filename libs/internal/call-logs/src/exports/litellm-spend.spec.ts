@@ -80,13 +80,18 @@ describe('the success rate', () => {
   });
 
   it('is unknown without the metadata', async () => {
-    const { account } = await readJson({ ...findRow('answer'), metadata: undefined });
+    const { account } = await readJson({ ...findRow('answer'), metadata: undefined, spend: undefined });
     expect(account.unknownSuccess).toContain('attempted_retries');
   });
 
   it('is unknown after a retry in a group of several models', async () => {
     const other = { ...findRow('answer'), model_group: 'retrying', model: 'openai/o3' };
     expect((await readJson(findRow('retry_500'), other)).account.unknownSuccess).toContain('which model of its group');
+  });
+
+  it('is unknown if failures name only their group', async () => {
+    const { account } = await readJson(findRow('answer'), { ...findRow('only_500'), model: 'plain' });
+    expect(account.unknownSuccess).toContain('which model of its group');
   });
 
   it('stays known after the fallback of a call that cannot count', async () => {
@@ -101,6 +106,11 @@ it('counts a request once if its failed attempt was billed', async () => {
   const row = findRow('retry_500_500');
   const attempt = { ...row, request_id: 'id-attempt-0', metadata: { ...row.metadata, billed_retry_attempt: true } };
   expect((await readJson(row, attempt)).account).toMatchObject({ counted: 1, skipped: { duplicate: 1 } });
+});
+
+it('is not confused with a table that has similar names', async () => {
+  const { account } = await readLog('request_id,model,success,latency_s,spend,start_time\na,m,1,1,$1,2026-01-31');
+  expect(account).toMatchObject({ format: 'observations', counted: 1 });
 });
 
 it('rejects a row whose metadata is cut off', async () => {

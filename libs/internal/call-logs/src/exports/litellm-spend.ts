@@ -6,6 +6,7 @@ import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { toRequesterId } from '@secagg/gateway-formats/fields';
 import { asObject, type JsonObject } from '@secagg/gateway-formats/json-values';
 import { type Names } from '@secagg/gateway-formats/names';
+import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { mapLoggedPayload } from '@secagg/gateway-formats/sources';
 import { readAnswerLength, readCount } from '@secagg/gateway-formats/token-usage';
@@ -35,7 +36,7 @@ const MAX_GROUPS = 10_000;
 const ADVICE = "use LiteLLM's log instead, which has every attempt";
 const LACKS_ATTEMPTS = `rows lack attempted_retries or attempted_fallbacks in their metadata; ${ADVICE}`;
 const HAS_FALLBACKS = `a fallback's row does not show whether the first model or the caller failed; ${ADVICE}`;
-const HAS_MIXED_RETRIES = `a retry's row does not show which model of its group failed; ${ADVICE}`;
+const HAS_UNNAMED_FAILURES = `the row of a retry or a failure does not show which model of its group failed; ${ADVICE}`;
 
 /** The table has no prompts by default, so a task comes only from a tag or the metadata. */
 const nameTask = (given: string | undefined): ReturnType<Names['task']> =>
@@ -70,17 +71,20 @@ function toPayload(row: ExportRow, metadata: JsonObject, followsError: boolean):
   return followsError ? { ...payload, status: 'failure', cache_hit: false, error_information: undefined } : payload;
 }
 
-/** Remembers which groups have several models, because a retry's row names only the model of the last attempt. */
+/**
+ * Remembers which groups have several models. A retry's row names only the model of the last attempt, and some versions
+ * name only the group for a failure.
+ */
 class Groups {
-  private readonly groups = new Map<unknown, { readonly model: string; isMixed: boolean; hasRetry: boolean }>();
+  private readonly groups = new Map<unknown, { readonly model: string; isMixed: boolean; hasUnnamed: boolean }>();
 
-  /** Returns true if the group has a retry and several models. */
-  add(name: unknown, model: string, isRetry: boolean): boolean {
-    const group = this.groups.get(name) ?? { model, isMixed: false, hasRetry: false };
+  /** Returns true if the group has several models, and a failure that may belong to any of them. */
+  add(name: unknown, model: string, isUnnamed: boolean): boolean {
+    const group = this.groups.get(name) ?? { model, isMixed: false, hasUnnamed: false };
     if (name !== undefined && this.groups.size < MAX_GROUPS) this.groups.set(name, group);
-    group.isMixed ||= model !== group.model;
-    group.hasRetry ||= isRetry;
-    return group.isMixed && group.hasRetry;
+    group.isMixed ||= model !== group.model && normaliseName(model) !== normaliseName(group.model);
+    group.hasUnnamed ||= isUnnamed;
+    return group.isMixed && group.hasUnnamed;
   }
 }
 
@@ -123,15 +127,19 @@ function readFacts(row: ExportRow, groups: Groups): RowFacts {
   const values = listValues(reported, row, isRetry);
   if (reported.observation.ranking_id !== undefined) return { values };
   if (isFallback) return { skip: 'later_attempt', unknownSuccess: HAS_FALLBACKS };
-  const group = row.get('model_group');
-  if (groups.add(group, String(values?.model), isRetry)) return { values, unknownSuccess: HAS_MIXED_RETRIES };
+  const isUnnamed = isRetry || (!reported.observation.success && reported.lacksRequestedModel === true);
+  if (groups.add(row.get('model_group'), String(values?.model), isUnnamed))
+    return { values, unknownSuccess: HAS_UNNAMED_FAILURES };
   const showsAttempts = typeof retries === 'number' && typeof fallbacks === 'number';
   return { values, unknownSuccess: showsAttempts ? undefined : LACKS_ATTEMPTS };
 }
 
 export const LITELLM_SPEND: CallExport = {
   title: "LiteLLM's spend logs",
-  signature: ['request_id', 'spend', 'startTime'],
+  signatures: [
+    ['request_id', 'startTime', 'spend'],
+    ['request_id', 'startTime', 'model_group'],
+  ],
   columns: { end: 'endTime' },
   derivedFields: [
     'id',

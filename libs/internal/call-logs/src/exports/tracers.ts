@@ -58,7 +58,10 @@ function toLangfuseSpan(row: ExportRow, task: unknown): JsonObject {
 
 export const LANGFUSE: SpanExport = {
   title: "Langfuse's observations",
-  signature: ['trace_id', 'type', 'level', 'provided_model_name'],
+  signatures: [
+    ['trace_id', 'type', 'level', 'provided_model_name'],
+    ['traceId', 'type', 'level', 'providedModelName'],
+  ],
   toSpan: toLangfuseSpan,
 };
 
@@ -94,6 +97,6 @@ function toPhoenixSpan(row: ExportRow, task: unknown): JsonObject {
 
 export const PHOENIX: SpanExport = {
   title: "Phoenix's spans",
-  signature: ['span_kind', 'status_code', 'context', 'attributes'],
+  signatures: [['span_kind', 'status_code', 'context', 'attributes']],
   toSpan: toPhoenixSpan,
 };
