@@ -2,6 +2,7 @@
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { type AliasRules } from '@secagg/gateway-formats/aliases';
 import { formatNames } from '@secagg/schema/internal';
+import { formatRequests } from './outcome-phrases';
 
 /** Maps reported models to listed ones. */
 type AliasEntries = readonly (readonly [string, string])[];
@@ -16,7 +17,20 @@ export interface NearMatch {
   readonly isSpelling: boolean;
 }
 
+/** The busiest unlisted models of the last week. */
+interface UnlistedWeek {
+  readonly models: readonly (readonly [model: string, requests: number])[];
+  readonly total: number;
+  readonly isPartial: boolean;
+  /** The names among them that can stand for a new model. */
+  readonly candidates: readonly string[];
+  /** Present if the policy has several clusters. */
+  readonly cluster: string | undefined;
+}
+
 interface UnlistedNames {
+  readonly week: UnlistedWeek | undefined;
+  /** The pending requests with unlisted names. */
   readonly requests: number;
   readonly mostCommon: string | undefined;
   readonly nearMatch: NearMatch | undefined;
@@ -27,7 +41,50 @@ interface UnlistedNames {
 const describeAliases = (aliases: Partial<AliasRules>): string =>
   `add ${JSON.stringify(aliases)} to aliasesFile, and restart the node`;
 
-function adviseOnUnlisted({ nearMatch, hasMatches }: UnlistedNames): Remedy[] {
+/**
+ * A gateway's users can choose these names. Quotes protect a name from the shell, but the command itself would read a
+ * leading hyphen as an option, or a comma as a separator.
+ */
+const PLAIN_NAME = /^[\p{L}\p{N}@][\p{L}\p{N} ()@+:./_-]*(?<! )$/u;
+
+/** Returns the command that lists these models, without the names that it could misread. */
+export function suggestAddModel(models: readonly string[], cluster?: string): Pick<Remedy, 'command'> {
+  const names = models.filter((name) => PLAIN_NAME.test(name));
+  if (names.length === 0) return {};
+  return { command: ['cluster', 'add-model', ...names, ...(cluster === undefined ? [] : ['--cluster', cluster])] };
+}
+
+function describeWeek({ models, total, isPartial }: UnlistedWeek): string {
+  const bound = isPartial ? 'at least ' : '';
+  const counts = models.map(([model, requests]) => `${formatNames([model])} (${bound}${formatRequests(requests)})`);
+  const percent = Math.min(100, Math.floor((100 * models.reduce((sum, [, requests]) => sum + requests, 0)) / total));
+  return (
+    `${bound}${percent}% of the last week's requests were for ${models.length === 1 ? 'a model' : 'models'} that ` +
+    `the fleet does not list: ${counts.join(', ')}`
+  );
+}
+
+const describePending = ({ requests, mostCommon }: UnlistedNames): string =>
+  `rounds cannot use ${requests} pending ${requests === 1 ? 'request' : 'requests'}, because the ` +
+  `catalogue lacks the model or task${mostCommon ? ` (most often ${mostCommon})` : ''}`;
+
+const adviseOnWeek = ({ candidates, cluster }: UnlistedWeek): Remedy[] => [
+  ...(candidates.length > 0
+    ? [
+        {
+          actor: 'operator',
+          text: 'if other members may use such a model, add it',
+          ...suggestAddModel(candidates, cluster),
+        } as const,
+      ]
+    : []),
+  {
+    actor: 'node_owner',
+    text: 'if a model is private, map its name to itself in `aliasesFile` to remove it from this list',
+  },
+];
+
+function adviseOnPending({ week, nearMatch, hasMatches }: UnlistedNames): Remedy[] {
   if (nearMatch) {
     const { key, nearest, aliases } = nearMatch;
     return [{ actor: 'node_owner', text: `if ${key} is the fleet's ${nearest}, ${describeAliases(aliases)}` }];
@@ -36,6 +93,7 @@ function adviseOnUnlisted({ nearMatch, hasMatches }: UnlistedNames): Remedy[] {
     const text = 'no request matches; if the fleet lists the same models under other names, map them in `aliasesFile`';
     return [{ actor: 'node_owner', text }];
   }
+  if (week) return [];
   return [
     { actor: 'node_owner', text: 'this is expected for your own models' },
     { actor: 'operator', text: 'add them if other members use them too' },
@@ -73,16 +131,21 @@ export const REPORT_BEHIND_ROUTER = 'report these calls from the gateway that se
 export const namesUnlisted = defineCondition<UnlistedNames>({
   reason: 'names_unlisted',
   summary:
-    'Pending requests have [names that the catalogue lacks](connect-your-router.md#names-and-aliases). This is ' +
-    'a note, unless a name differs from a listed one only in spelling, or neither the pending requests nor the ' +
-    'last round had a match.',
+    'Requests have [names that the catalogue lacks](connect-your-router.md#names-and-aliases). It names [the ' +
+    "last week's busiest unlisted models](#unlisted-models). This is a note, unless a pending name differs from a " +
+    'listed one only in spelling, or neither the pending requests nor the last round had a match.',
   severity: ({ nearMatch, hasMatches }) => (nearMatch?.isSpelling || !hasMatches ? 'due' : 'note'),
-  detail: ({ requests, mostCommon }) =>
-    `rounds cannot use ${requests} pending ${requests === 1 ? 'request' : 'requests'}, because the ` +
-    `catalogue lacks the model or task${mostCommon ? ` (most often ${mostCommon})` : ''}`,
+  detail(facts) {
+    const { week, nearMatch, hasMatches } = facts;
+    if (!week) return describePending(facts);
+    return nearMatch || !hasMatches ? `${describePending(facts)}; ${describeWeek(week)}` : describeWeek(week);
+  },
   remedies: (facts) => [
-    ...adviseOnUnlisted(facts),
-    { actor: 'node_owner', text: 'list the names', command: ['names'] },
+    ...adviseOnPending(facts),
+    ...(facts.week ? adviseOnWeek(facts.week) : []),
+    ...(facts.requests > 0
+      ? [{ actor: 'node_owner', text: 'list the pending names', command: ['names'] } as const]
+      : []),
   ],
 });
 

@@ -7,7 +7,7 @@ import { formatNames } from '@secagg/schema/internal';
 import { named } from '../config';
 import { countOutcomes, type Loss, type Outcomes } from '../store/observations/claims/outcomes';
 import { adviseOnMissedRound, type MissedRound } from './missed-round-advice';
-import { adviseAliases, REPORT_BEHIND_ROUTER } from './name-conditions';
+import { adviseAliases, REPORT_BEHIND_ROUTER, suggestAddModel } from './name-conditions';
 import { formatOutcomes, formatRequests, getPredicate } from './outcome-phrases';
 
 interface LostRequests {
@@ -106,14 +106,14 @@ export const namesStoppedMatching = defineCondition<Renaming>({
     `${formatRequests(requests)} for ${formatNames(unlisted)}, which the fleet does not list`,
   remedies: ({ listed, unlisted, unacknowledged, isDue, mixedNames = [] }) => {
     const aliases = unlisted.map((name) => [name, listed] as const);
-    const successor = unlisted.find((name) => !mixedNames.includes(name));
+    const successors = unlisted.filter((name) => !mixedNames.includes(name));
     const ownNames = isDue ? unacknowledged.map((name) => [name, name] as const) : [];
     return [
       ...adviseAliases({ aliases, mixedNames }, 'if these are the same model', REPORT_BEHIND_ROUTER),
       {
         actor: 'operator',
         text: 'if it is a new model, add it to the fleet, because results lack its requests until then',
-        ...(successor !== undefined && { command: ['cluster', 'add-model', successor] }),
+        ...suggestAddModel(successors.slice(0, 1)),
       },
       ...adviseAliases({ aliases: ownNames, mixedNames: [] }, 'if these requests should stay out of the results', ''),
     ];

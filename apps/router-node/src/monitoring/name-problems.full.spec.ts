@@ -47,7 +47,7 @@ it.each([
   ['successor', 1],
 ])('judges a misspelling if the successor is %s', async (successor, problems) => {
   await report('qwen25', 'successor');
-  expect(checkNames(await store.service.status(), [], [successor])).toHaveLength(problems);
+  expect(checkNames(await store.service.status(), [], { successors: [successor] })).toHaveLength(problems);
 });
 
 it('separates the unlisted requests that a round discards', async () => {

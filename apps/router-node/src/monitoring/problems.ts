@@ -120,7 +120,11 @@ export function listConditions(sources: Sources, findings: Findings): Condition[
     ...checkResults(status),
     ...router.schedule.checkRetention(readScheduleFacts(router), config.observationRetentionHours),
     ...checkBudgetMode(policy, status.privacy),
-    ...checkNames(held, state?.participations.values() ?? [], findings.account?.renamed?.unlisted),
+    ...checkNames(held, state?.participations.values() ?? [], {
+      unlisted: findings.account?.unlisted,
+      successors: findings.account?.renamed?.unlisted,
+      cluster: state && state.view.policy.clusters.length > 1 ? config.cluster : undefined,
+    }),
     ...router.exposure.listProblems(),
     ...held.notes,
     ...(missingPeriods ? [noPeriods(missingPeriods)] : []),

@@ -2,10 +2,13 @@
  * Arranges a status for people. A healthy node often has four notes, which would fill a phone's first screen. The
  * pages and `secagg status` share these rules. The JSON retains every note, because scripts may depend on them.
  */
+import { type Remedy } from './condition';
 import { type Problem } from './render';
 import { describeSkipReason } from './skip-reasons';
 
-type Entry = Pick<Problem, 'reason' | 'severity'>;
+type Entry = Pick<Problem, 'reason' | 'severity'> & {
+  readonly remedies?: readonly Pick<Remedy, 'command'>[] | undefined;
+};
 
 type Counts = Readonly<Record<string, number>>;
 
@@ -22,7 +25,12 @@ interface RequestStatus {
 /** These conditions need the reader's attention, and are notes only because another party can cause them. */
 const LEADING_NOTES = ['below_fleet', 'token_rejected'];
 
-const isLeading = ({ reason, severity }: Entry): boolean => severity !== 'note' || LEADING_NOTES.includes(reason);
+/** Only a member can notice a model that the fleet should list, because its name never leaves the node. */
+const namesNewModel = ({ reason, remedies = [] }: Entry): boolean =>
+  reason === 'names_unlisted' && remedies.some(({ command }) => command?.includes('add-model'));
+
+const isLeading = (entry: Entry): boolean =>
+  entry.severity !== 'note' || LEADING_NOTES.includes(entry.reason) || namesNewModel(entry);
 
 /** Separates what the reader must see first from the other notes, and omits the note that a node's account replaces. */
 export function arrangeProblems<Item extends Entry>(

@@ -22,6 +22,7 @@ import { OpenPeriods, type PeriodGroup } from './open-periods';
 import { findRenamedModel, hasMostRequests, type Names, type RenamedModel } from './renamed-model';
 import { getMissedOutcome, listMissedRounds } from './skipped-spans';
 import { StoredRequests } from './stored-requests';
+import { findUnlistedModels, type UnlistedModels } from './unlisted-models';
 
 export type ReportedPeriod = Omit<AccountPeriod, 'models'>;
 
@@ -39,6 +40,7 @@ export interface AccountReport {
   /** The outcomes that decide whether the node is losing requests now. */
   readonly recent: Outcomes;
   readonly renamed: ReportedRenaming | undefined;
+  readonly unlisted: UnlistedModels;
   readonly lastArrivalMs: number | null;
   /** When the store was created or restored. */
   readonly openedAtMs: number;
@@ -157,6 +159,7 @@ export class Account {
       recent: sumRecent(settlements, open),
       // A span without a round can last only seconds, so its rates mean nothing.
       renamed: this.describeRenaming([...finished.filter(({ round }) => round !== null), current], settlements),
+      unlisted: findUnlistedModels([...finished, current], this.modelNames, this.sources.now()),
       lastArrivalMs: account.state.lastArrivalMs,
       openedAtMs: account.state.openedAtMs,
       absences: new Map(
