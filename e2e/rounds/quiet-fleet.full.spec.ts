@@ -41,7 +41,7 @@ function createWithPairs(changes: object, rounds: object = plan, minimumChanges 
     hides_counts: undefined,
     ...minimumChanges,
   };
-  const layout = { ...cluster.layout, pairs: { ...cluster.layout?.pairs, minimum, ...changes } };
+  const layout = { ...cluster.layout, pairs: { ...cluster.layout?.pairs, minimum, carry: undefined, ...changes } };
   return new SimulatedSchedule({ ...policy, clusters: [{ ...cluster, layout }] } as FleetPolicy, rounds);
 }
 
@@ -262,7 +262,11 @@ it.each([
 });
 
 it('starts no early round after closed pairs in a fleet without periods', () => {
-  const { periods: _, ...cluster } = policy.clusters[0];
+  const { periods: _, layout, ...others } = policy.clusters[0];
+  const cluster = {
+    ...others,
+    layout: layout && { ...layout, pairs: layout.pairs && { ...layout.pairs, carry: undefined } },
+  };
   const schedule = new SimulatedSchedule({ ...policy, clusters: [cluster] }, { ...plan, minParticipantsPerGroup: 5 });
   expect(listHours(schedule.run(2.25, QUIET)).slice(0, 2)).toEqual([0, 6]);
   expect(getOpenShare(schedule.run(3, QUIET))).toBe(1);
