@@ -1,6 +1,6 @@
 /** Checks that `status` notices a stopped maintainer without systemd, as in a container. The tests run in order. */
 import { rmSync } from 'node:fs';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
@@ -13,15 +13,14 @@ const fleet = new Fleet();
 
 async function startMaintainer(): Promise<ServiceProcess> {
   let hasStarted = false;
-  const maintainer = new ServiceProcess({
+  const maintainer = fleet.services.launch({
     name: 'maintainer',
     script: findShippedProgram('cli'),
     cwd: fleet.root,
     environment: {},
-    wrap: (command) => [...command, 'fleet', 'maintain'],
+    args: ['fleet', 'maintain'],
     onLine: (line) => void (hasStarted ||= line.includes('every unrevoked certificate')),
   });
-  fleet.services.onClose(() => maintainer.kill());
   await eventually('the maintainer', () => hasStarted);
   return maintainer;
 }

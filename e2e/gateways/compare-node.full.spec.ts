@@ -240,7 +240,7 @@ it.each([
     new ServiceProcess({
       name: 'compare',
       script: CLI,
-      wrap: (command) => [...command, ...args],
+      args,
       environment: { SECAGG_GATEWAY_KEY: MOCK_KEY },
     });
   const first = start();

@@ -16,7 +16,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { invitationText, parseInvitation } from '@secagg/protocol/internal';
 import { freePort } from '@secagg/test-support/ports';
@@ -33,7 +34,7 @@ const directory = join(cwd, 'secagg-node');
 const configFile = join(directory, 'router-node.json');
 const tokenFile = join(directory, 'token.key');
 const fleet = ['--dir', join(cwd, 'authority')];
-const services: ServiceProcess[] = [];
+const launcher = new Launcher();
 let node: ServiceProcess;
 let client: RouterNodeClient;
 let coordinatorUrl: string;
@@ -46,14 +47,13 @@ const readFiles = () =>
   readdirSync(directory).flatMap((name) => (name === 'data' ? [] : [[name, readFileSync(join(directory, name))]]));
 
 async function startService(args: string[], environment = {}): Promise<ServiceProcess> {
-  const service = new ServiceProcess({
+  const service = launcher.spawn({
     name: args[0],
     script: CLI,
-    wrap: (run) => [...run, ...args],
+    args,
     cwd,
     environment,
   });
-  services.push(service);
   await service.url;
   return service;
 }
@@ -88,7 +88,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await client.close();
-  await Promise.all(services.map((service) => service.stop()));
+  await launcher.stopAll();
   rmSync(cwd, { recursive: true, force: true });
 });
 
@@ -182,8 +182,7 @@ describe('a second standalone node on a Unix socket', () => {
   let other: ServiceProcess;
 
   it('is found by status and doctor', async () => {
-    const wrap = (run: readonly string[]) => [...run, 'start', '--dir', second];
-    services.push((other = new ServiceProcess({ name: 'second', script: CLI, wrap, environment })));
+    other = launcher.spawn({ name: 'second', script: CLI, args: ['start', '--dir', second], environment });
     await eventually('the node', () => other.readLogTail().includes('router-node listening'));
     expect(other.readLogTail()).not.toContain('http://');
     expect((await check('status')).out).toContain(`socket     ${environment.SECAGG_SOCKET_PATH}`);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
-import { Launcher } from '@secagg/sandbox/launcher';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { createQuestion, MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { needsPosix } from '@secagg/test-support/platform';
 import { findFreePorts, freePort, listen } from '@secagg/test-support/ports';
@@ -24,8 +24,7 @@ let url: string;
 
 /** Like a command under `nohup`, the process has no terminal. */
 function spawnCli(line: string, environment: Record<string, string> = {}): ServiceProcess {
-  const wrap = (command: readonly string[]) => [...command, ...line.split(' ')];
-  return launcher.spawn({ name: line, script, cwd: directory, environment, wrap });
+  return launcher.spawn({ name: line, script, cwd: directory, environment, args: line.split(' ') });
 }
 
 async function waitForOutput(command: ServiceProcess, pattern: RegExp): Promise<void> {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { listChildren, type ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
-import { Launcher } from '@secagg/sandbox/launcher';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { eventually } from '@secagg/test-support/wait';
 import { json } from '../../apps/cli/test/support/secagg';
 
@@ -18,8 +18,7 @@ let url: string;
 let invitation: string;
 
 function spawnCli(args: readonly string[], environment: Record<string, string> = {}): ServiceProcess {
-  const wrap = (command: readonly string[]) => [...command, ...args];
-  return launcher.spawn({ name: args[0], script, cwd: directory, environment, wrap });
+  return launcher.spawn({ name: args[0], script, cwd: directory, environment, args });
 }
 
 beforeAll(async () => {

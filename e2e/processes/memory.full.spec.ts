@@ -2,7 +2,7 @@
  * Checks the idle heap size of the built services. Anything loaded at start-up stays in memory for the life of the
  * process. The limits are about 4% above actual use, so that an unnecessary library exceeds them.
  */
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { scrapeMetrics, writeMonitorToken } from '@secagg/test-support/monitor-token';
@@ -20,31 +20,31 @@ const SAMPLES = 4;
 const MAX_HEAP_MB = { coordinator: 25, node: 45 };
 
 let fleet: NodeFleet;
-const services: ServiceProcess[] = [];
+const launcher = new Launcher();
 
 beforeEach(() => {
   // The limits cover only what the services load at start-up. No round runs, so the fleet has the smallest policy.
   fleet = new NodeFleet({ preset: 'basic', routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
-  for (const service of services.splice(0)) await service.kill();
+  await launcher.killAll();
   fleet.remove();
 });
 
 /** Starts a service. `measure` waits for new samples from every thread, and returns the heap's size in MB. */
 async function start(app: 'coordinator' | 'router-node', environment: Record<string, string>, threads: number) {
   const samples = new Map<string, number[]>();
-  const service = new ServiceProcess({
+  const service = launcher.spawn({
     name: app,
     script: findShippedProgram(app),
-    environment,
+    // Code from the compile cache would change the heap's size.
+    environment: { ...environment, NODE_COMPILE_CACHE: '' },
     nodeOptions: ['--expose-gc', '--import', REPORT_HEAP],
     onLine: (line) => {
       const [, thread, bytes] = /^heap (\d+) (\d+)$/.exec(line) ?? [];
       if (thread) samples.set(thread, [...(samples.get(thread) ?? []), Number(bytes) / 2 ** 20]);
     },
   });
-  services.push(service);
   const measure = async () => {
     samples.clear();
     const isComplete = () => [...samples.values()].filter((sizes) => sizes.length >= SAMPLES).length === threads;

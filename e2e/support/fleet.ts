@@ -74,6 +74,8 @@ export class Fleet {
   cluster = '';
   /** If this is set, services that start from now on run as processes. */
   program: Program | undefined;
+  /** Receives each line that a service's process prints. */
+  onLine: ((party: string, line: string) => void) | undefined;
   /** A login token. If this is set, `client` sends it instead of signing its reads. */
   token = '';
   /** The party that starts rounds. */
@@ -199,7 +201,7 @@ export class Fleet {
 
   async startNode(id: string, settings: Environment = {}, program = this.program): Promise<Running> {
     const { file, environment } = this.getNodeSetup(id);
-    const node = await this.launch('router-node', file, { ...HELD_SLOT, ...environment, ...settings }, program);
+    const node = await this.launch(id, file, { ...HELD_SLOT, ...environment, ...settings }, program);
     const client = new RouterNodeClient({ url: node.url, token: this.readNodeToken(id), timeoutMs: WAIT_LIMIT_MS });
     this.clients.push(client);
     this.nodes.set(id, Object.assign(node, { client }));
@@ -396,12 +398,14 @@ export class Fleet {
     return new CoordinatorClient({ url, signRead: (target, atMs) => signRead(keys, target, atMs) });
   }
 
-  private async launch(app: App, file: string | undefined, settings: Environment, program: Program | undefined) {
+  private async launch(name: string, file: string | undefined, settings: Environment, program: Program | undefined) {
+    const app = name === 'coordinator' ? name : 'router-node';
     // This also installs the clock, which an embedded service needs before it starts.
     const { environment: clock } = this.clock;
     if (!program) return this.services.embed(app, file, settings);
     const NODE_OPTIONS = `${clock.NODE_OPTIONS} ${settings.NODE_OPTIONS ?? ''}`;
     const environment = { ...clock, ...settings, NODE_OPTIONS, ...(file && { SECAGG_CONFIG: file }) };
-    return this.services.spawn({ name: app, script: await program(app), cwd: this.root, environment });
+    const onLine = (line: string): void => this.onLine?.(name, line);
+    return this.services.spawn({ name, script: await program(app), cwd: this.root, environment, onLine });
   }
 }

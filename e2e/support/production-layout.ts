@@ -6,7 +6,7 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import tls from 'node:tls';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
@@ -53,15 +53,13 @@ export async function deployBehindNginx(
   fleet.locateNode = (id) => fleet.at('machines', id, id);
   fleet.getNodeSetup = (id) => ({ file: join(fleet.locateNode(id), 'router-node.json'), environment: NODE_TIMINGS });
 
-  const maintainer = new ServiceProcess({
+  return fleet.services.launch({
     name: 'maintainer',
     script: CLI,
     cwd: fleet.root,
     environment: { ...fleet.clock.environment, NODE_EXTRA_CA_CERTS: getCertificatePath(fleet.root) },
-    wrap: (command) => [...command, 'fleet', 'maintain'],
+    args: ['fleet', 'maintain'],
   });
-  fleet.services.onClose(() => maintainer.kill());
-  return maintainer;
 }
 
 /** Gives an owner their own invitation, and joins with it. */

@@ -4,9 +4,10 @@
  * test needs a crash, a signal or another build.
  */
 import { runInThisContext } from 'node:vm';
-import { type ProcessSpec, ServiceProcess } from '@secagg/fixtures/processes';
+import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { type ServiceHandle, type ServiceOptions } from '@secagg/host';
+import { Launcher } from '@secagg/fixtures/launcher';
 
 export type App = 'coordinator' | 'router-node';
 export type Environment = Readonly<Record<string, string>>;
@@ -30,6 +31,7 @@ const loadLibrary = () =>
   createRequire(__filename)(findShippedProgram('library')) as Record<'startCoordinator' | 'startRouterNode', Start>;
 
 export class Services {
+  readonly launcher = new Launcher();
   private readonly stops: (() => unknown)[] = [];
 
   /** Embeds a service, and resolves to its URL. */
@@ -58,12 +60,22 @@ export class Services {
     };
   }
 
+  /** Starts a process, which need not listen on a port. */
+  launch(spec: ProcessSpec): ServiceProcess {
+    const service = this.launcher.spawn(spec);
+    this.onClose(() => service.kill());
+    return service;
+  }
+
+  /** Starts a service's process, and waits until it listens. */
   async spawn(spec: ProcessSpec): Promise<Running> {
     const lines: string[] = [];
-    const service = new ServiceProcess({ ...spec, onLine: (line) => lines.push(line) });
-    const stop = (): Promise<unknown> => service.kill();
-    this.stops.push(stop);
-    return { url: await service.url, process: service, log: () => lines.join('\n'), stop };
+    const onLine: ProcessSpec['onLine'] = (line, stream) => {
+      lines.push(line);
+      spec.onLine?.(line, stream);
+    };
+    const service = this.launch({ ...spec, onLine });
+    return { url: await service.url, process: service, log: () => lines.join('\n'), stop: () => service.kill() };
   }
 
   /** Registers something else that must stop with the services, such as a proxy. */

@@ -39,7 +39,7 @@ async function startInstalledFleet(): Promise<void> {
     script: fleet.at('node_modules/secagg/dist/tools/cli/main.js'),
     cwd: fleet.root,
     environment: { ...fleet.clock.environment, SECAGG_LOGINS_FILE: fleet.at('logins') },
-    wrap: (command) => [...command, 'fleet', 'up', fleet.name, '--coordinator', fleet.url, ...policy.split(' ')],
+    args: ['fleet', 'up', fleet.name, '--coordinator', fleet.url, ...policy.split(' ')],
   });
 }
 

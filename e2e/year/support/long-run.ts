@@ -97,10 +97,11 @@ export class LongRun {
   private async runRound(): Promise<number> {
     const { fleet, roundDays } = this;
     const period = roundDays.length;
-    await sendTraffic(fleet.nodes, period);
+    const nodes = NODES.map((id) => fleet.getNode(id));
+    await sendTraffic(nodes, period);
     const round = await fleet.runNextRound();
     roundDays.push(fleet.day);
-    await expectResult(fleet.getNode(NODES[period % NODES.length]), round, period);
+    await expectResult(nodes[period % nodes.length], round, period);
     return round;
   }
 

@@ -8,16 +8,13 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { RouterNodeClient } from '@secagg/client';
+import { type RouterNodeClient } from '@secagg/client';
 import { type Overview } from '@secagg/coordinator-api';
-import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { pollUntil } from '@secagg/test-support/wait';
-import { HELD_SLOT } from '@secagg/testbed/held-round';
 import { PASS_EVENT, SKIP_TIME_OPTIONS } from '@secagg/testbed/skipped-time';
-import { Fleet, NODE_DEFAULTS } from '../../support/fleet';
-import { type App, type Environment } from '../../support/services';
+import { Fleet } from '../../support/fleet';
 import { type Database } from './databases';
 import { ServiceLog, type Step } from './service-log';
 import { measureSqlite, type StorageUsage } from './storage-usage';
@@ -44,12 +41,12 @@ const ROUND_LEAD_MS = 20 * MINUTE_MS;
 /** A skip of this length ends every long poll. */
 const POLL_SKIP_MS = 30_000;
 const OVERVIEW_POLL_MS = 200;
+const SKIP_TIME = { NODE_OPTIONS: SKIP_TIME_OPTIONS };
 
 export class LongRunningFleet {
   readonly fleet = new Fleet(NODES);
   readonly log = new ServiceLog(() => this.day);
-  readonly nodes = new Map<string, RouterNodeClient>();
-  private readonly processes = new Map<string, ServiceProcess>();
+  private readonly launcher = this.fleet.services.launcher;
   private readonly startMs = this.fleet.clock.nowMs;
   private shiftMs = 0;
   private skippedToMs = 0;
@@ -57,7 +54,10 @@ export class LongRunningFleet {
   private epochLifetimeMs = DAY_MS;
   private latestRound = 0;
 
-  constructor(private readonly database: Database) {}
+  constructor(private readonly database: Database) {
+    this.fleet.program = findShippedProgram;
+    this.fleet.onLine = (party, line) => this.log.record(party, line);
+  }
 
   get day(): number {
     return (this.fleet.clock.nowMs - this.startMs) / DAY_MS;
@@ -79,9 +79,19 @@ export class LongRunningFleet {
     database.createEmpty(fleet.at('coordinator-data'));
     await this.startCoordinator();
     for (const id of NODES) await fleet.secagg(...(await fleet.invite(id)), '--json');
-    this.spawn('maintainer', 'cli', {}, ['fleet', 'maintain', '--json']);
+    fleet.services.launch({
+      name: 'maintainer',
+      script: findShippedProgram('cli'),
+      args: ['fleet', 'maintain', '--json'],
+      cwd: fleet.root,
+      environment: {
+        ...fleet.clock.environment,
+        NODE_OPTIONS: `${fleet.clock.environment.NODE_OPTIONS} ${SKIP_TIME_OPTIONS}`,
+      },
+      onLine: (line) => this.log.record('maintainer', line),
+    });
     await this.waitFor('the first pass of the maintainer', () => this.log.maintainerEvents.includes(PASS_EVENT));
-    await Promise.all(NODES.map((id) => this.startNode(id)));
+    await Promise.all(NODES.map((id) => fleet.startNode(id, SKIP_TIME)));
     await this.waitForSchedule();
   }
 
@@ -158,17 +168,17 @@ export class LongRunningFleet {
   }
 
   getNode(id: string): RouterNodeClient {
-    return this.nodes.get(id) as RouterNodeClient;
+    return this.fleet.node(id).client;
   }
 
   async measureCoordinator(): Promise<StorageUsage> {
-    return this.database.measure(this.getProcess('coordinator'));
+    return this.database.measure(this.launcher.get('coordinator'));
   }
 
   /** Measures the coordinator and each node. */
   async measureStorage(): Promise<Record<string, StorageUsage>> {
     const coordinator = await this.measureCoordinator();
-    const nodes = NODES.map((id) => [id, measureSqlite(this.getProcess(id), this.fleet.at(id, 'data'))] as const);
+    const nodes = NODES.map((id) => [id, measureSqlite(this.launcher.get(id), this.fleet.at(id, 'data'))] as const);
     return { coordinator, ...Object.fromEntries(nodes) };
   }
 
@@ -176,18 +186,16 @@ export class LongRunningFleet {
   async waitFor(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     const listFailures = (): string[] => [
       ...this.log.warnings,
-      ...[...this.processes].flatMap(([name, { isRunning }]) => (isRunning ? [] : `${name} has exited`)),
+      ...[...this.launcher.processes].flatMap(([name, { isRunning }]) => (isRunning ? [] : `${name} has exited`)),
     ];
     const isDone = await pollUntil(async () => listFailures().length > 0 || condition(), WAIT_LIMIT_MS);
     if (isDone && listFailures().length === 0) return;
-    const logs = [...this.processes].map(([name, service]) => `${name}:\n${service.readLogTail(5)}`);
+    const logs = [...this.launcher.processes].map(([name, service]) => `${name}:\n${service.readLogTail(5)}`);
     const cause = isDone ? listFailures().join('\n') : 'timed out';
     throw new Error(`while waiting for ${what} on day ${this.day.toFixed(2)}: ${cause}\n\n${logs.join('\n')}`);
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.nodes.values()].map((client) => client.close()));
-    await Promise.all([...this.processes.values()].map((service) => service.kill()));
     await this.fleet.close();
     this.database.close?.();
   }
@@ -199,7 +207,7 @@ export class LongRunningFleet {
     // The coordinator adds the database's offset to its own clock, so the opposite order would count the skip twice.
     this.fleet.clock.advance(ms);
     this.database.setClockShift?.(this.shiftMs);
-    for (const name of ['coordinator', ...NODES]) this.getProcess(name).signal('SIGUSR2');
+    for (const name of ['coordinator', ...NODES]) this.launcher.get(name).signal('SIGUSR2');
   }
 
   /**
@@ -236,14 +244,14 @@ export class LongRunningFleet {
     const { maintainerEvents: events } = this.log;
     const start = events.length;
     this.maintainedAtMs = this.fleet.clock.nowMs;
-    this.getProcess('maintainer').signal('SIGUSR2');
+    this.launcher.get('maintainer').signal('SIGUSR2');
     await this.waitFor('a pass of the maintainer', () => events.includes(PASS_EVENT, start));
     return ['policy', ...NODES].some((subject) => events.includes(`renewed ${subject}`, start));
   }
 
   private async restartCoordinator(whileStopped: () => void | Promise<void>): Promise<void> {
     this.log.isCoordinatorRestarting = true;
-    await this.getProcess('coordinator').kill();
+    await this.launcher.get('coordinator').kill();
     await whileStopped();
     await this.startCoordinator();
     await this.waitForSchedule();
@@ -255,31 +263,6 @@ export class LongRunningFleet {
   }
 
   private async startCoordinator(): Promise<void> {
-    const environment = { SECAGG_CONFIG: this.fleet.coordinatorFile, ...this.database.environment };
-    await this.spawn('coordinator', 'coordinator', environment).url;
-  }
-
-  private async startNode(id: string): Promise<void> {
-    const environment = { SECAGG_CONFIG: this.fleet.at(id, 'router-node.json'), ...NODE_DEFAULTS, ...HELD_SLOT };
-    const url = await this.spawn(id, 'router-node', environment).url;
-    this.nodes.set(id, new RouterNodeClient({ url, token: this.fleet.readNodeToken(id), timeoutMs: WAIT_LIMIT_MS }));
-  }
-
-  private spawn(name: string, program: App | 'cli', settings: Environment, args: string[] = []): ServiceProcess {
-    const { environment: clock } = this.fleet.clock;
-    const service = new ServiceProcess({
-      name,
-      script: findShippedProgram(program),
-      cwd: this.fleet.root,
-      environment: { ...settings, ...clock, NODE_OPTIONS: `${clock.NODE_OPTIONS} ${SKIP_TIME_OPTIONS}` },
-      wrap: (command) => [...command, ...args],
-      onLine: (line) => this.log.record(name, line),
-    });
-    this.processes.set(name, service);
-    return service;
-  }
-
-  private getProcess(name: string): ServiceProcess {
-    return this.processes.get(name) as ServiceProcess;
+    await this.fleet.startCoordinator({ ...SKIP_TIME, ...this.database.environment });
   }
 }

@@ -14,7 +14,7 @@ const SUCCESS_RATE = 0.8;
  */
 const countRequestsPerNode = (period: number): number => 500 + 100 * (period % 2);
 
-export async function sendTraffic(nodes: ReadonlyMap<string, RouterNodeClient>, period: number): Promise<void> {
+export async function sendTraffic(nodes: readonly RouterNodeClient[], period: number): Promise<void> {
   const count = countRequestsPerNode(period);
   const observations = Array.from({ length: count }, (_, i) => ({
     model: MODEL,
@@ -23,7 +23,7 @@ export async function sendTraffic(nodes: ReadonlyMap<string, RouterNodeClient>, 
     latency_s: 1 + (i % 5),
     ...(i % 10 === 0 && { id: `${period}-${i}`, quality: 0.8 }),
   }));
-  await Promise.all([...nodes.values()].map((node) => node.postObservations(observations)));
+  await Promise.all(nodes.map((node) => node.postObservations(observations)));
 }
 
 export async function expectResult(node: RouterNodeClient, round: number, period: number): Promise<void> {

@@ -13,7 +13,7 @@ import {
   type Role,
   SIGNED_ROUND_VERSION,
 } from '@secagg/schema/internal';
-import { cleanUpOnExit } from '@secagg/sandbox/launcher';
+import { cleanUpOnExit } from '@secagg/fixtures/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { ProcessFleet, type Scripts } from '@secagg/sandbox/process-fleet';
 import { random } from '@secagg/test-support/random';

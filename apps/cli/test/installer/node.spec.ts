@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { needsLinux } from '@secagg/test-support/platform';
 import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
@@ -27,7 +27,7 @@ const TLS_SITE = `
 jest.setTimeout(120_000);
 
 needsLinux(describe, 'systemd')('installing a node', () => {
-  const services: ServiceProcess[] = [];
+  const launcher = new Launcher();
   let url: string;
   let unreachable: string;
   let fleet: string;
@@ -35,14 +35,12 @@ needsLinux(describe, 'systemd')('installing a node', () => {
   const getFile = (id: string, directory = fleet): string => join(directory, `invitations/${id}.txt`);
 
   async function start(args: string[], environment: Record<string, string> = {}): Promise<number> {
-    const service = new ServiceProcess({
+    return launcher.spawn({
       name: args[0],
       script: findShippedProgram('cli'),
       environment,
-      wrap: (cli) => [...cli, ...args],
-    });
-    services.push(service);
-    return service.port;
+      args,
+    }).port;
   }
 
   beforeAll(async () => {
@@ -50,7 +48,7 @@ needsLinux(describe, 'systemd')('installing a node', () => {
     [fleet, otherFleet] = [await createFleet(url), await createFleet(url)];
     await start(['coordinator'], { SECAGG_CONFIG: join(fleet, 'parties/coordinator/coordinator.json') });
   });
-  afterAll(() => Promise.all(services.map((service) => service.stop())));
+  afterAll(() => launcher.stopAll());
 
   it('joins, and prints the guarantee and one next step', async () => {
     const machine = new TestMachine();

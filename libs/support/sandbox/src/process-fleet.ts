@@ -11,7 +11,7 @@ import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processe
 import { type Identity } from '@secagg/protocol/internal';
 import { type OpenRound, type RoundPhase } from '@secagg/schema';
 import { isFinalPhase, type OperatorRequest, roundConfigMessage } from '@secagg/schema/internal';
-import { Launcher } from './launcher';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { pollUntil } from '@secagg/test-support/wait';
 
 export interface Scripts {

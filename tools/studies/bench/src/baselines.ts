@@ -1,6 +1,6 @@
 /** Helpers for baselines, which measure HTTP or a database without Secagg. */
 import { type ServiceProcess } from '@secagg/fixtures/processes';
-import { type Launcher } from '@secagg/sandbox/launcher';
+import { type Launcher } from '@secagg/fixtures/launcher';
 
 /** Starts a bare Node.js server. `handler` is the source text of a function body that has `request` and `response`. */
 export function startBareServer(launcher: Launcher, handler: string): ServiceProcess {

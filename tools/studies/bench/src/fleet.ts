@@ -4,7 +4,7 @@ import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processe
 import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { type AuditedRound, auditTranscript } from '@secagg/protocol';
 import { clusterTerms, type Identity } from '@secagg/protocol/internal';
-import { cleanUpOnExit } from '@secagg/sandbox/launcher';
+import { cleanUpOnExit } from '@secagg/fixtures/launcher';
 import { ProcessFleet, type Scripts as FleetScripts } from '@secagg/sandbox/process-fleet';
 import { type PartyId } from '@secagg/schema';
 import { type Role } from '@secagg/schema/internal';

@@ -6,7 +6,7 @@ import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes
 import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { createEmptyFixture, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type UnsafeDraw } from '@secagg/test-support/random';
-import { Launcher } from '@secagg/sandbox/launcher';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { type Role } from './points';
 import { readFileTree, losePower } from './power/power-loss';

@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { cleanUpOnExit } from '@secagg/sandbox/launcher';
+import { cleanUpOnExit } from '@secagg/fixtures/launcher';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { count, formatStack } from '@secagg/sandbox/report';
 import { pollUntil } from '@secagg/test-support/wait';

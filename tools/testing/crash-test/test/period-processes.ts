@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Launcher } from '@secagg/sandbox/launcher';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { freePort } from '@secagg/test-support/ports';
 import { PeriodFleet, type PeriodPolicy, type PublishedCounts, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 

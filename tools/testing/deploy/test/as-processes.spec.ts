@@ -91,7 +91,7 @@ describe('with the settings from the systemd unit', () => {
     const service = new ServiceProcess({
       name,
       script: findShippedProgram('cli'),
-      wrap: (node) => [...node, command],
+      args: [command],
       environment: { ...environment, SECAGG_MONITOR_PORT: String(monitor) },
     });
     await service.port;

@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { freePort } from '@secagg/test-support/ports';
 import { lastRelease } from '@secagg/testbed/last-release';
 import { compose } from '../src/compose';
@@ -15,17 +16,13 @@ type Environment = Readonly<Record<string, string>>;
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-compose-trial-'));
 const cwd = join(root, 'trial');
-const services: ServiceProcess[] = [];
+const launcher = new Launcher();
 let coordinator: URL;
 let node: URL;
 
 function start(command: readonly string[], environment: Environment): ServiceProcess {
-  const service = new ServiceProcess({ name: command.join(' '), script: CLI, cwd, environment, wrap: () => command });
-  services.push(service);
-  return service;
+  return launcher.spawn({ name: command.join(' '), script: CLI, cwd, environment, wrap: () => command });
 }
-
-const stopAll = (): Promise<unknown> => Promise.all(services.splice(0).map((service) => service.stop()));
 
 beforeEach(async () => {
   mkdirSync(join(cwd, 'data/coordinator'), { recursive: true });
@@ -33,7 +30,7 @@ beforeEach(async () => {
   node = new URL(`http://127.0.0.1:${await freePort()}`);
 });
 afterEach(async () => {
-  await stopAll();
+  await launcher.stopAll();
   rmSync(cwd, { recursive: true });
 });
 afterAll(() => rmSync(root, { recursive: true }));
@@ -99,7 +96,7 @@ describe('Compose with invitations', () => {
       SECAGG_DATA_DIR: 'data/coordinator',
     }).port;
     secagg(`join ${coordinator.origin} @fleet/invitations.txt --dir data/router-0/node`);
-    await stopAll();
+    await launcher.stopAll();
     const headers = await startCompose();
     expect([await readStatus(headers), await readStatus()]).toEqual([200, 401]);
     expect(readFileSync(join(cwd, 'fleet/policy.cbor'))).toEqual(policy);

@@ -13,7 +13,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { needsLinux } from '@secagg/test-support/platform';
 import { freePort } from '@secagg/test-support/ports';
@@ -33,7 +34,7 @@ needsLinux(describe, '/proc')("the node's image", () => {
   const volume = join(root, 'volume');
   /** Represents /app. In `root`, the commands would find the fleet's directory. */
   const cwd = join(root, 'app');
-  const services: ServiceProcess[] = [];
+  const launcher = new Launcher();
   const log: string[] = [];
   let url: string;
   let image: Environment;
@@ -51,8 +52,7 @@ needsLinux(describe, '/proc')("the node's image", () => {
 
   function start(script: string, environment: Environment): ServiceProcess {
     const onLine = (line: string): void => void log.push(line);
-    services.push(new ServiceProcess({ name: 'service', script, cwd, environment, onLine }));
-    return services[services.length - 1];
+    return launcher.spawn({ name: 'service', script, cwd, environment, onLine });
   }
 
   async function restart(environment: Environment): Promise<void> {
@@ -79,7 +79,7 @@ needsLinux(describe, '/proc')("the node's image", () => {
     run(CLI, {}, 'fleet', 'init', 'acme', '--dir', join(root, 'fleet'), ...options.split(' '));
   });
   afterAll(async () => {
-    await Promise.all(services.map((service) => service.stop()));
+    await launcher.stopAll();
     rmSync(root, { recursive: true });
   });
 
@@ -159,8 +159,7 @@ needsLinux(describe, '/proc')("the node's image", () => {
     const other = join(root, 'other');
     const environment = { ...image, SECAGG_PORT: '0', SECAGG_DATA_DIR: join(other, 'node/data') };
     const args = ['join', url, `@${root}/fleet/invitations/lagos.txt`, '--dir', join(other, 'node'), '--start'];
-    const earlier = new ServiceProcess({ name: 'join', script: CLI, environment, wrap: (cli) => [...cli, ...args] });
-    services.push(earlier);
+    const earlier = launcher.spawn({ name: 'join', script: CLI, environment, args });
     await earlier.port;
     await earlier.stop();
     await start(NODE, { ...environment, SECAGG_DATA_DIR: other }).port;
@@ -220,7 +219,7 @@ needsLinux(describe, '/proc')("the node's image", () => {
   });
 
   describe('on a joined volume without the coordinator', () => {
-    beforeAll(() => Promise.all(services.map((service) => service.stop())));
+    beforeAll(() => launcher.stopAll());
 
     it.each([
       ['its invitation', () => ({ SECAGG_INVITATION: readInvitation('berlin') })],

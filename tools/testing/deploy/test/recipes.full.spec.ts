@@ -5,7 +5,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { findContainers, getEnvironment, helm, releasedValues, renderChart, sharedValues, values } from '../src/chart';
 import { sharedCompose } from '../src/compose';
 import { CLI, workspace } from '../src/files';
@@ -15,7 +16,7 @@ type Environment = Readonly<Record<string, string>>;
 
 const TOKEN = 'the-token-of-all-replicas';
 const root = mkdtempSync(join(tmpdir(), 'secagg-recipes-'));
-const services: ServiceProcess[] = [];
+const launcher = new Launcher();
 let composeNode: ServiceProcess;
 
 /** Starts a node with the paths of its container moved into a new directory. */
@@ -26,15 +27,13 @@ function startNode(name: string, environment: Environment, wrap: (run: readonly 
     ([key, value]) => [key, value.replace(/^\//, `${root}/${name}/`)] as const,
   );
   const ports = { SECAGG_PORT: '0', SECAGG_MONITOR_PORT: '' };
-  const service = new ServiceProcess({
+  return launcher.spawn({
     name,
     script: CLI,
     cwd,
     wrap,
     environment: { ...Object.fromEntries(relocated), ...ports },
   });
-  services.push(service);
-  return service;
 }
 
 /** Returns the HTTP statuses that a proxy gets with the right token and with a wrong one. */
@@ -56,7 +55,7 @@ beforeAll(async () => {
   await composeNode.port;
 }, 120_000);
 afterAll(async () => {
-  await Promise.all(services.map((service) => service.stop()));
+  await launcher.stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 

@@ -3,13 +3,14 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { CLI, readDeployText } from '../src/files';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-units-'));
-const services: ServiceProcess[] = [];
+const launcher = new Launcher();
 
 function startUnit(name: string, environmentFile: Readonly<Record<string, string>> = {}): ServiceProcess {
   const unit = readDeployText(`systemd/secagg-${name}.service`).replace(/\/(etc|var)\//g, `${root}$&`);
@@ -17,19 +18,17 @@ function startUnit(name: string, environmentFile: Readonly<Record<string, string
     [...unit.matchAll(new RegExp(`^${key}=(.*)$`, 'gm'))].map(([, value]) => value).join(' ');
   mkdirSync(join(root, 'var/lib', read('StateDirectory')), { recursive: true });
   const command = read('ExecStart').replace('/opt/secagg/bin/secagg', '"$@"');
-  const service = new ServiceProcess({
+  return launcher.spawn({
     name,
     script: CLI,
     cwd: read('WorkingDirectory'),
     environment: environmentFile,
     wrap: (cli) => ['sh', '-c', `exec env ${read('Environment')} SECAGG_MONITOR_PORT= ${command}`, 'sh', ...cli],
   });
-  services.push(service);
-  return service;
 }
 
 afterAll(async () => {
-  await Promise.all(services.map((service) => service.stop()));
+  await launcher.stopAll();
   rmSync(root, { recursive: true, force: true });
 });
 
@@ -44,5 +43,5 @@ it('admits an invited node, and stops every unit cleanly', async () => {
   await startUnit('join', { COORDINATOR_URL: url, SECAGG_ID: 'eu-0', SECAGG_PORT: '0' }).port;
   const maintainer = startUnit('maintainer');
   await eventually('the approval', () => maintainer.readLogTail().includes('approved eu-0'));
-  for (const service of services) expect(await service.stop()).toEqual({ code: 0, signal: null });
+  for (const service of launcher.processes.values()) expect(await service.stop()).toEqual({ code: 0, signal: null });
 });

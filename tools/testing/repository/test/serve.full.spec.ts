@@ -4,14 +4,15 @@ import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import { root } from '../src/tree';
 
 const script = join(root, 'tools/serve.mjs');
-const started: ServiceProcess[] = [];
+const launcher = new Launcher();
 let cwd: string;
 
 beforeEach(() => {
@@ -19,14 +20,12 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  await Promise.all(started.splice(0).map((service) => service.kill()));
+  await launcher.killAll();
   removeDirectory(cwd);
 });
 
 function serve(name: string, environment: Record<string, string>): ServiceProcess {
-  const service = new ServiceProcess({ name, script, cwd, environment, wrap: (command) => [...command, name] });
-  started.push(service);
-  return service;
+  return launcher.spawn({ name, script, cwd, environment, args: [name] });
 }
 
 it('starts both services in one fleet, in which they become ready', async () => {

@@ -37,7 +37,7 @@ export class ComparingNode {
     this.process = new ServiceProcess({
       name: 'secagg start',
       script: CLI,
-      wrap: (command) => [...command, 'start', '--dir', this.directory, ...options],
+      args: ['start', '--dir', this.directory, ...options],
       onLine: (line) => (this.output += `${line}\n`),
       environment,
     });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { getCpuSeconds, type ServiceProcess } from '@secagg/fixtures/processes';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
-import { cleanUpOnExit } from '@secagg/sandbox/launcher';
+import { cleanUpOnExit } from '@secagg/fixtures/launcher';
 import { HOUR_MS, REQUESTS_PER_PAIR, ROWS_PER_NODE } from '@secagg/schema/internal';
 import { BenchFleet, type Scripts } from '../fleet';
 import { postJson } from '../http/ranking';

@@ -1,6 +1,6 @@
 /** Measures the unavoidable HTTP and disk cost of a contribution, as a lower bound for the coordinator. */
 import { rmSync } from 'node:fs';
-import { type Launcher } from '@secagg/sandbox/launcher';
+import { type Launcher } from '@secagg/fixtures/launcher';
 import Database from 'libsql';
 import { Pool } from 'undici';
 import { measureRate, startBareServer } from '../baselines';

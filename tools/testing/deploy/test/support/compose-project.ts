@@ -4,7 +4,8 @@
  */
 import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { compose } from '../../src/compose';
 import { deployPath, findExecutable } from '../../src/files';
 import { type Buildah, exec, type ImageConfig } from './buildah';
@@ -21,7 +22,7 @@ interface Container {
 export class ComposeProject {
   private readonly containers = new Map<string, Container>();
   private readonly namespaces: string[] = [];
-  private readonly processes: ServiceProcess[] = [];
+  private readonly launcher = new Launcher();
 
   constructor(private readonly buildah: Buildah) {}
 
@@ -45,14 +46,12 @@ export class ComposeProject {
   start(name: string): ServiceProcess {
     const { image, prefix } = this.getContainer(name);
     const { entrypoint = image.Entrypoint, command = [] } = compose.services[name];
-    const started = new ServiceProcess({
+    return this.launcher.spawn({
       name,
       script: IP,
       environment: this.buildah.environment,
       wrap: () => [IP, ...prefix, ...entrypoint, ...command],
     });
-    this.processes.push(started);
-    return started;
   }
 
   /** Runs a command in a service's container and returns its output. Rejects if the command fails. */
@@ -67,7 +66,7 @@ export class ComposeProject {
   }
 
   async remove(): Promise<void> {
-    await Promise.all(this.processes.map((started) => started.stop()));
+    await this.launcher.stopAll();
     for (const namespace of this.namespaces) await ip(`netns delete ${namespace}`);
   }
 

@@ -1,7 +1,8 @@
 /** Runs a pod's Secagg container as a process, with its own command, variables and Secrets. Paths and ports change. */
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { HELD_SLOT } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type Container, type Pod } from '../../src/chart';
@@ -14,7 +15,7 @@ export type Secrets = Readonly<Record<string, Readonly<Record<string, string | B
 
 export class PodRunner {
   readonly clock = new ShiftedClock();
-  private readonly processes: ServiceProcess[] = [];
+  private readonly launcher = new Launcher();
 
   constructor(
     private readonly directory: string,
@@ -44,7 +45,7 @@ export class PodRunner {
       ...this.readVariables(name, container, secrets),
     };
     const { command = ['node', 'main.js'], args = [], workingDir = '/app' } = container;
-    const started = new ServiceProcess({
+    return this.launcher.spawn({
       name,
       script: join(root, 'app/main.js'),
       cwd: relocate(workingDir),
@@ -58,12 +59,10 @@ export class PodRunner {
         ...(image === 'router-node' && { ...HELD_SLOT, ...this.clock.environment }),
       },
     });
-    this.processes.push(started);
-    return started;
   }
 
   async stopAll(): Promise<void> {
-    await Promise.all(this.processes.map((started) => started.stop()));
+    await this.launcher.stopAll();
   }
 
   private mountVolumes(root: string, { volumes }: Pod, { volumeMounts }: Container, secrets: Secrets): void {

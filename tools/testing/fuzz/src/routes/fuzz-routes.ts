@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Launcher } from '@secagg/sandbox/launcher';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { random, UnsafeDraw } from '@secagg/test-support/random';
 import { type Bytes } from '@secagg/schema';
 import {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { ServiceProcess } from '@secagg/fixtures/processes';
+import { Launcher } from '@secagg/fixtures/launcher';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '../held-round';
@@ -35,7 +35,7 @@ const WAIT_LIMIT_MS = 300_000;
 class Recorder {
   private readonly root = realpathSync(mkdtempSync(join(tmpdir(), 'secagg-recording-')));
   private readonly clock = new ShiftedClock();
-  private readonly processes: ServiceProcess[] = [];
+  private readonly launcher = new Launcher();
   private readonly nodes = new Map<string, { readonly url: string; readonly directory: string }>();
   private url = '';
   private cluster = '';
@@ -62,7 +62,7 @@ class Recorder {
     await this.report(20);
     const responses = await this.readResponses();
     await this.exportFiles();
-    for (const service of this.processes.splice(0).reverse()) await service.stop();
+    for (const service of [...this.launcher.processes.values()].reverse()) await service.stop();
     if (databaseUrl) await this.exec('pg_dump', ['--no-owner', '--file', 'coordinator.sql', databaseUrl]);
     rmSync(join(this.root, COORDINATOR_DIRECTORY, 'manual.json'));
     const { cluster, token } = this;
@@ -70,7 +70,7 @@ class Recorder {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.processes.map((service) => service.kill()));
+    await this.launcher.killAll();
     rmSync(this.root, { recursive: true });
   }
 
@@ -185,9 +185,7 @@ class Recorder {
 
   private start(name: 'coordinator' | 'router-node', file: string, settings: Record<string, string>): Promise<string> {
     const environment = { ...this.clock.environment, ...settings, SECAGG_CONFIG: join(this.root, file) };
-    const service = new ServiceProcess({ name, script: this.findProgram(name), cwd: this.root, environment });
-    this.processes.push(service);
-    return service.url;
+    return this.launcher.spawn({ name: file, script: this.findProgram(name), cwd: this.root, environment }).url;
   }
 
   private async run(line: string): Promise<Record<string, unknown>> {
