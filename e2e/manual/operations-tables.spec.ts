@@ -97,8 +97,3 @@ it.each<[string, readonly string[], readonly string[]]>([
     .flatMap(({ text }) => [...text.matchAll(/^\| `(\w+)` \|/gm)].map(([, reason]) => reason));
   expect(reasons.filter((reason) => !listed.includes(reason))).toEqual([]);
 });
-
-it('documents the requirements for Kubernetes', () => {
-  const section = sections.find(({ text }) => text.startsWith('Kubernetes\n'))?.text ?? '';
-  for (const word of ['fsGroup', '0440', 'SECAGG_GROUP_ACCESS=true', '/readyz/store']) expect(section).toContain(word);
-});

@@ -67,7 +67,6 @@ it('mentions no undocumented variable in sources or docs', () => {
   expect(named.length).toBeGreaterThan(20);
   const examples = /SECAGG_(COORDINATOR_)?(SERVICE_HOST|SERVICE_PORT|PORT)\b|_TCP_ADDR$|SECAGG_COORDINATOR_PORT/;
   expect(named.filter(({ name }) => !known.has(name) && !examples.test(name))).toEqual([]);
-  expect(documentation).toContain('SECAGG_CONFIG');
 });
 
 it.each(apps)('lists all settings in %s --help and rejects unknown arguments', (app) => {

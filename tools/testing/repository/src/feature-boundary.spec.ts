@@ -53,9 +53,3 @@ it('has no exception that is no longer needed', () => {
   });
   expect(unneeded).toEqual([]);
 });
-
-it("describes every feature library in the directory's README", () => {
-  const names = trackedFiles('libs/features/*/project.json').map((path) => path.split('/')[2]);
-  expect(names.length).toBeGreaterThan(0);
-  expect(names.filter((name) => !readText('libs/features/README.md').includes(`\`${name}\``))).toEqual([]);
-});

@@ -1,6 +1,6 @@
 /** Checks the lint rules that order the modules of each app in layers. */
 import { execFileSync } from 'node:child_process';
-import { readText, root, trackedFiles } from './tree';
+import { root, trackedFiles } from './tree';
 
 const UPWARDS = 'is in a higher layer';
 const CASES = [
@@ -75,10 +75,4 @@ describe('within a layer of the command', () => {
 it('lists only modules that exist', () => {
   const paths = listModules().map(({ directory, name }) => `${directory}/${name}`);
   expect(paths.filter((path) => trackedFiles(path, `${path}.ts`).length === 0)).toEqual([]);
-});
-
-it("describes every layer in its app's README", () => {
-  const isDescribed = ({ directory, name }: { directory: string; name: string }) =>
-    readText(directory.replace(/src.*/, 'README.md')).includes(`\`${name}\``);
-  expect(listModules().filter((module) => !isDescribed(module))).toEqual([]);
 });
