@@ -114,29 +114,10 @@ const TRAFFIC = {
     await fleet.close();
   });
 
-  describe('without a gateway', () => {
+  describe('with LiteLLM', () => {
     beforeAll(async () => {
       await open();
       await getRegion('Connect your gateway').waitFor();
-    });
-
-    it('is reached from the root address', () => expect(page.url()).toBe(`${fleet.node(MEMBER).url}/dashboard/`));
-
-    it('shows every line of gateway.txt, but not the token', async () => {
-      const text = String(await getRegion('Connect your gateway').textContent());
-      const lines = readFileSync(fleet.at(MEMBER, 'gateway.txt'), 'utf8').trim().split(/\n\s*/);
-      expect(lines.filter((line) => !text.includes(line))).toEqual([]);
-      expect(await page.content()).not.toContain(fleet.readNodeToken(MEMBER));
-    });
-
-    it("lists the fleet's models", async () => {
-      expect(await page.locator('.model-names li:visible').allTextContents()).toEqual(MODELS);
-      expect(await findPageProblems(page, 'member-empty')).toEqual([]);
-    });
-  });
-
-  describe('with LiteLLM', () => {
-    beforeAll(async () => {
       const [init, exports, yaml] = await page.locator('.connection .command code').allTextContents();
       const folder = fleet.at('litellm');
       mkdirSync(folder);

@@ -1,4 +1,4 @@
-/** The values of `--verified-inputs` that the command rejects. owners.spec.ts covers `on` and `off`. */
+/** The values of `--verified-inputs` that the command rejects. owners.full.spec.ts covers `on` and `off`. */
 import { secagg } from '../../apps/cli/test/support/secagg';
 
 it.each(['fleet init demo --models m --dry-run', 'fleet up demo --models m --dry-run', 'fleet policy --cluster eu'])(

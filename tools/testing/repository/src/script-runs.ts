@@ -21,7 +21,7 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   simulate: { args: '--routers 10 --dimension 4 --committee 4 --threshold 2', prints: /router_cpu_ms/ },
   bench: { args: '--only accumulation_d100000_ms', prints: /accumulation_d100000_ms +\d/ },
   load: { args: '--routers 4 --seconds 1 --factor 0', prints: /sum verified/ },
-  // fuzz.full.spec.ts and routes.spec.ts run the same targets with more inputs.
+  // fuzz.full.spec.ts and routes.full.spec.ts run the same targets with more inputs.
   fuzz: { args: '--help', prints: /Usage: fuzz/ },
   'task-weights': {
     args: '--evaluate --prompts tools/testing/repository/test/prompts.jsonl',
@@ -29,7 +29,7 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   },
   // The script only passes its options to replicas.full.spec.ts, which CI runs with 80 routers.
   'replica-test': { args: '--help', prints: /Usage: / },
-  // crash-test.spec.ts runs the same code with random kills.
+  // crash-test.full.spec.ts runs the same code with random kills.
   'crash-test': { args: '--list', prints: /^router before-durable:observations-accepted$/m },
   // simulator.full.spec.ts runs seeds with the same program.
   simulator: { args: '--help', prints: /Usage: / },
@@ -60,6 +60,6 @@ export const RUN_ELSEWHERE: Readonly<Record<string, readonly [file: string, text
   settings: ['e2e/manual/settings-table.spec.ts', "settings-table.mjs', ['--check']"],
   reference: ['e2e/manual/settings-table.spec.ts', "reference-tables.mjs', ['--check']"],
   metrics: ['tools/testing/deploy/src/alerts.full.spec.ts', "metrics-table.mjs'), '--check'"],
-  release: ['tools/testing/repository/src/release.spec.ts', "'run', 'release'"],
+  release: ['tools/testing/repository/src/release.full.spec.ts', "'run', 'release'"],
   pack: ['tools/build/packages/test/outside-projects.full.spec.ts', "'npm', 'run', 'pack'"],
 };

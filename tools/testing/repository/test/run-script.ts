@@ -1,6 +1,6 @@
 /**
  * Runs the scripts in package.json. The programs are built once and then started directly, because each start of Nx
- * takes seconds. build-scripts.spec.ts tests the bootstrap that normally connects the two.
+ * takes seconds. build-scripts.full.spec.ts tests the bootstrap that normally connects the two.
  */
 import { exec } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
