@@ -22,7 +22,6 @@ checkPackagedPrograms();
 const settingsByApp = Object.fromEntries(apps.map((app) => [app, listSettings(app, '--settings')]));
 const appSettings = Object.values(settingsByApp).flat();
 const rows = [...appSettings, ...listSettings(cli, 'settings')];
-const documentation = readFileSync(join(workspace, 'docs/reference/configuration.md'), 'utf8');
 
 it('documents the settings exactly as the executables list them', () => {
   const { status, stderr } = run('tools/build/settings-table.mjs', ['--check']);
