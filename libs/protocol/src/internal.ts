@@ -290,7 +290,6 @@ export {
   findPeriodsConflict,
   getCarryingMinimum,
   getPeriodMinimum,
-  getPeriodQuorum,
   listRouters,
 } from './core/round/periods';
 export { advanceSchedule, findAttemptTime, planCarried, type SpanSchedule } from './core/round/span-schedule';

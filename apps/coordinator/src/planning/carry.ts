@@ -1,9 +1,8 @@
 /** Adds the totals that are due to a round's plan (docs/reference/rounds.md, "Carried totals"). */
 import {
   type CoordinatorState,
-  countRouters,
   getCarryingMinimum,
-  getPeriodQuorum,
+  getPeriodMinimum,
   pastRounds,
   planCarried,
   PREPARATION_MS,
@@ -43,13 +42,13 @@ export function planCarrying(
   // A restored journal can lack a round that has already tried these totals again.
   const rounds = spans.rounds.filter(({ endMs }) => endMs > (numbering.restoredAtMs ?? 0));
   const layout = withActiveFields(view, plan);
-  const routers = countRouters(view, policy);
+  const quorum = getPeriodMinimum(view, policy);
   const carried = planCarried(
     { ...spans, rounds },
     { layout, startMs: period.startMs, nowMs },
-    { retained: new Map(retained), quorum: getPeriodQuorum(routers) },
+    { retained: new Map(retained), quorum },
   );
-  const minimum = getCarryingMinimum(routers, carried);
+  const minimum = getCarryingMinimum(quorum, carried);
   if (!carried || minimum > plan.maxParticipants) return plain;
   const coordinates = carried.rounds.length * layout.keys.length * layout.fields.length;
   return {

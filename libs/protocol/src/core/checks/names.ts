@@ -54,11 +54,13 @@ export const checks = {
   'policy.verified_inputs': 'the round verifies inputs, within the limits of the policy, if the policy requires it',
   // Periods
   'period.length': 'the round has a period exactly if the policy requires one, and the period is long enough',
-  'carry.participants': "three quarters of the cluster's routers supply each earlier period that a round carries",
   'period.participants': "a round with a period opens one sum over at least three quarters of the cluster's routers",
   'period.mark': 'a router contributes to a period only if it still has all of its data from that period',
   'period.elapsed': "at least nine tenths of a period have passed on the router's own clock",
   'period.attempts': 'a router prepares a limited number of rounds within the length of one period',
+  // Carried totals
+  'carry.participants': 'each earlier period that a round carries has as many routers as any period requires',
+  'carry.totals': 'a router carries all the totals that a round names for it, and only if they stayed encrypted',
   // A party's own limits, which apply in addition to the policy
   'limits.privacy_unit': 'the round uses the privacy unit that this router requires',
   'limits.accepted_terms': "the policy is not weaker than the terms that this router's owner has accepted",

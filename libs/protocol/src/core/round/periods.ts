@@ -10,9 +10,9 @@ import { createPolicyCheck } from './privacy';
 /** Returns how many of a cluster's routers must take part in a round with a period. */
 export const getPeriodQuorum = (routers: number): number => Math.ceil((3 * routers) / 4);
 
-/** Returns the number of participants among which the routers that carry each earlier round still form that quorum. */
-export const getCarryingMinimum = (routers: number, carried: Carried | undefined): number =>
-  getPeriodQuorum(routers) + Math.max(0, ...(carried?.rounds ?? []).map(({ without = [] }) => without.length));
+/** Returns the number of participants among which the routers that carry each earlier round still reach `minimum`. */
+export const getCarryingMinimum = (minimum: number, carried: Carried | undefined): number =>
+  minimum + Math.max(0, ...(carried?.rounds ?? []).map(({ without = [] }) => without.length));
 
 /** Returns the number of routers that the roster assigns to a cluster. */
 export const countRouters = (view: FleetView, policy: ClusterPolicy): number => listRouters(view, policy).length;
@@ -42,7 +42,7 @@ export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config:
     announced >= minimum,
     `periods require a minimum of ${minimum} routers, got ${announced}`,
   );
-  const carrying = getCarryingMinimum(countRouters(view, policy), config.carried);
+  const carrying = getCarryingMinimum(minimum, config.carried);
   rejectUnless(
     'carry.participants',
     announced >= carrying,

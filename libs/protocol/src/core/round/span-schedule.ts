@@ -113,7 +113,7 @@ export function advanceSchedule(
 export interface Carriers {
   /** The routers that are expected to take part, each with the rounds that it has retained. */
   readonly retained: ReadonlyMap<string, { has(round: number): boolean }>;
-  /** Three quarters of the cluster's routers. */
+  /** The lowest minimum of participants that a period may have. */
   readonly quorum: number;
 }
 
