@@ -81,8 +81,8 @@ export async function enterRound(
   const { config } = round;
   if (config.layout.vector) router.vectors.learn(config.layout.vector, config.round);
   else router.values.learn(config.layout);
-  router.retained.check(config, round.policy.layout);
   const slot = chooseSlot(config, { ...router.config, pairs: round.policy.layout?.pairs }, seenAtMs);
+  router.retained.check(config, round.policy.layout, slot.sendAtMs);
   router.periods.admitAttempt(config, checkedAtMs);
   router.retained.enter(config);
   const preparation = prepareRound(router, { open, round, checkedAtMs }, slot, signal);

@@ -57,22 +57,31 @@ export class RetainedRounds {
     const nowMs = this.node.now();
     this.prune(layout, nowMs);
     // Until its deadline, the existence of a contribution would reveal that it is ready.
-    const isCarrying = [...this.journal.state.participations.values()]
-      .filter(({ outcome }) => outcome === undefined)
-      .map(readConfig)
-      .some(({ carried, deadline_ms: deadlineMs }) => carried && deadlineMs < nowMs);
-    if (isCarrying || this.node.config.requestsPerRequester !== undefined) return [];
+    const isWaiting = this.listUnsettled().some(({ deadline_ms: deadlineMs }) => deadlineMs < nowMs);
+    if (isWaiting || this.node.config.requestsPerRequester !== undefined) return [];
     const verified = [...this.rounds.values()].filter(({ isVerified }) => isVerified);
     return verified.slice(-MAX_CARRIED_ROUNDS).map(({ round }) => round);
   }
 
-  /** Throws `policy` if the round names an earlier one that this node must carry, but has not retained. */
-  check({ round, carried }: RoundConfig, layout: SignedLayout | undefined): void {
-    if (!carried) return;
+  /**
+   * Throws `policy` if this node must carry totals that it lacks, or could lose before its slot. The store reads them
+   * after the period's rows, so a later rejection would reveal how much data the node has.
+   */
+  check({ cluster, round, carried }: RoundConfig, layout: SignedLayout | undefined, sendAtMs: number): void {
+    const required = carried?.rounds.filter(({ without }) => !without?.some((id) => id === this.node.config.id)) ?? [];
+    if (required.length === 0) return;
+    const unsettled = this.listUnsettled().at(0);
+    if (unsettled) throw createCarryError(round, `round ${unsettled.round} has no outcome yet`);
     const retained = new Set(this.list(layout));
-    const isExempt = (without: readonly string[] = []): boolean => without.includes(this.node.config.id);
-    const missing = carried.rounds.find((entry) => !retained.has(entry.round) && !isExempt(entry.without));
+    const lastsUntilSlot = (earlier: number): boolean =>
+      (this.rounds.get(getRoundKey(cluster, earlier))?.timeMs ?? -Infinity) + MAX_CARRY_MS >= sendAtMs;
+    const missing = required.find((entry) => !retained.has(entry.round) || !lastsUntilSlot(entry.round));
     if (missing) throw createCarryError(round, `it has not retained round ${missing.round}`);
+  }
+
+  /** The outcome of any of these rounds can delete totals. */
+  private listUnsettled(): RoundConfig[] {
+    return [...this.journal.state.participations.values()].filter(({ outcome }) => !outcome).map(readConfig);
   }
 
   private prune(layout: SignedLayout | undefined, nowMs: number): void {

@@ -68,6 +68,8 @@ export const createCarryError = (round: number, cause: string): SecaggError =>
 
 export interface Carrier {
   readonly router: string;
+  /** The router's own limit on a pair's requests. The period's own totals must be within it. */
+  readonly pairLimit?: number | undefined;
   /** Returns the totals of an earlier round, if the router has verified that they stayed encrypted. */
   getRetained(round: number): RetainedTotals | undefined;
 }
@@ -117,7 +119,7 @@ export function carryTotals(config: CarryingRound, vector: Float64Array, own: Pe
       for (const f of offsets[value]) sent[f] = total > limit ? (span[f] * limit) / total : span[f];
       return Math.min(total, limit);
     };
-    const requests = sendWithin('requests', 0, getPairLimit(layout, keys[k]));
+    const requests = sendWithin('requests', 0, Math.min(getPairLimit(layout, keys[k]), carrier.pairLimit ?? Infinity));
     // The proof allows no more scores than requests.
     if (scores > 0) sendWithin('scores', scoreCount, Math.min(requests, findScoreLimit(fields) ?? Infinity));
     // At the limit, a request with a rounded rate would also rescale the other measures, which the norm does not cover.

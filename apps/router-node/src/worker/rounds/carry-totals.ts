@@ -1,7 +1,7 @@
 /** Applies the rules for carried totals to a round's data (docs/design/protocol.md, "Carried totals"). */
 import { roundKey } from '@secagg/protocol/internal';
 import { type RoundConfig } from '@secagg/schema';
-import { carriesTotals, carryTotals, createCarryError, splitTotals } from '@secagg/schema/internal';
+import { carriesTotals, carryTotals, splitTotals } from '@secagg/schema/internal';
 import { type CarriedTotals } from '../../store/observations/claims/carried-totals';
 import { type ObservationStoreOptions } from '../messages';
 import { type ChosenData } from './choose-data';
@@ -15,20 +15,20 @@ export function applyCarrying(
   table: CarriedTotals,
   { config: settings, identity }: ObservationStoreOptions,
   config: RoundConfig,
-  { vector, unscaled }: Pick<ChosenData, 'vector' | 'unscaled'>,
+  { vector, unscaled, pairLimit }: Pick<ChosenData, 'vector' | 'unscaled' | 'pairLimit'>,
   nowMs: number,
 ): void {
   const { cluster, layout, start_ms: startMs } = config;
   if (startMs === undefined || !carriesTotals(layout.fields)) return;
   // A limit per requester cannot be applied to totals.
   const retains = settings.requestsPerRequester === undefined;
-  if (config.carried && table.isCarrying)
-    throw createCarryError(config.round, 'another round that carries totals has no outcome yet');
+  const canCarry = retains && !table.isCarrying;
   const own = unscaled ?? { totals: vector, isRounded: false };
   const totals = splitTotals(layout, startMs, own);
   carryTotals(config, vector, own, {
     router: identity.id,
-    getRetained: (round) => (retains ? table.get(roundKey(cluster, round), layout, nowMs) : undefined),
+    pairLimit,
+    getRetained: (round) => (canCarry ? table.get(roundKey(cluster, round), layout, nowMs) : undefined),
   });
   if (retains) table.put(config, totals);
 }

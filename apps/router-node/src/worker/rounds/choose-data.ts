@@ -36,6 +36,8 @@ export interface ChosenData {
   readonly vector: Float64Array;
   /** The totals of signals before they were scaled to the limits. Observations are never scaled. */
   readonly unscaled?: PeriodTotals;
+  /** The most observations that the node counts for a signed pair with a quota, after its owner's limits. */
+  readonly pairLimit?: number;
   /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
   readonly observations: number;
   /** The number of requests in the listed pairs of signals. Undefined unless the round uses signals. */
@@ -168,6 +170,7 @@ function chooseFromPlaces(tables: Tables, sampler: QuotaSampler, config: RoundCo
       const { sum, selected, warnings } = yield* reader.read();
       return {
         vector: sum.vector,
+        pairLimit: sampler.quota.requests,
         observations: sum.rows,
         warnings,
         expired: { ...estimate.expired, unsampled: listed - selected },
