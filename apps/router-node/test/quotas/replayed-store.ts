@@ -6,9 +6,10 @@ import { hash } from 'node:crypto';
 import { type AliasRules } from '@secagg/gateway-formats/aliases';
 import { type IncomingRow } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
-import { type RoundConfig } from '@secagg/schema';
+import { type FieldSpec, type RoundConfig, SecaggError } from '@secagg/schema';
 import {
   buildSignedFields,
+  type Carried,
   createSignedLayout,
   listSignedKeys,
   requestNorm,
@@ -19,6 +20,7 @@ import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { deleteExpiredChunk, releaseExpiredRows } from '../../src/store/observations/expiry';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
 import { RowAdder } from '../../src/worker/ingest/row-adder';
+import { applyCarrying } from '../../src/worker/rounds/carry-totals';
 import { chooseData, type ChosenData } from '../../src/worker/rounds/choose-data';
 import { RowSum } from '../../src/worker/rounds/sum-rows';
 
@@ -30,18 +32,31 @@ export interface Report {
   readonly draw?: number;
 }
 
+/** What the committee opens of a pair. `requests` also opens the count that decides on quality. */
+export type Opening = 'presence' | 'requests' | 'all';
+
+interface Settlement {
+  readonly outcome: ClaimOutcome;
+  /** Defaults to the latest round. */
+  readonly round?: number;
+  /** Has an entry for each key. By default, the round reveals everything. */
+  readonly openings?: readonly Opening[];
+}
+
 export type StoreEvent =
   | { readonly kind: 'reports'; readonly reports: readonly Report[] }
   | { readonly kind: 'expire'; readonly beforeMs: number; readonly onlyIds?: true }
   | { readonly kind: 'policy'; readonly models: readonly string[] }
   | { readonly kind: 'restart'; readonly aliases?: Readonly<Record<string, string>>; readonly maxObservations?: number }
-  | { readonly kind: 'claim'; readonly startMs?: number }
-  | { readonly kind: 'settle'; readonly outcome: ClaimOutcome };
+  | { readonly kind: 'claim'; readonly startMs?: number; readonly carried?: Carried }
+  | ({ readonly kind: 'settle' } & Settlement);
 
 export interface History {
   readonly models: readonly string[];
   readonly requestsPerPair: number;
   readonly maxScores?: number;
+  /** Signs carried totals. Several rounds can then await their outcomes, and those that never settle are public. */
+  readonly carry?: boolean;
   readonly settings: {
     readonly maxObservations: number;
     readonly maxRequestsPerRound?: number;
@@ -69,6 +84,7 @@ export interface Variant {
   readonly hasOldNoise?: boolean;
   /** Limits the scores, but retains the weights of a layout without that limit. */
   readonly hasOldScoreWeight?: boolean;
+  readonly getNorm?: (fields: readonly FieldSpec[]) => number;
 }
 
 const ROLLBACK = new Error('the replay is complete');
@@ -85,8 +101,7 @@ export class ReplayedStore {
   private draws: number[] = [];
   private counted: number[] = [];
   private nowMs = 0;
-  private roundKey = '';
-  private claimed: PublishedRound | undefined;
+  private claimed: PublishedRound[] = [];
   private published: PublishedRound[] = [];
 
   constructor(private readonly dataDir: string) {
@@ -113,7 +128,7 @@ export class ReplayedStore {
 
   /** @param absent the tag of the request to leave out */
   replay(history: History, absent?: number, variant: Variant = {}): PublishedRound[] {
-    Object.assign(this, { history, variant, claimed: undefined, published: [], nowMs: 0 });
+    Object.assign(this, { history, variant, claimed: [], published: [], nowMs: 0 });
     for (const spy of this.spies) spy.mockClear();
     try {
       this.database.transaction(() => {
@@ -128,7 +143,7 @@ export class ReplayedStore {
     } catch (error) {
       if (error !== ROLLBACK) throw error;
     }
-    return this.published;
+    return history.carry ? [...this.published, ...this.claimed] : this.published;
   }
 
   private apply(event: StoreEvent, absent: number | undefined): void {
@@ -141,8 +156,8 @@ export class ReplayedStore {
     if (event.kind === 'expire') this.expire(event.beforeMs, event.onlyIds);
     if (event.kind === 'policy') this.sign(event.models);
     if (event.kind === 'restart') this.open(event.maxObservations, event.aliases);
-    if (event.kind === 'claim') this.claim(event.startMs);
-    if (event.kind === 'settle') this.settle(event.outcome);
+    if (event.kind === 'claim') this.claim(event.startMs, event.carried);
+    if (event.kind === 'settle') this.settle(event);
     this.adder.sample.reset();
   }
 
@@ -164,12 +179,13 @@ export class ReplayedStore {
   }
 
   private createLayout(quotas: boolean) {
-    const maxRequests = this.history.requestsPerPair;
+    const { requestsPerPair: maxRequests, carry } = this.history;
     const maxScores = this.variant.hasOldScoreWeight ? undefined : this.history.maxScores;
     const pairs = {
       models: this.models,
       maxRequests,
-      minimum: { routers: 3, requests: maxRequests, measures: { speed: 1 } },
+      minimum: { routers: 3, requests: maxRequests, measures: { speed: carry ? maxRequests : 1 } },
+      carry,
       quotas,
       maxScores,
     };
@@ -189,8 +205,8 @@ export class ReplayedStore {
     while (!deleteExpiredChunk(this.tables, retention, beforeMs).isDone);
   }
 
-  private claim(startMs: number | undefined): void {
-    this.settle('unused');
+  private claim(startMs: number | undefined, carried: Carried | undefined): void {
+    if (!this.history.carry) this.settle({ outcome: 'unused' });
     const { requestsPerPair, maxScores, settings } = this.history;
     const signed = this.createLayout(!this.variant.hasOldNoise);
     const keys = listSignedKeys(signed.pairs!);
@@ -208,29 +224,63 @@ export class ReplayedStore {
     };
     const bare = { ...signed, pairs: { ...signed.pairs!, minimum: { routers: 3, requests: requestsPerPair } } };
     const charged = this.variant.hasFreeCounts ? buildSignedFields(bare) : layout.fields;
-    const privacy = { unit: 'request', clip_norm: requestNorm({ fields: charged }) };
-    const config = { layout, start_ms: startMs, privacy } as RoundConfig;
+    const privacy = { unit: 'request', clip_norm: this.variant.getNorm?.(charged) ?? requestNorm({ fields: charged }) };
+    // A retry has another number, so that it finds only the places that an abort has really returned.
+    const times = { round: this.nowMs + 1, round_time_ms: this.nowMs, start_ms: startMs };
+    const config = { cluster: 'c', ...times, layout, privacy, carried } as RoundConfig;
     const { maxRequestsPerRound = Infinity, requestsPerRequester = Number.MAX_SAFE_INTEGER, scoresPerPair } = settings;
     const rules = { maxRequests: maxRequestsPerRound, requestsPerRequester, scoresPerPair, nowMs: this.nowMs };
     this.counted = [];
-    // A retry has another key, so that it finds only the places that an abort has really returned.
-    this.roundKey = `c/${this.nowMs + 1}`;
-    const { vector, warnings = [] } = takeAndRead(chooseData(this.tables, { config }, rules), this.roundKey);
+    const data = takeAndRead(chooseData(this.tables, { config }, rules), getRoundKey(config));
+    const { vector, warnings = [] } = data;
     Array.from(evictClaimSurplus(this.tables));
     // Half of the claims remain unassigned, as after a crash.
     if (this.nowMs % 2 === 0 || this.variant.hasSharedStore) while (!this.tables.claims.assignNextChunk());
-    this.claimed = { vector, rows: this.counted, config, warnings: warnings.map(({ reason }) => reason) };
+    this.claimed.push({ vector, rows: this.counted, config, warnings: warnings.map(({ reason }) => reason) });
+    try {
+      applyCarrying(
+        this.tables.carried,
+        { config: settings, identity: { id: 'node' } } as never,
+        config,
+        data,
+        this.nowMs,
+      );
+    } catch (error) {
+      if (!(error instanceof SecaggError && error.details.check === 'carry.totals')) throw error;
+      this.settle({ outcome: 'unused' });
+    }
   }
 
-  private settle(outcome: ClaimOutcome): void {
-    if (!this.claimed) return;
-    while (!this.tables.claims.settleNextChunk(this.roundKey, outcome));
+  private settle({ outcome, round, openings }: Settlement): void {
+    const claimed = this.claimed.findLast(({ config }) => round === undefined || config.round === round);
+    if (!claimed) return;
+    const { config, vector } = claimed;
+    const { layout } = config;
+    const findOpening = (i: number): [Opening, FieldSpec] => [
+      openings?.[Math.floor(i / layout.fields.length)] ?? 'all',
+      layout.fields[i % layout.fields.length],
+    ];
+    const published = { layout, sums: vector.map((_, i) => Number(isPublished(...findOpening(i)))) };
+    const beforeRelease = (): void => this.tables.carried.settle(getRoundKey(config), outcome, published);
+    while (!this.tables.claims.settleNextChunk(getRoundKey(config), outcome, { beforeRelease }));
     this.adder.sample.reset();
     if (outcome === 'unused') this.tables.sample.sampler.reviewReturnedRows();
-    if (outcome !== 'unused') this.published.push(this.claimed);
-    this.claimed = undefined;
+    const revealed = vector.map((units, i) => (isRevealed(...findOpening(i)) ? units : 0));
+    if (outcome !== 'unused') this.published.push({ ...claimed, vector: revealed });
+    this.claimed = this.claimed.filter((other) => other !== claimed);
   }
 }
+
+const getRoundKey = ({ cluster, round }: RoundConfig): string => `${cluster}/${round}`;
+
+const isPublished = (opening: Opening, { name }: FieldSpec): boolean =>
+  opening === 'all' || (opening === 'requests' && !name.startsWith('quality'));
+
+/** The coordinator and the committee also see the count that has left a value closed. */
+const isRevealed = (opening: Opening, field: FieldSpec): boolean =>
+  isPublished(opening, field) ||
+  field.name === 'presence' ||
+  (opening === 'requests' && (field.as_presence ?? field.name === 'quality_presence'));
 
 function takeAndRead(data: ChosenData, roundKey: string): ChosenData {
   data.take(roundKey);

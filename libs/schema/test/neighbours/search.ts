@@ -15,6 +15,7 @@ export interface Terms extends Omit<NonNullable<Parameters<typeof createSignedLa
   readonly hasOldWeights?: boolean;
   /** Adds the presence of each measure and the counts of clipped values. `uncharged` omits them from the norm. */
   readonly counts?: 'charged' | 'uncharged';
+  readonly carry?: boolean;
 }
 
 export interface Round {
@@ -25,13 +26,14 @@ export interface Round {
 
 /** @param cap the limit on presence, if the terms have a minimum */
 export function createRound(
-  { hasMinimum, quotas, maxScores, hasOldWeights, counts, ...options }: Terms,
+  { hasMinimum, quotas, maxScores, hasOldWeights, counts, carry, ...options }: Terms,
   limit: number,
   cap: number,
 ): Round {
   const measures = counts && { latency: cap, quality: cap, cost: cap, speed: cap };
   const minimum = hasMinimum ? { routers: 3, requests: cap, ...(measures && { measures }) } : undefined;
-  const pairs = { models: [PAIR.model], maxRequests: limit, minimum, quotas, countsClipping: counts !== undefined };
+  const countsClipping = counts !== undefined;
+  const pairs = { models: [PAIR.model], maxRequests: limit, minimum, quotas, carry, countsClipping };
   const signed = createSignedLayout({ ...options, pairs: hasOldWeights ? pairs : { ...pairs, maxScores } });
   const fields = buildSignedFields(signed).map((field) =>
     hasOldWeights && field.name === 'quality_samples' ? { ...field, max_scores: maxScores } : field,

@@ -3,8 +3,10 @@ import {
   addTotals,
   encodeAndReport,
   findMaxRoundedEffect,
+  type PeriodTotals,
   type SignalTotals,
   sumRequestSignal,
+  sumRequestTotals,
 } from '../../src/internal';
 import { type Choices, createRound, getFactor, KEY, type Round, type Terms } from './search';
 
@@ -71,6 +73,28 @@ function encode({ layout, norm }: Round, signals: readonly SignalTotals[], offse
   const privacy = { unit: 'request', clip_norm: norm, noise_variance_numerator: 1 } as const;
   const random = (length: number): Uint8Array => new Uint8Array(length).fill(offset);
   return encodeAndReport({ layout, privacy }, addTotals(signals), random).vector;
+}
+
+/** What a router would send of one period without carrying, and what it retains. */
+export interface Period extends PeriodTotals {
+  readonly vector: Float64Array;
+}
+
+/**
+ * Encodes a period with one signal twice.
+ * @param changes the number of further requests in each of the two versions
+ */
+export function chooseSignalPeriods(choices: Choices, round: Round, kind: SignalKind, changes: number[]): Period[] {
+  const maxEffect = choices.pick([1.7, findMaxRoundedEffect(round.layout.fields)]);
+  const rounding = { decimals: choices.pick([1, 2, 3]), cut: choices.pick([Math.round, Math.floor]), maxEffect };
+  const isRounded = choices.flag() ? kind !== 'exact' : kind === 'rounded';
+  const format = { bounds: DEFAULT_BOUNDS, rounding: isRounded ? rounding : undefined };
+  const common = chooseTally(choices, Math.round(round.limit * choices.pick([1, 1, 3]) * choices.share()));
+  const offset = choices.pick([0, 255]);
+  return changes.map((requests) => {
+    const signal = sumSignal(addTallies(common, chooseTally(choices, requests)), format);
+    return { vector: encode(round, [signal], offset), totals: sumRequestTotals(round.layout, signal), isRounded };
+  });
 }
 
 /**
