@@ -1,5 +1,6 @@
 // Checks the round announcement against the policy (docs/design/protocol.md, "Layout: from observations to integers"
 // and "Announcement").
+import { checkCarried, deriveCarryingNorm } from './carried.mjs';
 import { checkSignature, domainHash } from './crypto.mjs';
 import { check, createCheck } from './errors.mjs';
 import { partyInRole } from './fleet.mjs';
@@ -26,6 +27,7 @@ export function openAnnouncement(documents, bytes) {
   const [config, signed] = parseSigned('announcement', bytes, 'announcement');
   const version = deriveVersion(config);
   check(config.v === version, 'invalid', `announcement.v: expected ${version}, got ${config.v}`);
+  checkCarried(config);
   const { policy, roster } = documents;
   const coordinator = partyInRole(documents, config.coordinator, 'coordinator', config.round_time_ms);
   checkSignature(coordinator.public_key, 'round-config', policy.fleet, signed, 'announcement');
@@ -131,8 +133,10 @@ const matchesVector = ({ unit, clip_norm }, { length, bound_units, max_examples 
 
 // The request norm is the square root of this value, rounded up. Comparing squares keeps the check in exact integers.
 // The knots of a histogram share one name and count once. The derived norm of a comparison is never larger.
-const squaredRequestNorm = ({ fields }) =>
-  sumSquares([...new Map(fields.map((spec) => [spec.name, getMagnitude(spec)])).values()]);
+function squaredRequestNorm({ fields }) {
+  if (fields.some((spec) => spec.carries)) return deriveCarryingNorm(fields) ** 2n;
+  return sumSquares([...new Map(fields.map((spec) => [spec.name, getMagnitude(spec)])).values()]);
+}
 
 function minWordBits(config) {
   const { layout, privacy } = config;

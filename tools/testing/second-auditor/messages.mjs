@@ -1,5 +1,6 @@
 // Defines the fields and size limits of the messages in a transcript (docs/design/protocol.md, "Fleet documents" to
 // "Answering").
+import { carried, checkCarryTerm } from './carried.mjs';
 import { decodeCbor } from './cbor.mjs';
 import { check, createCheck } from './errors.mjs';
 import * as f from './fields.mjs';
@@ -64,6 +65,7 @@ function signedPairs(value, path) {
     quota: f.optional(f.uint(800, 1_280_000)),
     max_scores: f.optional(f.uint(1, MILLION - 1)),
     counts_clipping: f.optional(f.oneOf(true)),
+    carry: f.optional(f.oneOf(true)),
   })(value, path);
   checkPairLimits(value, path);
   const checkValid = createCheck('invalid', path);
@@ -126,6 +128,7 @@ const clusterPolicyFields = f.map({
 
 const clusterPolicy = (value, path) => {
   clusterPolicyFields(value, path);
+  checkCarryTerm(value, path);
   check(!value.periods || value.layout !== undefined, 'invalid', `${path}.periods: requires a layout`);
   check(
     !value.layout ||
@@ -240,6 +243,7 @@ const signedField = (value, path) =>
     ...fieldUnits,
     comparison_scale: f.optional(f.uint(2, 2 ** 44)),
     ...(['latency_knot', 'speed_knot'].includes(value?.name) && { successes_only: f.optional(f.oneOf(true)) }),
+    ...(value?.name === 'presence' && { carries: f.optional(f.oneOf(true)) }),
     ...(value?.name === 'quality_samples' && {
       max_scores: f.optional(f.uint(1, MILLION - 1)),
       as_presence: f.optional(f.oneOf(true)),
@@ -295,6 +299,7 @@ const announcement = message(2 * MIB, {
   cluster: f.cluster,
   round: f.counter,
   start_ms: f.optional(f.time),
+  carried: f.optional(carried),
   round_time_ms: f.time,
   send_from_ms: f.time,
   deadline_ms: f.time,

@@ -1,4 +1,4 @@
-// Checks the period of a round (docs/design/protocol.md, "Periods").
+// Checks the period of a round (docs/design/protocol.md, "Periods" and "Carried totals").
 import { createCheck } from './errors.mjs';
 
 export function checkPeriod({ policy, parties, revoked }, rules, config) {
@@ -17,5 +17,11 @@ export function checkPeriod({ policy, parties, revoked }, rules, config) {
   checkPolicy(
     4 * config.min_participants_per_group >= 3 * routers.length,
     'periods require three quarters of the routers',
+  );
+  const omitted = Math.max(0, ...(config.carried?.rounds.map(({ without }) => without?.length ?? 0) ?? []));
+  const carriers = config.min_participants_per_group - omitted;
+  checkPolicy(
+    4 * carriers >= 3 * routers.length && carriers >= rules.min_participants_per_group,
+    'too few routers carry an earlier round',
   );
 }

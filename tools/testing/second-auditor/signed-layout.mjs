@@ -69,6 +69,7 @@ export function deriveFields(signed, isSampled) {
     const centre = bounds[name] ? Math.floor(bound / 2) : 0;
     const spec = { name, scale, bound_units: bound, centre_units: centre };
     if (signed.pairs && ['latency_knot', 'speed_knot'].includes(name)) spec.successes_only = true;
+    if (signed.pairs?.carry && name === 'presence') spec.carries = true;
     specs.push(spec);
   }
   const raised = signed.pairs?.quota ? deriveQuotaScales(specs) : {};
@@ -96,6 +97,7 @@ const formatFields = (fields) =>
     'successes_only',
     'max_scores',
     'as_presence',
+    'carries',
   ]);
 
 export function checkSignedLayout({ layout: signed }, config) {

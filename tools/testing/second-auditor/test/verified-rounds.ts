@@ -33,6 +33,8 @@ export interface RoundOptions {
   readonly encode?: typeof buildVector;
   readonly cluster?: Partial<ClusterPolicy>;
   readonly plan?: Partial<GroupedPlan>;
+  /** The number of the round before this one. */
+  readonly previousRound?: number;
   /** The number of routers, counted from the end, that do not contribute. */
   readonly dropped?: number;
   /** The number of members, counted from the end, that are unreachable. */
@@ -87,6 +89,7 @@ export function runRound(options: RoundOptions) {
   };
   const { encode = buildVector } = options;
   const { coordinator } = fleet;
+  if (options.previousRound) coordinator.state.latestRound.set(fleet.cluster, options.previousRound);
   const round = fleet.view.policy.clusters[0].verified_inputs
     ? announceWithRouterLimits(fleet, plan, now)
     : roundOf(coordinator.state, announceGroups(fleet, plan, now).key).verified;

@@ -1,3 +1,4 @@
+import { generateCarriedVectors } from './carried';
 import { generateCommitmentVectors, generateCommitteeVectors } from './committees';
 import { generateHashingVectors, generateMerkleVectors, generateMessageHashVectors } from './hashing';
 import { generateLatticeVectors } from './lattice';
@@ -18,6 +19,7 @@ export function generate(): Map<string, string> {
       'layouts.json': generateLayoutVectors(),
       'packing.json': generatePackingVectors(),
       'keystreams.json': generateKeystreamVectors(),
+      'carried.json': generateCarriedVectors(),
       'committees.json': generateCommitteeVectors(),
       'commitments.json': generateCommitmentVectors(),
       'encryption.json': generateEncryptionVectors(),
@@ -32,7 +34,17 @@ export function generate(): Map<string, string> {
   );
 }
 
-const PAIR_MEMBERS = ['models', 'tasks', 'max_requests', 'proofs', 'minimum', 'quota', 'max_scores', 'counts_clipping'];
+const PAIR_MEMBERS = [
+  'models',
+  'tasks',
+  'max_requests',
+  'proofs',
+  'minimum',
+  'quota',
+  'max_scores',
+  'counts_clipping',
+  'carry',
+];
 
 /** Lists the members of signed pairs in the order of the specification, whichever order the library sets them in. */
 const orderPairs = (name: string, value: Record<string, unknown>): unknown =>
