@@ -38,8 +38,10 @@ const sendMany = (from: number, length: number, quality?: number) =>
   send(...Array.from({ length }, (_, i) => observe(from + i, 'a', from + i, { quality })));
 
 describe('the search', () => {
-  const exceedsNorm = (variant: Variant): boolean =>
-    listCarriedNeighbours(store, CONTROL_HISTORIES, variant).some(({ factor }) => factor > 1);
+  function exceedsNorm(variant: Variant): boolean {
+    for (const { factor } of listCarriedNeighbours(store, CONTROL_HISTORIES, variant)) if (factor > 1) return true;
+    return false;
+  }
 
   it('finds no request that exceeds the norm', () => {
     const neighbours = [...listCarriedNeighbours(store, HISTORIES)];
