@@ -5,6 +5,8 @@ export {
   choicesSchema,
   consentReceiptSchema,
   evidenceListSchema,
+  type ExportAnswer,
+  exportAnswerSchema,
   ingestAnswerSchema,
   nameReportSchema,
   requestRankAnswerSchema,

@@ -126,7 +126,12 @@ function openObservations(
       ownsProcess: host.ownsProcess,
     } satisfies ObservationStoreOptions,
     host,
-    { accept: ({ body }) => [body], ingest: ({ pieces }) => pieces, parseVectorBody: ({ body }) => [body] },
+    {
+      accept: ({ body }) => [body],
+      acceptExport: ({ body }) => [body],
+      ingest: ({ pieces }) => pieces,
+      parseVectorBody: ({ body }) => [body],
+    },
   );
 }
 

@@ -18,6 +18,7 @@ const CALLERS: Readonly<Record<string, Caller | undefined>> = {
 
   // The gateway's own data.
   'post-observations': 'gateway',
+  'post-exported-calls': 'gateway',
   'post-litellm': 'gateway',
   'post-scores': 'gateway',
   'post-traces': 'gateway',

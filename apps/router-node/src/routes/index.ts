@@ -19,6 +19,7 @@ import { type ConsentParts, postConsent } from './consent';
 import { decisionRoutes } from './decisions';
 import { documentRoutes } from './documents';
 import { evidenceRoutes } from './evidence';
+import { postExportedCalls } from './exported-calls';
 import { getSignalHistory } from './signal-history';
 import { type IngestRouteParts, ingestRoutes } from './ingest';
 import { postLoginLink } from './login-link';
@@ -55,6 +56,7 @@ export function createOperations(
   const proofs = new OwnerProofs(router);
   const operations = [
     ...ingestRoutes(router),
+    postExportedCalls(router),
     ...telemetryRoutes(router),
     ...nameRoutes(router.observations),
     ...signalRoutes(router),

@@ -25,10 +25,15 @@ export class MaintenanceJobs {
     });
   }
 
-  /** Records in the account that this store replaces one that was lost. */
+  /** Records that this store replaces one that was lost. */
   recordLostStore(): Promise<void> {
-    const { jobs, tables } = this.parts;
-    return jobs.once('routine', () => tables.transaction(() => tables.account.setStoreLost(true)));
+    const { jobs, tables, now } = this.parts;
+    return jobs.once('routine', () =>
+      tables.transaction(() => {
+        tables.account.setStoreLost(true);
+        tables.exports.rejectEarlierCalls(now());
+      }),
+    );
   }
 
   check(): Promise<void> {

@@ -99,7 +99,11 @@ describe('OTLP JSON', () => {
   ])('counts nested spans once in %s', async (_, content) => {
     const { calls, account } = await readLog(content);
     expect(calls).toEqual([
-      { observation: { model: 'm', task: '"}]', success: true, latency_s: 1.5 }, timeMs: 1_800_000_001_750 },
+      {
+        observation: { model: 'm', task: '"}]', success: true, latency_s: 1.5 },
+        timeMs: 1_800_000_001_750,
+        reportIds: [expect.stringContaining('3332@'), expect.stringContaining('3331@')],
+      },
     ]);
     expect(account).toMatchObject({
       format: 'otlp',

@@ -13,6 +13,10 @@ export interface LoggedCall {
   readonly observation: RewardObservation;
   /** The call's own time, which is its end if the log has both ends. Undefined if the row has no time. */
   readonly timeMs: number | undefined;
+  /** The file of a table's row, if the log is a directory. */
+  readonly file?: string | undefined;
+  /** Identifies the reports that were merged into this call, and its retries. Absent for a table's row. */
+  readonly reportIds?: readonly string[] | undefined;
 }
 
 interface Rejection {

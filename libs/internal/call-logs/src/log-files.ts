@@ -19,6 +19,9 @@ interface LogFile {
   readonly bytes: number;
 }
 
+/** `file` is the row's path within a directory. */
+export type LogRow = FileRow & { readonly file?: string };
+
 /** Adds the file's name to a place such as `line 7`, if the log is a directory. */
 export type Locate = (place: string) => string;
 
@@ -35,10 +38,10 @@ export class LogFiles {
   constructor(private readonly path: string) {}
 
   /** Yields the rows of all files, as if they were one table. */
-  readRows(options: RowOptions, onProgress?: ProgressListener): AsyncGenerator<FileRow[]> {
-    return this.readEach(async function* (bytes, locate) {
+  readRows(options: RowOptions, onProgress?: ProgressListener): AsyncGenerator<LogRow[]> {
+    return this.readEach(async function* (bytes, locate, file) {
       for await (const rows of readRowBatches(bytes, options))
-        yield locate ? rows.map((row) => ({ ...row, place: locate(row.place) })) : rows;
+        yield locate ? rows.map((row) => ({ ...row, place: locate(row.place), file })) : rows;
     }, onProgress);
   }
 
@@ -70,7 +73,7 @@ export class LogFiles {
   }
 
   private async *readEach<T>(
-    read: (bytes: AsyncIterable<Buffer>, locate?: Locate) => AsyncIterable<T>,
+    read: (bytes: AsyncIterable<Buffer>, locate: Locate | undefined, file: string) => AsyncIterable<T>,
     onProgress?: ProgressListener,
   ): AsyncGenerator<T> {
     const files = (this.files ??= this.list());
@@ -80,7 +83,7 @@ export class LogFiles {
       const bytes = this.open(file, (length) => onProgress?.((bytesRead += length), totalBytes));
       const name = quote(file.name, Infinity);
       try {
-        yield* read(bytes, file.name === '' ? undefined : (place) => `${place} of ${name}`);
+        yield* read(bytes, file.name === '' ? undefined : (place) => `${place} of ${name}`, file.name);
       } catch (error) {
         if (file.name === '' || !(error instanceof InvalidValueError)) throw error;
         // An hour without calls leaves an empty file.

@@ -9,7 +9,7 @@ import { RecentIds, repairId, ROUNDED_IDS_NOTE } from './call-ids';
 import { AmbiguousCellError, InvalidCellError } from './cell-errors';
 import { ColumnFinder, findHeader } from './column-finder';
 import { type ColumnMap } from './columns';
-import { type LogFiles, type ProgressListener } from './log-files';
+import { type LogFiles, type LogRow, type ProgressListener } from './log-files';
 import { RowParser, type SkippedCall, type TableRow } from './row-parser';
 
 /** If more rows of a CSV file are damaged, the cause is its dialect, and the readable rows are no random sample. */
@@ -38,7 +38,7 @@ export class TableReader {
     for await (const rows of this.readRows(onProgress)) {
       total += rows.length;
       for (const fileRow of rows) {
-        const { place, value, damage } = fileRow;
+        const { place, value, damage, file } = fileRow;
         if (damage !== undefined && this.delimiter !== undefined && damaged++ === 0) firstDamaged = fileRow;
         const found = damage ?? finder.find(value, place);
         if (typeof found === 'string') {
@@ -54,7 +54,7 @@ export class TableReader {
           account.reject(result, place);
           account.describeRejected({ ...this.parser.describeInvalid(found), rows: 1 });
         } else if ('skip' in result) account.skip(result.skip);
-        else countCall(result, ids, account);
+        else countCall(file === undefined ? result : { ...result, file }, ids, account);
       }
     }
     if (firstDamaged && damaged > 1 + MAX_DAMAGED_SHARE * total)
@@ -67,7 +67,7 @@ export class TableReader {
     for (const note of [...finder.listNotes(), ...this.parser.times.notes]) account.notes.add(note);
   }
 
-  private readRows(onProgress?: ProgressListener): AsyncGenerator<FileRow[]> {
+  private readRows(onProgress?: ProgressListener): AsyncGenerator<LogRow[]> {
     const select = (candidates: readonly HeaderCandidate[]): CsvHeader => {
       const header = findHeader(candidates, this.map);
       this.delimiter = header.delimiter;

@@ -42,7 +42,11 @@ export interface RejectedCall {
 
 /** The rows whose outcome has become final. A call's outcome follows some steps later, because later rows can change it. */
 export interface ReplayOutcome {
-  readonly calls: { readonly observation: RewardObservation; readonly timeMs: number | undefined }[];
+  readonly calls: {
+    readonly observation: RewardObservation;
+    readonly timeMs: number | undefined;
+    readonly reportIds: readonly string[] | undefined;
+  }[];
   readonly skipped: [reason: string, rows: number][];
   readonly rejected: ReplayRejection[];
   readonly rejectedCalls: RejectedCall[];

@@ -18,9 +18,12 @@ export const toIncomingRow = (observation: RewardObservation) =>
     ...(observation.id === undefined ? {} : { ids: idsOfPlain(observation.id) }),
   }) as const satisfies IncomingRow;
 
-type ParsedObservation =
-  | { readonly observation: RewardObservation }
-  | { readonly problem: SecaggError; readonly call?: CallResult | undefined };
+export interface RejectedRow {
+  readonly problem: SecaggError;
+  readonly call?: CallResult | undefined;
+}
+
+type ParsedObservation = { readonly observation: RewardObservation } | RejectedRow;
 
 /**
  * Parses one observation, an array of them, or one per line. Each row is validated independently, and blank lines are
@@ -34,8 +37,18 @@ export function parseBatch(
   aliases?: Aliases,
   defaultTask?: string,
 ): ParsedObservation[] {
-  const rows: ParsedObservation[] = [];
-  for (const slice of readJsonRows(body, { lines: contentType === 'application/x-ndjson', strict: true })) {
+  const lines = contentType === 'application/x-ndjson';
+  return readBatch({ body, lines }, aliases, (value) => parseObservationRow(value, aliases, defaultTask));
+}
+
+/** Passes each JSON value of a body to `parseRow`. Throws like {@link parseBatch}. */
+export function readBatch<Parsed>(
+  { body, lines }: { readonly body: Uint8Array; readonly lines: boolean },
+  aliases: Aliases | undefined,
+  parseRow: (value: unknown) => Parsed,
+): (Parsed | RejectedRow)[] {
+  const rows: (Parsed | RejectedRow)[] = [];
+  for (const slice of readJsonRows(body, { lines, strict: true })) {
     if (rows.length + slice.length > MAX_BATCH)
       throw new SecaggError('too_large', `too many observations in one request (limit: ${MAX_BATCH}); split the batch`);
     // Validate each row immediately, so that the values of invalid rows do not accumulate.
@@ -43,7 +56,7 @@ export function parseBatch(
       if ('problem' in row) {
         const { rejectedValue, ...rejection } = row;
         rows.push({ ...rejection, call: describeRejectedCall('observations', rejectedValue, aliases) });
-      } else rows.push(tryParse(addTask(row.value, defaultTask), aliases));
+      } else rows.push(parseRow(row.value));
     }
   }
   return rows;
@@ -63,7 +76,12 @@ function addTask(value: unknown, task: string | undefined): unknown {
   return row && (row.task ?? '') === '' ? { ...row, task } : value;
 }
 
-function tryParse(value: unknown, aliases: Aliases | undefined): ParsedObservation {
+export function parseObservationRow(
+  row: unknown,
+  aliases: Aliases | undefined,
+  defaultTask?: string,
+): ParsedObservation {
+  const value = addTask(row, defaultTask);
   const result = catchRowProblem(() => parseAliasedObservation(value, aliases));
   if (!(result instanceof SecaggError)) return { observation: result };
   return { problem: result, call: describeRejectedCall('observations', value, aliases) };

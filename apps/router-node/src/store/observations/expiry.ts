@@ -62,6 +62,7 @@ export function deleteExpiredChunk(
         if (tables.periods.deferExpiry(roundKey, rows)) deferred += rows;
       }),
       tables.trial.deleteExpiredChunk(nowMs),
+      tables.exports.deleteExpiredChunk(nowMs),
       ...features.list().map((feature) => feature.deleteExpiredChunk?.(nowMs) ?? true),
     ].every(Boolean);
     const after = observations.counts();
@@ -88,6 +89,7 @@ export function deleteAllData(tables: ObservationTables, nowMs: number): void {
     tables.carried.clear();
     tables.account.clear(nowMs);
     tables.trial.close(nowMs);
+    tables.exports.rejectEarlierCalls(nowMs);
     tables.features.notify({ kind: 'cleared' });
     tables.discards.addOmitted(-tables.discards.omitted);
   });

@@ -362,4 +362,10 @@ export const observationMigrations: readonly Migration[] = [
         fields TEXT NOT NULL, is_verified INTEGER NOT NULL DEFAULT 0, carried TEXT, body TEXT NOT NULL
       );
     `,
+  `
+      -- The calls of exported logs. exported-calls.ts explains the columns.
+      CREATE TABLE exported_call (minute INTEGER NOT NULL, hash TEXT NOT NULL, PRIMARY KEY (minute, hash)) WITHOUT ROWID;
+      CREATE TABLE export_state (horizon_ms INTEGER, first_export_ms INTEGER, gateway_ms INTEGER, key_check TEXT);
+      INSERT INTO export_state (gateway_ms) SELECT last_arrival_ms FROM account_state;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

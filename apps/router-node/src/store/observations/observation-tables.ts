@@ -5,6 +5,7 @@ import { Database } from '@secagg/journal/sqlite';
 import { type DrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { HOUR_MS } from '../retention-limits';
 import { AcceptedBatches } from './links/accepted-batches';
+import { ExportedCalls } from './links/exported-calls';
 import { AccountTable } from './claims/account-table';
 import { Catalogue } from './sample/catalogue';
 import { CarriedTotals } from './claims/carried-totals';
@@ -131,6 +132,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       localSignal,
       localVector,
       batches: new AcceptedBatches(database, sealed),
+      exports: new ExportedCalls(database, hash, periods),
       sample,
       places,
       discards,

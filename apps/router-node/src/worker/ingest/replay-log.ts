@@ -13,6 +13,7 @@ import {
 import { idsOfPlain, type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { splitKey } from '@secagg/schema/internal';
+import { listNames } from '../../store/observations/links/call-attempts';
 import { openDefaultBatches, openTablesInMemory } from './memory-store';
 import { type IngestStore, type OpenBatches } from './open-batch';
 import { type ExclusionReason, explainRankingId, isRouted } from './row-fate';
@@ -25,6 +26,8 @@ const CAPACITY = 1_000_000_000;
 /** The facts about a call that the store does not retain. */
 interface OpenCall {
   readonly timeMs: number | undefined;
+  /** The names by which another log can refer to the call. */
+  readonly reportIds: Set<string>;
   exclusion?: ExclusionReason;
 }
 
@@ -36,6 +39,13 @@ const createOutcome = (): ReplayOutcome => ({
   scores: 0,
   unmatchedScores: 0,
 });
+
+/** A log can start between a call's attempts, so a report also has the names that it shares with the other attempts. */
+function listReportIds(row: IncomingRow): string[] {
+  if (row.kind === 'score' || !row.ids) return [];
+  const { ids, attempt, keyHash } = row;
+  return [ids.own, ...(attempt && !attempt.sequence ? listNames({ attempt, keyHash }, 'attempt', [0, 1]) : [])];
+}
 
 export class LogReplay {
   private readonly tables = openTablesInMemory(CAPACITY);
@@ -113,8 +123,9 @@ export class LogReplay {
       const id = names.first([row.ids.own]) ?? -1;
       // A later row of the same batch can already have merged this call with another, or withdrawn it.
       if (isAccepted && (id < 0 || this.openCalls.has(id))) this.outcome.skipped.push(['duplicate', 1]);
-      else if (isAccepted) this.openCalls.set(id, { timeMs: row.endedAtMs });
+      else if (isAccepted) this.openCalls.set(id, { timeMs: row.endedAtMs, reportIds: new Set() });
       const call = this.openCalls.get(id);
+      if (call) for (const name of listReportIds(reported[i])) call.reportIds.add(name);
       if (call && isRouted(row)) call.exclusion = explainRankingId(row);
     }
     return outcomes;
@@ -130,13 +141,13 @@ export class LogReplay {
     const bodies = [...observations.read(countedIds)];
     let next = 0;
     for (const id of ids) {
-      const { timeMs, exclusion = 'later_attempt' } = this.openCalls.get(id)!;
+      const { timeMs, reportIds, exclusion = 'later_attempt' } = this.openCalls.get(id)!;
       this.openCalls.delete(id);
       const row = waiting.get(id);
       if (row) {
         const { key, requester } = row;
         const observation = { ...bodies[next++], ...splitKey(key), ...(requester && { requester }) };
-        this.outcome.calls.push({ observation, timeMs });
+        this.outcome.calls.push({ observation, timeMs, reportIds: reportIds.size > 0 ? [...reportIds] : undefined });
       } else this.outcome.skipped.push([excluded.has(id) ? exclusion : 'duplicate', 1]);
     }
     transaction(() => {

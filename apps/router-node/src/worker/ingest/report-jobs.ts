@@ -7,11 +7,13 @@ import { type BatchOutcome, type IngestProgress, type IngestState, type IngestSt
 import { type StoreParts } from '../store-parts';
 import { AtomicBatches } from './atomic-batch';
 import { CallTags } from './call-tags';
+import { type ExportBatch, ExportBatches, type ExportOutcome } from './export-batch';
 import { createIngestStore } from './ingest-store';
 import { OpenBatches } from './open-batch';
 
 export class ReportJobs {
   private readonly atomicBatches: AtomicBatches;
+  private readonly exportBatches: ExportBatches;
   private readonly openBatches: OpenBatches;
 
   constructor(private readonly parts: StoreParts) {
@@ -19,6 +21,7 @@ export class ReportJobs {
     const batchAliases = isEmpty(options.aliases) ? undefined : aliases;
     const isUnlisted = (row: ReportedRow): boolean => waitingNames.isUnlistedReport(row);
     this.atomicBatches = new AtomicBatches(tables, writer, () => tables.periods.stamp(), batchAliases, isUnlisted);
+    this.exportBatches = new ExportBatches(tables, writer, batchAliases, isUnlisted);
     const names = createNames(
       aliases,
       options.config,
@@ -30,9 +33,12 @@ export class ReportJobs {
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `AtomicBatches.accept`. */
   async accept(batch: RawBatch): Promise<BatchOutcome & IngestState> {
-    const outcome = await this.atomicBatches.accept(batch);
-    const failures = this.parts.tables.features.failures.splice(0);
-    return { ...outcome, failures, ...describeIngestState(this.parts) };
+    return addIngestState(this.parts, await this.atomicBatches.accept(batch));
+  }
+
+  /** Like {@link accept}, for the calls of an exported log. Throws like `ExportBatches.accept`. */
+  async acceptExport(batch: ExportBatch): Promise<ExportOutcome & IngestState> {
+    return addIngestState(this.parts, await this.exportBatches.accept(batch));
   }
 
   /** Processes the next part of a streamed body. A storage error becomes the result's `problem`. */
@@ -46,5 +52,11 @@ export class ReportJobs {
     this.openBatches.abandon(id);
   }
 }
+
+const addIngestState = <Outcome>(parts: StoreParts, outcome: Outcome): Outcome & IngestState => ({
+  ...outcome,
+  failures: parts.tables.features.failures.splice(0),
+  ...describeIngestState(parts),
+});
 
 const describeIngestState = ({ writer }: StoreParts): IngestState => ({ stale: writer.rows.counts.stale });

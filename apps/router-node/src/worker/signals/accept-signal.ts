@@ -28,7 +28,10 @@ import { admitPairs } from './admit-pairs';
 import { checkPeriodTerms } from './check-period-terms';
 import { checkOrder, findRetry } from './check-repetition';
 
-type Tables = Pick<ObservationTables, 'localSignal' | 'buckets' | 'periods' | 'account' | 'durably' | 'transaction'>;
+type Tables = Pick<
+  ObservationTables,
+  'localSignal' | 'buckets' | 'periods' | 'account' | 'exports' | 'durably' | 'transaction'
+>;
 
 interface SignalRules extends SignalDeclarations, DeclaredMeasures {
   readonly severalSenders?: boolean | undefined;
@@ -62,6 +65,8 @@ export function acceptSignal(
 ): number | 'retry' {
   const { localSignal } = tables;
   const { records, scope } = localSignal;
+  const conflict = submission.isExported && tables.exports.checkGateway(nowMs);
+  if (conflict) throw conflict;
   const { signal, warning, nanWarning, notes: omissions } = parseSubmission(submission, rules);
   checkCluster(signal, rules, scope.cluster, 'policy');
   const digests = localSignal.accepted.computeDigests(submission, signal);
@@ -97,6 +102,7 @@ export function acceptSignal(
     if (nanWarning) records.put('nanMeans', nanWarning, nowMs);
     const requests = sumPairs(reported, 'requests');
     if (requests > 0) tables.account.recordArrival(nowMs);
+    if (requests > 0 && !submission.isExported) tables.exports.recordGatewayReport(nowMs);
     if (!totals) {
       tables.account.count({ stale: requests }, nowMs);
       tables.periods.countStale(requests);

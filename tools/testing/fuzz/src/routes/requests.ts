@@ -37,6 +37,7 @@ export const BODIES: Readonly<Record<string, readonly string[]>> = {
   'epoch-signatures': ['epoch-signature'],
   epochs: ['operator-request', 'signed'],
   evidence: ['evidence', 'receipt-not-honoured'],
+  'exported-calls': ['exported-calls'],
   fleet: ['fleet-documents'],
   freshness: ['freshness-proof'],
   litellm: ['litellm'],

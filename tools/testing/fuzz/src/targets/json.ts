@@ -72,6 +72,7 @@ const createSignal = (cluster: string) => ({
 /** Valid bodies for the routes that accept JSON. */
 export const JSON_BODIES: Readonly<Record<string, (subjects: { cluster: string; token: string }) => object>> = {
   observations: () => observation,
+  'exported-calls': () => ({ id: 'call-1', other_ids: ['span-1'], time_ms: 1_780_000_000_000, observation }),
   litellm: () => litellmPayload,
   traces: () => ({ resourceSpans: [{ scopeSpans: [{ spans: [span] }] }] }),
   logs: () => ({ resourceLogs: [{ scopeLogs: [{ logRecords: [logRecord] }] }] }),

@@ -10,6 +10,8 @@ import { type SignalRecords } from './signal-records';
 export interface SignalSubmission {
   readonly body: Uint8Array;
   readonly idempotencyKey?: string | undefined;
+  /** True if the signal comes from a file, and not from a connected router. */
+  readonly isExported?: boolean | undefined;
 }
 
 export interface SignalDigests {
