@@ -181,11 +181,12 @@ describe(`"${TRIAL}"`, () => {
 
   describe('when the requests have an unlisted model', () => {
     const [, invent, send] = readGuideCommands('README', REQUESTS);
-    const report = `${invent}; ${send.replace('requests/token.key', 'fleet/token.key')}`;
+    const report = `${invent}; ${send.replace(' --dir requests', '')}`;
 
-    it('counts them in each response', async () => {
-      const output = await run(report);
-      expect(output.match(/"accepted":1000,"skipped":\{\},"rejected":\[\],"unlisted":1000/g)).toHaveLength(6);
+    it('counts them for each node, and fails', async () => {
+      const terminal = paste(report);
+      expect(await terminal.exited).toBe(1);
+      expect(terminal.text.match(/rounds ignore 1,000 calls whose model/g)).toHaveLength(6);
     });
 
     it('follows the empty result with the models and a working command', async () => {
@@ -193,7 +194,7 @@ describe(`"${TRIAL}"`, () => {
       expect(output).toContain('models count: large, reasoning, small.');
       const command = /^ {2}(.*secagg names .*)$/m.exec(output)?.[1];
       expect(output).toMatch(/report\s+more\s+traffic[^]*Before\s+the\s+next\s+round/);
-      await run(report);
+      await paste(report.replace('"latency_s":8', '"latency_s":9')).exited;
       expect(await run(String(command))).toContain('gpt-4:code, the model is not in the catalogue');
     });
   });
@@ -207,6 +208,7 @@ describe(`"${SIGNAL}"`, () => {
     writeFileSync(join(directory, 'signal.json'), signalText);
     await startTrial(up);
     await run(send);
+    expect(await run(send)).toContain('skipped 1 that the node had already received');
     const expected = { requests: 12_000, 'success %': 90, quality: 0.7, 'mean latency s': 8, 'USD/1M tokens': 30 };
     expectRow(await runRound(round, 1), expected);
   });
@@ -224,7 +226,8 @@ describe(`"${REQUESTS}"`, () => {
   it("publishes the requests' values", async () => {
     await startTrial(up);
     await run(invent);
-    expect(await run(send)).not.toContain('unlisted');
+    expect(await run(send)).toContain('This result is not private');
+    await run(send);
     const expected = { requests: 6000, 'success %': 100, quality: 0.7, 'mean latency s': 8, 'USD/1M tokens': 30 };
     expectRow(await runRound(round, 1), expected);
   });

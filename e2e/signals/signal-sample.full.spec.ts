@@ -229,15 +229,6 @@ describe('with a nightly batch above the limit per pair', () => {
   it('applies the limit to each round', () => expect(check.prediction.pairs[0].requests).toBe((6 * (2500 + 36)) / 4));
   it('marks the pairs that other rounds leave encrypted', () =>
     expect(check.prediction.pairs[0].borderline).toContain('total_samples'));
-  it('includes the batch in the trial', () => expect(check.trial_commands.send).toContain('--to 2025-01-01T21:'));
-});
-
-it('selects a period that has the models of both day and night', async () => {
-  const day = createDay().map((signal, hour) => ({
-    ...signal,
-    reward_signals: { [hour < 12 ? 'night:chat' : 'day:chat']: signal.reward_signals['gpt-4:chat'] },
-  }));
-  expect((await readCheck(day)).trial_commands.send).toContain('--from 2025-01-01T10:');
 });
 
 it.each([{ period_start: '0001-01-01T00:00:00Z' }, { timestamp: '1970-01-01T00:00:00Z' }])(
@@ -281,7 +272,9 @@ describe('with more pairs than a fleet can list', () => {
 it.each([[['--signals', 'later.json']], [['later.json']]])('adds the signals of %j', async (args) => {
   const day = createDay();
   writeFileSync(fleet.at('later.json'), JSON.stringify(day.slice(10)));
-  expect((await runCheck(day.slice(0, 10), ...args)).out).toContain('has 24 signals');
+  const { out } = await runCheck(day.slice(0, 10), ...args);
+  expect(out).toContain('has 24 signals');
+  expect(out).toMatch(/ send signals.jsonl --dir signal-trial\n.* send later.json --dir signal-trial\n/);
 });
 
 it.each(['SIGINT', 'SIGKILL'] as const)('shows progress, and leaves no file after %s', async (signal) => {

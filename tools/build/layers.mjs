@@ -61,6 +61,7 @@ export const LAYERS = {
       'preview',
       'privacy',
       'rounds',
+      'send',
       'source-check',
       'status',
       'verification',

@@ -34,6 +34,7 @@ const LOADERS: Readonly<Record<string, (program: Command) => Promise<Command>>> 
   litellm: async () => (await import('./commands/litellm')).litellmCommand(),
   login: async () => (await import('./commands/login')).loginCommand(),
   names: async () => (await import('./commands/names')).namesCommand(),
+  send: async () => (await import('./commands/send')).sendCommand(),
   preview: async () => (await import('./commands/preview')).previewCommand(),
   privacy: async () => (await import('./commands/privacy')).privacyCommand(),
   restore: async () => (await import('./commands/backup')).restoreCommand(),

@@ -46,6 +46,7 @@ describe('examples', () => {
     ['round', 'README', 'Start a fleet'],
     ['round start', 'README', 'Start a fleet'],
     ['preview', 'join-a-fleet', 'When to join'],
+    ['send', 'README', 'Send your own signal'],
     ['check-source', 'connect-a-gateway', 'Check your instrumentation'],
     ['check-source', 'reward-signals', 'Connect your own router'],
     ['start', 'docs/features/route-requests', 'Quick start'],

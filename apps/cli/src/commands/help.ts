@@ -18,6 +18,7 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     join: 'join a fleet with an invitation, and start the node',
     round: 'start a round, and show its status or result',
     preview: 'show what a fleet would publish for your own logs',
+    send: 'report an exported log or a signal to a node',
     demo: 'run a demonstration on this machine',
   },
   'Operate:': {
@@ -76,6 +77,7 @@ const EXAMPLES: Readonly<Record<string, string | readonly string[] | undefined>>
   round: ROUND_START,
   'round start': ROUND_START,
   preview: 'secagg preview node_modules/secagg/examples/sample-log.csv.gz',
+  send: 'secagg send signal.json --dir signals',
   start: 'secagg start',
   'check-source': ['secagg check-source -- python ask.py', 'secagg check-source --signals signals.jsonl'],
   compare:

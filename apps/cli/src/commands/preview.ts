@@ -1,22 +1,21 @@
 /** The `preview` command, which shows what a fleet would publish for some routers' logs. */
-import { COLUMNS_OPTION, type ColumnMap, parseColumnMap } from '@secagg/call-logs';
 import { ASSUMED_ROUTERS } from '@secagg/protocol/internal';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Command as Commander } from 'commander';
 import { parseNodeNames, parseRouters } from '../authority/init/node-defaults';
 import { addTermOptions, deltaOption, ownersOption } from '../authority/policy/policy-options';
-import { CommandResult, type Output, UsageError } from '../base/output';
+import { CommandResult, UsageError } from '../base/output';
 import { several, withRole } from '../base/parameter-roles';
-import { asArgument, collect, nameList, parseText, positiveCount, rejectValue } from '../base/parse';
+import { collect, nameList, parseText, positiveCount, rejectValue } from '../base/parse';
+import { throttleProgress } from '../base/progress';
 import { runPreview } from '../preview/preview';
-import { type ShowProgress } from '../preview/read-logs';
 import { formatPreviewCsv } from '../preview/report-csv';
 import { formatPreview, formatReading } from '../preview/report-text';
 import { NO_TARGET } from '../target/scope';
 import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
+import { columnsOption } from './columns-option';
 import { command } from './command';
 
-const PROGRESS_INTERVAL_MS = 3000;
 const UNITS_MS: Readonly<Record<string, number>> = { m: MINUTE_MS, h: HOUR_MS, d: DAY_MS };
 
 const DETAILS = `
@@ -31,16 +30,6 @@ function parseDuration(text: string): number {
   const [, amount, unit] = /^(\d{1,6}(?:\.\d+)?) ?([mhd])$/.exec(text) ?? [];
   const lengthMs = Number(amount) * UNITS_MS[unit];
   return lengthMs >= MINUTE_MS ? lengthMs : rejectValue('a time in days, hours or minutes, such as 7d, 36h or 90m');
-}
-
-/** A short run prints nothing. */
-function throttleProgress({ err }: Output): ShowProgress {
-  let shownMs = performance.now();
-  return (text) => {
-    if (performance.now() - shownMs < PROGRESS_INTERVAL_MS) return;
-    shownMs = performance.now();
-    err(text);
-  };
 }
 
 export function previewCommand(): Commander {
@@ -66,9 +55,7 @@ export function previewCommand(): Commander {
       'how long each log covers, such as 7d, if its calls have no times or span less than a period',
       parseDuration,
     )
-    .option(COLUMNS_OPTION.flags, COLUMNS_OPTION.help, (text: string, before?: ColumnMap) =>
-      asArgument(() => parseColumnMap(text, before)),
-    )
+    .option(...columnsOption)
     .option('--csv', 'print one row for each model–task pair')
     .option('--models <names>', 'models to aggregate (default: those in the logs)', collect(nameList))
     .option(
@@ -84,9 +71,7 @@ export function previewCommand(): Commander {
     .action(async (paths, { csv, json, ...options }, output) => {
       if (csv && json) throw new UsageError('--csv cannot be combined with --json');
       if (options.nodes && options.routers) throw new UsageError('--routers cannot be combined with --nodes');
-      // With --json, standard error contains only JSON.
-      const showProgress = process.stderr.isTTY && !json ? throttleProgress(output) : () => undefined;
-      const { report, simulated } = await runPreview(paths, options, showProgress);
+      const { report, simulated } = await runPreview(paths, options, throttleProgress(output, json));
       if (!csv) return new CommandResult(report, formatPreview(report, simulated));
       output.err(formatReading(report));
       return new CommandResult<typeof report>(undefined, formatPreviewCsv(report, simulated));

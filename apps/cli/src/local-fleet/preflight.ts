@@ -10,10 +10,14 @@ import { type LocalLayout } from './options';
 export const describeRunningFleet = (directory: FleetDirectory): string =>
   `the fleet in the directory ${directory.path} is already running; use it, or stop it first`;
 
+export function isFleetRunning(directory: FleetDirectory): boolean {
+  const lock = directory.at('nodes', '.lock');
+  return existsSync(lock) && isLocked(lock);
+}
+
 /** @throws HostFault if the fleet is already running, or one of its ports is in use */
 export async function checkCanStart(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): Promise<void> {
-  const lock = directory.at('nodes', '.lock');
-  if (existsSync(lock) && isLocked(lock)) throw new HostFault(exitCodes.inUse, describeRunningFleet(directory));
+  if (isFleetRunning(directory)) throw new HostFault(exitCodes.inUse, describeRunningFleet(directory));
   const alternative = directory.isInitialised() ? 'create another fleet with --dir and' : 'select other ports with';
   for (const { id, port } of [coordinator, ...nodes])
     if ((await probePort(port)) === undefined)

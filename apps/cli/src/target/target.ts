@@ -132,7 +132,8 @@ export class Target implements Surroundings {
     return isConfigured(setUp) ? setUp : (this.findMemberNode() ?? setUp);
   }
 
-  private preferFleet(): FleetRecord | undefined {
+  /** Returns the fleet's record, and lets {@link warnings} name a local node that this fleet hides. */
+  preferFleet(): FleetRecord | undefined {
     const record = this.findRecord();
     this.hasPreferredFleet ||= record !== undefined;
     return record;

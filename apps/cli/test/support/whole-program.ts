@@ -22,6 +22,7 @@ import { joinCommand } from '../../src/commands/join';
 import { litellmCommand } from '../../src/commands/litellm';
 import { loginCommand } from '../../src/commands/login';
 import { namesCommand } from '../../src/commands/names';
+import { sendCommand } from '../../src/commands/send';
 import { previewCommand } from '../../src/commands/preview';
 import { privacyCommand } from '../../src/commands/privacy';
 import { roundCommand } from '../../src/commands/round';
@@ -50,6 +51,7 @@ export function createProgram(output: Output): Command {
     litellmCommand,
     loginCommand,
     namesCommand,
+    sendCommand,
     previewCommand,
     privacyCommand,
     restoreCommand,

@@ -32,6 +32,7 @@ const ARGUMENTS: Readonly<Record<string, string | readonly string[]>> = {
   'check-source': `--signals ${FILE}`,
   'privacy accept': '2',
   preview: FILE,
+  send: [FILE, `${FILE} --node https://given.invalid`],
   'privacy rho-to-epsilon': '--rho 1 --delta 0.1',
   'privacy epsilon-to-rho': '--epsilon 1 --delta 0.1',
   'privacy sum': '--contributors 3 --scale 9 --sensitivity 1 --dimension 1 --delta 0.1',

@@ -12,7 +12,7 @@ import { describeOwnersRounds, runOwnersFleet } from './run-owners-fleet';
 import { useStandaloneNode } from './standalone-node';
 
 /** These examples call a running node. */
-const NEEDS_NODE = ['http-gateway.mjs', 'reward-signal.py', 'send-sample.mjs', 'traffic.mjs', 'train-digits.py'];
+const NEEDS_NODE = ['http-gateway.mjs', 'reward-signal.py', 'traffic.mjs', 'train-digits.py'];
 /** These examples have their own tests, which run the guide's commands. */
 const IN_GUIDE = ['private-histogram', 'contribution-time.mjs', 'ask.py', 'ask.mjs'];
 /** Other examples import these files. */
@@ -46,11 +46,6 @@ function listDocumentedExamples(): { page: string; path: string }[] {
 it.each(examples)('the README links to $name', ({ name, main }) => {
   expect(existsSync(join(directory, main))).toBe(true);
   expect(read('README.md')).toContain(`](${name}`);
-});
-
-it('the README installs the packages that a copy of send-sample.mjs imports', () => {
-  const imported = [...read('send-sample.mjs').matchAll(/ from '(?!node:|\.)(.+)';/g)].map(([, name]) => name);
-  expect(/^npm install (.+)/m.exec(read('README.md'))![1].split(' ')).toEqual(expect.arrayContaining(imported));
 });
 
 describe('with the packed packages', () => {

@@ -14,15 +14,15 @@ import { usePackedProject } from './packed-project';
 
 const WAIT_MS = 300_000;
 const NODES = 6;
-const [GUIDE_CHECK] = readGuideCommands('reward-signals', 'Connect your own router').filter((command) =>
+/** A production fleet with several owners carries totals, and therefore has more noise than a trial. */
+const CARRY_NOISE = 1.12;
+const [CHECK] = readGuideCommands('reward-signals', 'Connect your own router').filter((command) =>
   command.includes('check-source'),
 );
-/** The sample of one day then has several rounds, of which the trial must select one. */
-const CHECK = `${GUIDE_CHECK} --every-s 21600`;
 /** Every value is as far as possible from the thresholds for publication. */
 const PAIRS = {
-  'large:chat': { success_rate: 0.75, avg_latency: 20, quality_score: 0.8, cost_efficiency: 5e-5, total_samples: 320 },
-  "it's fast:chat": { success_rate: 1, avg_latency: 0.001, quality_score: 0.5, cost_efficiency: 0, total_samples: 320 },
+  'large:chat': { success_rate: 0.75, avg_latency: 20, quality_score: 0.8, cost_efficiency: 5e-5, total_samples: 80 },
+  "it's fast:chat": { success_rate: 1, avg_latency: 0.001, quality_score: 0.5, cost_efficiency: 0, total_samples: 80 },
 };
 const RARE_ENTRY = { ...PAIRS['large:chat'], success_rate: 1, total_samples: 1 };
 
@@ -31,7 +31,7 @@ const clock = new ShiftedClock();
 const running = new Set<ChildProcess>();
 let cwd: string;
 
-/** Over any six hours, the counts average to those of `PAIRS`. */
+/** Over a day, the counts average to those of `PAIRS`. */
 function createSignal(hour: number, worker = 0, workers = 1) {
   const entries = Object.entries(PAIRS).map(([key, entry]) => [
     key,
@@ -140,12 +140,12 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
 
     const { prediction } = JSON.parse(await run(`${CHECK} --owners ${owners} --json`));
     for (const [key, hourly] of Object.entries(PAIRS)) {
-      const truth = { ...hourly, total_samples: NODES * 6 * hourly.total_samples };
+      const truth = { ...hourly, total_samples: NODES * 24 * hourly.total_samples };
       const predicted = prediction.pairs.find((pair: { key: string }) => pair.key === key);
       expect(predicted.requests).toBe(truth.total_samples);
       for (const field of Object.keys(truth) as (keyof typeof truth)[]) {
         const error = Number(details[key].standard_errors[field]);
-        expect(predicted.standard_errors[field] / error).toBeCloseTo(1, 1);
+        expect(predicted.standard_errors[field] / error).toBeCloseTo(owners === 'several' ? CARRY_NOISE : 1, 1);
         expect(Math.abs(Number(details[key].unclamped[field]) - truth[field])).toBeLessThan(6 * error);
       }
       const listShown = (text: string) =>
@@ -187,6 +187,6 @@ export function testSignalTrial({ owners, workers, hasOtherFleet }: TrialCase): 
     const body = JSON.stringify({ ...createSignal(0), timestamp: new Date().toISOString() });
     const headers = { 'content-type': 'application/json', prefer: 'return=representation' };
     const response = await call('/v1/signal', { method: 'PUT', headers, body });
-    expect(await response.json()).toMatchObject({ requests: 2 * 316, warnings: [] });
+    expect(await response.json()).toMatchObject({ requests: 2 * 76, warnings: [] });
   });
 }

@@ -20,7 +20,7 @@ import {
 } from './read-sample';
 import { formatReport, type Rejection, type SignalCheck } from './report';
 import { summariseTraffic } from './round-traffic';
-import { findTypicalPeriod, measureSpan } from './sample-periods';
+import { measureSpan } from './sample-periods';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 
 const PRIVATE_NOTICE = "Do not share this report: it contains exact values of your router's private traffic.";
@@ -72,11 +72,11 @@ export async function checkSignals(
   const losesMeasure = replay.warnings.some(({ code }) => LOST_MEASURES.includes(code));
   const isContradicted = findings.some(({ isContradiction }) => isContradiction);
 
-  const period = findTypicalPeriod(timeline, traffic.average, proposal.rounds);
-  const trialPaths = [...new Set(paths.map((path) => (isRereadable(path) ? path : STANDARD_INPUT)))];
+  const toTrialPath = (path: string): string => (isRereadable(path) ? path : STANDARD_INPUT);
+  const trialPaths = [...new Set([...new Set(sample.map(({ path }) => path))].map(toTrialPath))];
   const formatCommands = (executable: string): Pick<SignalCheck, 'commands' | 'trial_commands'> => ({
     commands: formatFleetCommands(proposal, executable, defaultFleet),
-    trial_commands: formatTrialCommands(proposal, trialPaths, period, executable),
+    trial_commands: formatTrialCommands(proposal, trialPaths, executable),
   });
   const check: SignalCheck = {
     agrees: !isContradicted && !losesMeasure && counting.lost === 0 && counting.rejections.length === 0,
@@ -97,7 +97,7 @@ export async function checkSignals(
     ...check,
     ...formatCommands(getExecutable()),
     result: prediction.result,
-    trialDifference: period.difference,
+    trialPeriods: spanMs / intervalMs,
     isPiped: trialPaths.includes(STANDARD_INPUT),
   });
   return new CommandResult(check, text, check.agrees ? undefined : new ExitWithStatus(1));

@@ -7,9 +7,7 @@ import { FLEET_NAME } from '../../authority/init/fleet-definition';
 import { formatCommand } from '../../base/format-command';
 import { type FleetDirectory } from '../../fleet-directory/fleet-directory';
 import { INVITATION_FILE, locateOwnInvitation } from '../../invitation-format/invitation-file';
-import { locateExample } from '../../base/executables';
 import { type Proposal } from './propose-fleet';
-import { type SamplePeriod } from './sample-periods';
 
 /** Each local node is a process of its own. */
 export const MAX_TRIAL_NODES = 10;
@@ -46,11 +44,10 @@ export function formatFleetCommands(
   };
 }
 
-/** @param paths the files of the sample */
+/** @param paths the files of the sample, in the order of their signals */
 export function formatTrialCommands(
   { options, declarations }: Proposal,
   paths: readonly string[],
-  { fromMs, toMs }: SamplePeriod,
   executable: string,
 ): TrialCommands {
   const dir = findUnusedPath(TRIAL_NAME);
@@ -68,14 +65,10 @@ export function formatTrialCommands(
     ...declarations,
   };
   const files = paths.map((path) => (/^-./.test(path) ? `./${path}` : path));
-  const send = {
-    from: new Date(fromMs).toISOString(),
-    to: new Date(toMs).toISOString(),
-    ports: nodes.map((_, index) => TRIAL_PORT + 1 + index),
-  };
   return {
     up: formatCommand(executable, ['fleet', 'up', TRIAL_NAME], up),
-    send: formatCommand('node', [locateExample('send-sample.mjs'), ...files], send),
+    // Several files in one command would go to different nodes.
+    send: files.map((file) => formatCommand(executable, ['send', file], { dir })).join('\n'),
     round: formatWithVariable('SECAGG_FLEET_DIR', dir, `${executable} round start --wait`),
   };
 }

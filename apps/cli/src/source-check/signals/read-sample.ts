@@ -13,11 +13,13 @@ const MAX_SAMPLE_MB = 50;
 const MAX_SIGNALS = 50_000;
 
 interface Entry {
+  readonly path: string;
   readonly position: string;
   readonly value: unknown;
 }
 
 export interface SampledSignal {
+  readonly path: string;
   /** Locates the signal in the file, as in `line 3`. */
   readonly position: string;
   readonly body: string;
@@ -27,6 +29,8 @@ export interface SampledSignal {
   readonly requests: number;
   /** Undefined if the signal is invalid. */
   readonly signal: RequestSignal | undefined;
+  /** The error with which a node rejects an invalid signal. */
+  readonly problem?: string;
 }
 
 export interface ValidSignal extends SampledSignal {
@@ -62,7 +66,7 @@ export async function readSample(paths: readonly string[]): Promise<SampledSigna
     try {
       const suffix = paths.length > 1 ? ` of ${nameFile(path)}` : '';
       for await (const { place, value } of readJsonRows(readJsonText(path, checkSize), Infinity))
-        if (entries.push({ position: place + suffix, value }) > MAX_SIGNALS)
+        if (entries.push({ path, position: place + suffix, value }) > MAX_SIGNALS)
           throw new InvalidValueError(
             `has too many signals (limit: ${MAX_SIGNALS} in all files); pass a shorter sample`,
           );
@@ -93,11 +97,12 @@ function parseEntries(entries: readonly Entry[], name: string): SampledSignal[] 
   if (firstMs === Infinity)
     throw new CommandError(`${name} has no valid signal; ${entries[0].position}: ${parsed[0] as string}`);
   return entries
-    .map(({ position, value }, index): SampledSignal => {
+    .map(({ path, position, value }, index): SampledSignal => {
       const result = parsed[index];
       const signal = typeof result === 'string' ? undefined : result;
       const atMs = signal ? times[index] : firstMs;
-      return { position, body: JSON.stringify(value), atMs, requests: countRequests(value), signal };
+      const problem = typeof result === 'string' ? { problem: result } : {};
+      return { path, position, body: JSON.stringify(value), atMs, requests: countRequests(value), signal, ...problem };
     })
     .sort((a, b) => a.atMs - b.atMs || (a.signal?.aggregation_round ?? 0) - (b.signal?.aggregation_round ?? 0));
 }

@@ -58,8 +58,8 @@ export interface SignalCheck {
 interface Report extends SignalCheck {
   /** The predicted result of an average round. */
   readonly result: DecodedSums;
-  /** The share of requests by which the trial's period differs from the predicted round. */
-  readonly trialDifference: number;
+  /** The number of predicted rounds that the sample covers. */
+  readonly trialPeriods: number;
   /** Whether a part of the sample came from a pipe. */
   readonly isPiped: boolean;
 }
@@ -105,13 +105,12 @@ function formatVerdict({ agrees, observations }: SignalCheck): string {
   return observations.length > 0 ? `${verdict} Review the remarks above before you run the commands.` : verdict;
 }
 
-function formatTrial({ trial_commands: commands, trialDifference, isPiped, prediction }: Report): string[] {
+function formatTrial({ trial_commands: commands, trialPeriods, isPiped, prediction }: Report): string[] {
   const nodes = Math.min(prediction.routers, MAX_TRIAL_NODES);
   const remarks = [
-    isPiped && 'The example reads standard input, so pipe the same signals into it.',
-    "The result describes only that period, whereas the prediction has the whole sample's means.",
-    (trialDifference > MAX_TRIAL_DIFFERENCE || nodes < prediction.routers) &&
-      "The trial's traffic also differs from that of the predicted round, so it can withhold other values and have other margins.",
+    isPiped && 'secagg send reads standard input, so pipe the same signals into it.',
+    (Math.abs(trialPeriods - 1) > MAX_TRIAL_DIFFERENCE || nodes < prediction.routers) &&
+      "The trial's traffic differs from that of the predicted round, so it can withhold other values and have other margins.",
   ].filter((remark) => remark !== false);
   return [
     '3. Try it on this machine',
@@ -120,11 +119,11 @@ function formatTrial({ trial_commands: commands, trialDifference, isPiped, predi
       commands.up,
     ),
     formatStep(
-      'In a second terminal in this directory, send a typical period of the sample to each node, and run a round:',
-      commands.send,
+      'In a second terminal in this directory, send the sample to each node, and run a round:',
+      ...commands.send.split('\n'),
       commands.round,
     ),
-    formatParagraph(remarks.join(' ')),
+    ...(remarks.length > 0 ? [formatParagraph(remarks.join(' '))] : []),
   ];
 }
 

@@ -5,9 +5,10 @@ import { formatPrintFile, locateGuarantee } from '@secagg/host';
 import { locateGatewayLines } from '../../joining/gateway-lines';
 import { type Joined } from '../../joining/join';
 import { ROUTED_TERMS } from '../../joining/signal-declarations';
+import { type SendReport } from '../../send/report';
 import { hide, ownText, type TerminalForm, type TerminalForms } from '../form';
 import { type Fields } from '../../base/text-layout';
-import { suggestForService, suggestService } from '../suggestions';
+import { suggest, suggestForService, suggestService } from '../suggestions';
 
 type JoinResult = Joined & { readonly start?: string };
 
@@ -47,4 +48,7 @@ export const NODE_FORMS = {
   'litellm init': ownText,
   join: joined,
   names: (_: object, invocation) => ({ next: ['check the node', suggestForService(invocation, 'status')] }),
+  send: ({ trial }: SendReport, invocation) => ({
+    next: trial ? ['run a round', suggest(invocation, 'round start --wait')] : undefined,
+  }),
 } satisfies TerminalForms;
