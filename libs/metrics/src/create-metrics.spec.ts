@@ -86,6 +86,7 @@ const ROUTER_ONLY = {
   router_fleet_speed_median_tokens_per_second: 'gauge',
   router_fleet_latency_mean_seconds: 'gauge',
   router_fleet_cost_usd_per_token: 'gauge',
+  router_fleet_span_seconds: 'gauge',
   router_fleet_pairs_omitted: 'gauge',
   router_fleet_result_age_seconds: 'gauge',
   router_recommendation: 'gauge',

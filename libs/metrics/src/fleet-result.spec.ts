@@ -34,3 +34,10 @@ it('exports the busiest pairs, and counts the others', async () => {
   expect(text).not.toMatch(/"m[01]"/);
   expect(text).toContain('router_fleet_pairs_omitted{cluster="c"} 2');
 });
+
+it('exports the length of each span, until a result lacks it', async () => {
+  const spans = { scores: { from: '2026-01-01T00:00:00Z', to: '2026-01-08T00:00:00Z', rounds: 7 } };
+  const carried = [{ ...createPair(1), spans }];
+  expect((await scrape(carried)).match(/of=.*/g)).toEqual(['of="scores"} 604800']);
+  expect(await scrape(carried, [createPair(1)])).not.toContain('of=');
+});

@@ -1,7 +1,8 @@
+import { type KeyDetails } from '@secagg/schema';
 import { type DisplayedQuantity, type DisplayedValue, QUANTITIES } from '@secagg/schema/internal';
 import { type Instruments } from './instruments';
 
-/** Each pair has three series for each quantity, and up to two plain means. */
+/** Each pair has three series for each quantity, and up to two plain means and two spans. */
 const MAX_PAIRS = 250;
 
 /** A published model–task pair. */
@@ -9,6 +10,7 @@ export interface ResultPair {
   readonly model: string;
   readonly task: string;
   readonly requests: number;
+  readonly spans?: KeyDetails['spans'];
   readonly read: (quantity: DisplayedQuantity) => DisplayedValue | undefined;
 }
 
@@ -32,6 +34,11 @@ export function fleetResultMetrics(instruments: Instruments): {
       'estimate',
     ]),
   }));
+  const spanLength = instruments.gauge(
+    'router_fleet_span_seconds',
+    "Time that a pair's scores or requests cover in the fleet's verified result",
+    ['cluster', 'model', 'task', 'of'],
+  );
   const omitted = instruments.gauge(
     'router_fleet_pairs_omitted',
     `Published model-task pairs that have no series, because only the ${MAX_PAIRS} busiest are exported`,
@@ -42,6 +49,10 @@ export function fleetResultMetrics(instruments: Instruments): {
     fleetResult(cluster, pairs) {
       const busiest = [...pairs].sort((a, b) => b.requests - a.requests).slice(0, MAX_PAIRS);
       omitted.set({ cluster }, pairs.length - busiest.length);
+      spanLength.reset();
+      for (const { model, task, spans = {} } of busiest)
+        for (const [of, { from, to }] of Object.entries(spans))
+          spanLength.set({ cluster, model, task, of }, (Date.parse(to) - Date.parse(from)) / 1000);
       for (const { quantity, gauge } of gauges) {
         gauge.reset();
         for (const { model, task, read } of busiest) {

@@ -1,13 +1,14 @@
 import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { findTermsConflict } from '../src/internal';
 
-function createPart(fleet: string, measures?: object) {
+function createPart(fleet: string, measures?: object, carry = false) {
   const pairs = {
     models: ['m'],
     maxRequests: 2500,
     quotas: true,
     maxScores: 250,
     minimum: { routers: 3, requests: 400, measures },
+    carry,
   };
   const fields = buildSignedFields(createSignedLayout({ measures: ['success', 'quality', 'cost'], pairs }));
   return { fields, rounds: [{ fleet }] } as Parameters<typeof findTermsConflict>[0][number];
@@ -22,4 +23,10 @@ it('names the cohorts that lack a minimum per measure', () => {
 it('gives cohorts with different caps the same fields', () => {
   const parts = [createPart('east', { cost: 500 }), createPart('west', { cost: 900 })];
   expect([findTermsConflict(parts), parts[0].fields]).toEqual([undefined, parts[1].fields]);
+});
+
+it('names the cohorts that do not carry totals', () => {
+  expect(findTermsConflict([createPart('east', {}, true), createPart('west', {})])).toMatch(
+    /carry totals \(east\).*do not \(west\).*--carry/,
+  );
 });

@@ -20,7 +20,7 @@ export { transcriptMessage } from './messages/transcript';
 // Types that documented signatures use, in this library or in another.
 export type { ClusterHash, EpochNumber, MemberIndex, PartyId, RandomBytes, RoundNumber, SubsetMask } from './ids';
 export type { PutOffReason } from './readiness';
-export type { DecodedSums, KeyDetails, Mean, Measure, Withheld } from './layout/decode';
+export type { DecodedSums, KeyDetails, Mean, Measure, ValueSpan, Withheld } from './layout/decode';
 export type { FieldName, FieldSpec } from './layout/fields';
 export type { RoundLayout } from './layout/layout';
 export type { EntryWithoutLatency, ScreenedResult } from './layout/noisy-values';

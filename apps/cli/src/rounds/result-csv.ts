@@ -2,13 +2,14 @@
 import { type PublishedSignal } from '@secagg/client';
 import { splitSignalKey } from '@secagg/schema';
 import {
+  type CarriedValue,
   type DisplayedValue,
   listPublishedKeys,
   QUANTITIES,
   type Quantity,
   QUANTITY_BY_NAME,
 } from '@secagg/schema/internal';
-import { readCell } from './result-cells';
+import { readCell, readSpan } from './result-cells';
 
 /** One model–task pair in one round. */
 interface Row {
@@ -41,11 +42,34 @@ const COLUMNS: readonly ColumnGroup[] = [
   defineColumn(33, 'latency_plain_mean_s', (row) => formatPlainMean(row, MEAN_LATENCY)),
   defineColumn(34, 'limit_usd_per_1m_tokens', (row) => formatLimit(row, MEAN_COST, 'cost_limit_usd_per_token')),
   defineColumn(35, 'plain_mean_usd_per_1m_tokens', (row) => formatPlainMean(row, MEAN_COST)),
+  defineSpan(36, 'requests'),
+  defineSpan(39, 'scores'),
   ...QUANTITIES.map(defineEstimate),
-].sort((a, b) => a.position - b.position);
+];
+
+/** States which rounds a pooled result contains. These columns move those from position 36 to the right. */
+const POOLED_COLUMNS: ColumnGroup = {
+  position: 35.5,
+  headings: ['pooled_rounds', 'first_round', 'first_time'],
+  format({ result: { signal, pooled } }) {
+    const rounds = pooled?.rounds ?? [signal.aggregation_round];
+    return [rounds.length, rounds[rounds.length - 1], pooled?.timestamps?.at(-1) ?? signal.timestamp];
+  },
+};
 
 function defineColumn(position: number, heading: string, format: (row: Row) => string | number): ColumnGroup {
   return { position, headings: [heading], format: (row) => [format(row)] };
+}
+
+function defineSpan(position: number, value: CarriedValue): ColumnGroup {
+  return {
+    position,
+    headings: [`${value}_from`, `${value}_to`, `${value}_rounds`],
+    format({ result, key }) {
+      const span = readSpan(result, key, value);
+      return span ? [span.from, span.to, span.rounds] : ['', '', ''];
+    },
+  };
 }
 
 /** An estimate has three columns: its value, and the two ends of its interval. */
@@ -100,29 +124,23 @@ export function formatCells(cell: DisplayedValue | undefined): string[] {
   return [cell.is_range ? '' : value, low, high];
 }
 
-/** Writes pooled rounds as one round, with further columns that state which rounds it contains. */
-export function formatPooledCsv(result: PublishedSignal): string {
-  const { signal, pooled } = result;
-  const rounds = pooled?.rounds ?? [signal.aggregation_round];
-  const extent = [rounds.length, rounds.at(-1), pooled?.timestamps?.at(-1) ?? signal.timestamp].join(',');
-  // A name cannot contain a line break.
-  const [header, ...rows] = formatResultCsv([result]).split('\n');
-  return [`${header},pooled_rounds,first_round,first_time`, ...rows.map((row) => `${row},${extent}`)].join('\n');
-}
-
 function listRows(result: PublishedSignal): Row[] {
   const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
   const keys = [...listPublishedKeys(result), ...reasons.keys()].sort();
   return keys.map((key) => ({ result, key, withheldReason: reasons.get(key) }));
 }
 
-const formatRow = (row: Row): string => COLUMNS.flatMap(({ format }) => format(row)).join(',');
+function formatCsv(results: readonly PublishedSignal[], groups: readonly ColumnGroup[]): string {
+  const columns = groups.toSorted((a, b) => a.position - b.position);
+  const rows = results.flatMap(listRows).map((row) => columns.flatMap(({ format }) => format(row)));
+  return joinCsvLines([columns.flatMap(({ headings }) => headings), ...rows].map((cells) => cells.join(',')));
+}
 
 /** @param results the served result of each round, in the order of the rows */
-export function formatResultCsv(results: readonly PublishedSignal[]): string {
-  const header = COLUMNS.flatMap(({ headings }) => headings).join(',');
-  return joinCsvLines([header, ...results.flatMap(listRows).map(formatRow)]);
-}
+export const formatResultCsv = (results: readonly PublishedSignal[]): string => formatCsv(results, COLUMNS);
+
+/** Writes pooled rounds as one round. */
+export const formatPooledCsv = (result: PublishedSignal): string => formatCsv([result], [...COLUMNS, POOLED_COLUMNS]);
 
 export function joinCsvLines(lines: readonly string[]): string {
   const text = lines.join('\n');

@@ -4,6 +4,7 @@ import { type DecodedSums, type RoundLayout, type Withheld } from '@secagg/schem
 import {
   CAP_NOTE,
   capsLatency,
+  carriesTotals,
   describeClosedPairs,
   type DisplayedValue,
   formatShortList,
@@ -30,6 +31,8 @@ export interface Table {
 
 /** This is one week at the default interval. */
 const SUGGESTED_ROUNDS = 7;
+/** At the default interval, this includes the latest attempt of every carried value. */
+const ROUNDS_PER_LONG_SPAN = 28;
 const MAX_MODELS_SHOWN = 20;
 
 const isGeneral = (key: string): boolean => splitKey(key).task === GENERAL_TASK;
@@ -48,6 +51,7 @@ export function listResultNotes(served: PublishedSignal, layout: Layout, table: 
     ...describeWithheldPairs(withheld),
     ...(closed ? [closed] : []),
     ...listMeasureNotes(served),
+    ...explainCarrying(served, layout),
     ...describeSkippedRounds(served),
     ...(table.cells.length > 0 ? explainCells(served, layout, table) : []),
   ];
@@ -85,6 +89,22 @@ function suggestPooling({ pooled, signal, details }: PublishedSignal, withheld: 
   return [
     `Add --rounds ${SUGGESTED_ROUNDS} to \`round result\` to pool recent rounds, which withholds fewer values and costs no budget.`,
   ];
+}
+
+function explainCarrying({ withheld, details, pooled }: PublishedSignal, { fields }: Layout): string[] {
+  const hasCarried = Object.values(details).some(
+    ({ spans }) => spans?.requests?.is_carried ?? spans?.scores?.is_carried,
+  );
+  const isRetried = ({ reason, measure }: Withheld): boolean =>
+    reason === 'few_routers' || (reason === 'few_suppliers' && measure === 'quality_score');
+  const suggestsRounds =
+    carriesTotals(fields) && withheld.some(isRetried) && (pooled?.rounds.length ?? 1) < ROUNDS_PER_LONG_SPAN;
+  return [
+    hasCarried && 'A carried value includes earlier rounds in which it stayed encrypted.',
+    suggestsRounds &&
+      'An encrypted pair or quality is tried again after one or four weeks. ' +
+        `\`round result --rounds ${ROUNDS_PER_LONG_SPAN}\` includes those attempts.`,
+  ].filter((note) => note !== false);
 }
 
 function describeWithheldPairs(withheld: readonly Withheld[]): string[] {

@@ -249,6 +249,7 @@ describe("the CSV's header", () => {
       ...['latency_p50_s', 'latency_p95_s', 'latency_mean_s', 'mean_usd_per_1m_tokens'].flatMap(withInterval),
       ...['latency_of', 'withheld', ...withInterval('speed_p50_tokens_per_s'), 'latency_limit_s'],
       ...['latency_plain_mean_s', 'limit_usd_per_1m_tokens', 'plain_mean_usd_per_1m_tokens'],
+      ...['requests_from', 'requests_to', 'requests_rounds', 'scores_from', 'scores_to', 'scores_rounds'],
     ];
     expect(headings.slice(0, released.length)).toEqual(released);
   });

@@ -2,6 +2,7 @@
 import { type PublishedSignal } from '@secagg/client';
 import { type DecodedSums } from '@secagg/schema';
 import {
+  describeCarriedSpans,
   type DisplayedValue,
   findHistogram,
   formatPlainMean,
@@ -13,7 +14,7 @@ import {
   QUANTITIES,
 } from '@secagg/schema/internal';
 import { alignColumns } from '../base/output';
-import { readCell } from './result-cells';
+import { readCell, readSpan } from './result-cells';
 import { type Layout, listResultNotes, type Table } from './result-notes';
 
 const MAX_DECIMALS = 4;
@@ -25,12 +26,25 @@ const MAX_DECIMALS = 4;
  */
 export function formatResultTable(served: PublishedSignal, layout: Layout, advice: readonly string[] = []): string {
   const { keys, columns, cells, heading, rows } = tabulateResult(served, layout);
+  const carried = keys.map((key) => describeCarried(served, key));
+  const lines = carried.some(Boolean)
+    ? [[...heading, 'Carried (UTC)'], ...rows.map((row, i) => [...row, carried[i]])]
+    : [heading, ...rows];
   return [
     formatTitle(served),
-    ...(keys.length > 0 ? alignColumns([heading, ...rows]) : []),
+    ...(keys.length > 0 ? alignColumns(lines) : []),
     ...advice,
     ...listResultNotes(served, layout, { columns, cells }),
   ].join('\n');
+}
+
+const formatDay = (time: string): string =>
+  new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', timeZone: 'UTC' });
+
+/** Returns the days that a row's carried values cover. The text is empty if it has none. */
+function describeCarried(served: DecodedSums, key: string): string {
+  const days = describeCarriedSpans(readSpan(served, key, 'requests'), readSpan(served, key, 'scores'), formatDay);
+  return [days.requests, days.scores && `quality ${days.scores}`].filter(Boolean).join(', ');
 }
 
 interface ResultTable extends Table {

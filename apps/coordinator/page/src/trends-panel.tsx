@@ -179,6 +179,9 @@ function Lines({ trends, task, models, signal }: LinesProps): JSX.Element {
       {found.some(({ model, series }) => busiest.includes(model) && series.some((at) => at?.range)) ? (
         <p class="note">A band without a line is a range. {RANGE_NOTE}</p>
       ) : null}
+      {busiest.some((model) => trends.carried_from?.[`${model}:${task}`]) ? (
+        <p class="note">A level part of a line is one value for rounds that had too little data on their own.</p>
+      ) : null}
       {models.length > MAX_LINES ? (
         <p class="note">
           The chart shows the {MAX_LINES} busiest of {models.length} models. Use the filter to choose others.

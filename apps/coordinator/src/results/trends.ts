@@ -3,7 +3,13 @@
  * has a series with one element per round, oldest first. The element is null if the round has no value for that pair.
  */
 import { type PublishedSignal, serveSignal, type Trends } from '@secagg/coordinator-api';
-import { isPlaceholder, readDisplayedValue, type StoredRound } from '@secagg/schema/internal';
+import {
+  hasSums,
+  isPlaceholder,
+  listCarriedRounds,
+  readDisplayedValue,
+  type StoredRound,
+} from '@secagg/schema/internal';
 import { type RoundStore } from '../store/round-store';
 
 /** One pair's measure in one round. */
@@ -15,9 +21,11 @@ interface Point {
   readonly requests: number | null;
   /** Whether the cap lowers this mean latency. */
   readonly isLimited: boolean;
+  /** The first round of a carried value's span. */
+  readonly carriedFrom?: number | undefined;
 }
 
-/** @param findRound returns a round's sums, from which the capped latencies, the ranges and the number of scores follow */
+/** @param findRound returns a round's sums, from which the capped latencies, the ranges, the spans and the number of scores follow */
 export async function buildTrends(
   store: Pick<RoundStore, 'finishedRounds' | 'signal'>,
   cluster: string,
@@ -29,6 +37,7 @@ export async function buildTrends(
   const seriesByKey = new Map<string, (Point | undefined)[]>();
   const limitedKeys = new Set<string>();
   const isLatency = measure === 'avg_latency';
+  const value = measure === 'quality_score' ? 'scores' : 'requests';
   /** Which requests the latency of the current series covers. */
   let latencyOf: string | undefined;
 
@@ -38,9 +47,10 @@ export async function buildTrends(
     const text = await store.signal(roundKey);
     if (text === undefined) continue;
     const stored = JSON.parse(text) as PublishedSignal;
-    const needsSums = measure !== 'success_rate';
+    // Only a fleet with a minimum per pair can carry totals.
+    const needsSums = measure !== 'success_rate' || stored.pair_minimum !== undefined;
     const sums = needsSums ? await findRound?.(round) : undefined;
-    const served = sums && serveSignal(stored, undefined, sums);
+    const served = sums && measure !== 'success_rate' ? serveSignal(stored, undefined, sums) : undefined;
     if (isLatency && stored.latency_of !== latencyOf) {
       // Restart the series, because a new definition would look like a change in the models.
       latencyOf = stored.latency_of;
@@ -51,7 +61,8 @@ export async function buildTrends(
       const point = readPoint(stored, served, key, measure);
       if (!point) continue;
       const series = seriesByKey.get(key) ?? [];
-      series[rounds.length] = point;
+      const carried = sums && hasSums(sums) ? listCarriedRounds(sums, key, value) : [];
+      series[rounds.length] = { ...point, carriedFrom: carried.at(0)?.round };
       seriesByKey.set(key, series);
       if (point.isLimited) limitedKeys.add(key);
     }
@@ -61,7 +72,10 @@ export async function buildTrends(
   const keys: Trends['keys'] = {};
   const requests: Required<Trends>['requests'] = {};
   const ranges: Required<Trends>['ranges'] = {};
+  const carriedFrom: Required<Trends>['carried_from'] = {};
   for (const [key, series] of seriesByKey) {
+    if (series.some((point) => point?.carriedFrom))
+      carriedFrom[key] = rounds.map((_, index) => series[index]?.carriedFrom ?? null);
     if (series.some((point) => point?.range)) ranges[key] = rounds.map((_, index) => series[index]?.range ?? null);
     keys[key] = rounds.map((_, index) => series[index]?.estimate ?? null);
     requests[key] = rounds.map((_, index) => series[index]?.requests ?? null);
@@ -75,6 +89,7 @@ export async function buildTrends(
     requests,
     ...(limitedKeys.size > 0 && { limited: [...limitedKeys] }),
     ...(Object.keys(ranges).length > 0 && { ranges }),
+    ...(Object.keys(carriedFrom).length > 0 && { carried_from: carriedFrom }),
   };
 }
 

@@ -70,6 +70,7 @@ export class Gauges {
       listPublishedKeys(served).map((key) => ({
         ...splitSignalKey(key),
         requests: served.details[key].unclamped.total_samples,
+        spans: served.details[key].spans,
         read: (quantity) => readDisplayedValue(served, key, quantity),
       })),
     );

@@ -6,6 +6,8 @@ import {
   decodeTotals,
   hasSums,
   isClosed,
+  listMissingRounds,
+  listOlderValues,
   type PoolableRound,
   presentResult,
   profileModels,
@@ -41,15 +43,20 @@ const listRounds = (recent: readonly StoredRound[], used: number[]): NonNullable
     .map((entry) => ({ round: entry.round, reason: hasSums(entry) ? 'different_settings' : 'no_sums' })),
 });
 
-/** Returns, for each pair that was closed in some of the rounds and open in others, the number of the latter. */
+/** Returns the number of included rounds for each pair that has some of them, but stayed encrypted in others. */
 function countOpenRounds(rounds: readonly PoolableRound[]): Record<string, number> {
-  const counts = new Map(rounds[0].layout.keys.map((key) => [key, { open: 0, closed: 0 }]));
-  for (const { layout, source } of rounds)
-    for (const [k, key] of layout.keys.entries()) {
-      const count = counts.get(key);
-      if (count) count[isClosed(layout, source.sums, k) ? 'closed' : 'open']++;
-    }
-  return Object.fromEntries([...counts].flatMap(([key, { open, closed }]) => (open && closed ? [[key, open]] : [])));
+  const states = new Map<string, Record<'open' | 'closed', PoolableRound[]>>(
+    rounds[0].layout.keys.map((key) => [key, { open: [], closed: [] }]),
+  );
+  for (const round of rounds)
+    for (const [k, key] of round.layout.keys.entries())
+      states.get(key)?.[isClosed(round.layout, round.source.sums, k) ? 'closed' : 'open'].push(round);
+  const counts = [...states].flatMap(([key, { open, closed }]) => {
+    const listed = [...open, ...closed];
+    const { length: missing } = listMissingRounds(listed, open, key, 'requests');
+    return open.length > 0 && missing > 0 ? [[key, listed.length - missing] as const] : [];
+  });
+  return Object.fromEntries(counts);
 }
 
 /**
@@ -77,12 +84,14 @@ export function serveSignal(
   const used = rounds.map(({ round }) => round);
   const timestamps = rounds.map(({ timeMs }) => new Date(timeMs).toISOString());
   const openRounds = countOpenRounds(rounds);
+  const older = listOlderValues(rounds, { privacy, header });
   const pooled = {
     ...listRounds(recent, used),
     timestamps,
     models: profileModels(rounds, header),
     pairs: profilePairs(result, rounds, header),
     ...(Object.keys(openRounds).length > 0 && { open_rounds: openRounds }),
+    ...(Object.keys(older).length > 0 && { older }),
   };
   return { ...result, withheld: [...result.withheld], pooled };
 }

@@ -1,6 +1,7 @@
 /** Adds up the rounds of several cohorts (docs/design/annex.md, "Totals of cohorts"). */
 import { type Bytes, type CohortRound, SecaggError, type Signed } from '@secagg/schema';
 import {
+  carriesTotals,
   checkBytes,
   type CohortSums,
   type CountedRound,
@@ -132,9 +133,20 @@ function findCountsConflict(parts: readonly Part[]): string | undefined {
   );
 }
 
-/** Explains why the sums cannot be added if their quotas, their limits on scores or their counts of measures differ. */
+function findCarryConflict(parts: readonly Part[]): string | undefined {
+  const [carrying, others] = [true, false].map((carries) =>
+    listFleets(parts.filter(({ fields }) => carriesTotals(fields) === carries)),
+  );
+  if (!carrying || !others) return undefined;
+  return (
+    `rounds that carry totals (${carrying}) and rounds that do not (${others}) cannot share a total; give every ` +
+    'cohort the same --carry with secagg fleet policy'
+  );
+}
+
+/** Explains why the sums cannot be added if a term of their policies changes the fields. */
 export const findTermsConflict = (parts: readonly Part[]): string | undefined =>
-  findQuotaConflict(parts) ?? findScoreLimitConflict(parts) ?? findCountsConflict(parts);
+  findQuotaConflict(parts) ?? findScoreLimitConflict(parts) ?? findCountsConflict(parts) ?? findCarryConflict(parts);
 
 /**
  * Adds the sums of different rounds. Each round's noise remains in the total, so the variances add as well.

@@ -23,6 +23,18 @@ export const DEFAULT_WITHHOLD_BELOW = 5;
 export type Measure = keyof RewardSignal;
 export type Mean = Exclude<Measure, 'total_samples'>;
 
+/** The time that a served value covers. */
+export interface ValueSpan {
+  /** The start of the first round's period, in ISO 8601 format. */
+  readonly from: string;
+  /** The end of the last round's period. */
+  readonly to: string;
+  /** The number of rounds whose data the value includes. Other rounds between `from` and `to` lack it. */
+  readonly rounds: number;
+  /** Present if the value includes data that stayed encrypted in its own round, and opened in a later one. */
+  readonly is_carried?: true;
+}
+
 /** The statistics behind one entry of a signal, in the entry's own units (samples, seconds, USD per token). */
 export interface KeyDetails {
   /** The standard deviation of each value's error due to noise. */
@@ -79,6 +91,11 @@ export interface KeyDetails {
   readonly speed_interval?: { low: number; high: number | null };
   /** For each mean that was decoded from a histogram, the value above which it omits rare requests. */
   readonly highest_knots?: Readonly<Partial<Record<Mean, number>>>;
+  /**
+   * The time that the quality covers (`scores`), and that all other values cover (`requests`). A span is absent if the
+   * period of one of its rounds is unknown. It is not part of `signal.json`.
+   */
+  readonly spans?: { readonly requests?: ValueSpan; readonly scores?: ValueSpan };
 }
 
 /**

@@ -14,7 +14,7 @@ import {
 } from '../signal/quantities';
 import { type RewardSignal } from '../signal/signal';
 import { splitKey } from '../signal/split-key';
-import { type DecodedSums, type KeyDetails, type Measure } from './decode';
+import { type DecodedSums, type KeyDetails, type Measure, type ValueSpan } from './decode';
 import { GENERAL_TASK } from './general-task';
 import { type EntryWithoutLatency, type ScreenedResult } from './noisy-values';
 import { type PairMinimum } from './signed-pairs';
@@ -177,6 +177,24 @@ export function formatRange({ value, low, high, is_range: isRange }: DisplayedVa
   return isRange ? `from ${from} to ${to}` : `${formatTwoDigits(value, Math.round)} (${from}–${to})`;
 }
 
+type DatedSpan = Omit<ValueSpan, 'rounds'> | undefined;
+
+/**
+ * Formats the days of a row's carried values as "30 Dec to 6 Jan". The scores have days only if they are carried or the
+ * requests have days, and if the two differ.
+ */
+export function describeCarriedSpans(
+  requests: DatedSpan,
+  scores: DatedSpan,
+  formatDay: (time: string) => string,
+): { readonly requests: string | undefined; readonly scores: string | undefined } {
+  const format = (span: DatedSpan): string | undefined =>
+    span && [...new Set([formatDay(span.from), formatDay(span.to)])].join(' to ');
+  const row = requests?.is_carried && format(requests);
+  const quality = (row ?? scores?.is_carried) ? format(scores) : undefined;
+  return { requests: row, scores: quality === row ? undefined : quality };
+}
+
 const MAX_CLOSED_NAMES = 10;
 
 export const describePairMinimum = ({ routers, requests }: PairMinimum): string =>
@@ -189,18 +207,23 @@ export function describeMeasureMinimum({ measures = {} }: PairMinimum): string |
   return `an optional measure is decrypted only if its values clearly exceed one router's cap (${caps.sort().join(', ')})`;
 }
 
-/** Returns the models whose pairs all remained encrypted. */
-export function listClosedModels(result: Entries & Pick<DecodedSums, 'withheld'>): string[] {
+/** Returns the models whose pairs all remained encrypted, and have no older value. */
+export function listClosedModels(result: ClosedPairs): string[] {
   const { withheld } = result;
   const closed = new Set(withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? splitKey(key).model : [])));
-  for (const key of listPublishedKeys(result)) closed.delete(splitKey(key).model);
+  for (const key of [...listPublishedKeys(result), ...Object.keys(result.pooled?.older ?? {})])
+    closed.delete(splitKey(key).model);
   for (const { key, reason } of withheld) if (reason !== 'few_routers') closed.delete(splitKey(key).model);
   return [...closed];
 }
 
 interface ClosedPairs extends Entries, Pick<DecodedSums, 'withheld'> {
   readonly pair_minimum?: PairMinimum | undefined;
-  readonly pooled?: { readonly rounds: readonly number[]; readonly open_rounds?: Readonly<Record<string, number>> };
+  readonly pooled?: {
+    readonly rounds: readonly number[];
+    readonly open_rounds?: Readonly<Record<string, number>>;
+    readonly older?: Readonly<Record<string, unknown>> | undefined;
+  };
 }
 
 const limitNames = (names: readonly string[]): string[] => [

@@ -25,8 +25,13 @@ export function listMeasureNotes({ withheld, details, pooled }: NotedResult): st
   const closed = nameMeasures(({ quantities }) =>
     encrypted.flatMap(({ key, measure }) => (quantities.some(({ name }) => name === measure) ? key : [])),
   );
+  // A carried quality is shown with its dates instead.
+  const isDated = (key: string, name: string): boolean =>
+    name === 'quality' && details[key]?.spans?.scores?.is_carried === true;
   const partial = nameMeasures(({ name }) =>
-    Object.entries(pooled?.pairs ?? {}).flatMap(([key, pair]) => (pair.measure_rounds?.[name] ? key : [])),
+    Object.entries(pooled?.pairs ?? {}).flatMap(([key, pair]) =>
+      pair.measure_rounds?.[name] && !isDated(key, name) ? key : [],
+    ),
   );
   const clipped = BOUNDED_MEASURES.flatMap(({ policyName, mean }) => {
     const pairs = Object.entries(details).flatMap(([key, pair]) =>

@@ -8,10 +8,11 @@ import { decodeDistribution, modelProfileSchema } from './model-profiles';
 import { addRounds, decodeTotals, type PoolableRound, readKnotTotals } from './pool-rounds';
 import { isClosed, listClosedMeasures } from './presence';
 import { presentResult } from './present-result';
+import { listMissingRounds } from './spans';
 import { computeTotalErrors } from './total-errors';
 
 export const pairProfileSchema = z.object({
-  rounds: z.int().describe('The number of pooled rounds that listed and decrypted the pair.'),
+  rounds: z.int().describe('The number of pooled rounds whose requests are in the values, including carried ones.'),
   missing_rounds: z
     .array(z.int())
     .optional()
@@ -19,7 +20,7 @@ export const pairProfileSchema = z.object({
   measure_rounds: z
     .record(z.string(), z.int())
     .optional()
-    .describe('For each measure that only some of `rounds` decrypted, the number of those rounds.'),
+    .describe('For each measure that includes fewer pooled rounds than `rounds`, their number.'),
   total_errors: z
     .record(z.string(), z.number())
     .optional()
@@ -63,18 +64,19 @@ export function profilePairs(
     const missing = open.length > 1 ? SIGNAL_MEASURES.filter(({ mean }) => !hasValue(result, key, mean)) : [];
     const singles = missing.flatMap((measure) => {
       const found = listCandidates(open, measure).find((candidate) =>
-        hasValue(presentAlone(candidate, result.privacy, header), key, measure.mean),
+        hasValue(presentAlone(selectPair(candidate), result.privacy, header), key, measure.mean),
       );
       return found ? [[measure.mean, found.round.round] as const] : [];
     });
     const isPublished = findEntry(result, key) !== undefined;
     if (!isPublished && singles.length === 0) continue;
     const distribution = isPublished && decodeDistribution(histograms.get(key));
-    const included = new Set(open.map(({ round }) => round));
-    const missingRounds = rounds.filter((round) => !included.has(round)).map(({ round }) => round);
-    const partial = countMeasureRounds(open);
+    const opened = open.map(({ round }) => round);
+    const missingRounds = listMissingRounds(rounds, opened, key, 'requests').map(({ round }) => round);
+    const count = rounds.length - missingRounds.length;
+    const partial = countMeasureRounds(rounds, open, key).filter(([, measured]) => measured > 0 && measured < count);
     profiles[key] = {
-      rounds: open.length,
+      rounds: count,
       ...(missingRounds.length > 0 && { missing_rounds: missingRounds }),
       ...(partial.length > 0 && { measure_rounds: Object.fromEntries(partial) }),
       ...(isPublished && { total_errors: errors.get(key) }),
@@ -94,12 +96,18 @@ function listOpenRounds(rounds: readonly PoolableRound[], keys: readonly string[
   return byKey;
 }
 
-/** Lists the measures that were decrypted in some of a pair's open rounds but not in all, with the number of the former. */
-function countMeasureRounds(open: readonly OpenRound[]): [string, number][] {
-  const closed = open.flatMap(({ round, index }) => listClosedMeasures(round.layout, round.source.sums, index));
-  return [...new Set(closed)]
-    .map((name): [string, number] => [name, open.length - closed.filter((other) => other === name).length])
-    .filter(([, rounds]) => rounds > 0);
+/** Lists the measures that stayed encrypted in any of a pair's open rounds, with the pooled rounds that they include. */
+function countMeasureRounds(
+  rounds: readonly PoolableRound[],
+  open: readonly OpenRound[],
+  key: string,
+): [string, number][] {
+  const closed = open.map(({ round, index }) => listClosedMeasures(round.layout, round.source.sums, index));
+  return [...new Set(closed.flat())].map((name) => {
+    const measured = open.filter((_, i) => !closed[i].includes(name)).map(({ round }) => round);
+    const missing = listMissingRounds(rounds, measured, key, name === 'quality' ? 'scores' : 'requests');
+    return [name, rounds.length - missing.length];
+  });
 }
 
 const hasValue = (result: DecodedSums, key: string, mean: Mean): boolean =>
@@ -123,15 +131,16 @@ function listCandidates(open: readonly OpenRound[], { name }: SignalMeasure): Op
   return latest < 0 ? [] : open.filter((_, i) => i === latest || i === busiest);
 }
 
-/** Returns one pair of one round, as a service would serve it. */
-function presentAlone(
-  { round, index }: OpenRound,
+/** Returns a round with only one of its pairs. */
+export function selectPair({ round, index }: OpenRound): PoolableRound {
+  const { keys, fields } = round.layout;
+  const sums = fields.map((_, offset) => round.source.sums[index * fields.length + offset]);
+  return { ...round, layout: { ...round.layout, keys: [keys[index]] }, source: { ...round.source, sums } };
+}
+
+/** Returns one round as a service would serve it. */
+export const presentAlone = (
+  round: PoolableRound,
   privacy: PooledResult['privacy'],
   header: DecodeOptions['header'],
-): DecodedSums {
-  const { keys, fields } = round.layout;
-  const layout = { ...round.layout, keys: [keys[index]] };
-  const sums = fields.map((_, offset) => round.source.sums[index * fields.length + offset]);
-  const alone = [{ ...round, layout, source: { ...round.source, sums } }];
-  return presentResult({ ...decodeTotals(layout, addRounds(alone), header), privacy }, alone);
-}
+): DecodedSums => presentResult({ ...decodeTotals(round.layout, addRounds([round]), header), privacy }, [round]);

@@ -80,9 +80,12 @@ function selectLikeLatest(rounds: readonly StoredRound[], select: SelectSettings
   return rounds.filter(hasSums).filter((round) => describeSettings(round, select) === settings);
 }
 
+/** Carrying raises the noise, which each round states, but changes no unit. */
+const omitCarries: SelectSettings = (fields) => fields.map(({ carries: _carries, ...field }) => field);
+
 /** Returns the rounds whose sums have the units of the first one, including that round. Their catalogues may differ. */
 export const selectCompatible = (rounds: readonly StoredRound[]): PoolableRound[] =>
-  selectLikeLatest(rounds, (fields) => fields);
+  selectLikeLatest(rounds, omitCarries);
 
 /** Like {@link selectCompatible}, but also returns the rounds whose counts {@link addRounds} converts. */
 export const selectPoolable = (rounds: readonly StoredRound[]): PoolableRound[] =>
@@ -90,7 +93,8 @@ export const selectPoolable = (rounds: readonly StoredRound[]): PoolableRound[] 
 
 /**
  * Adds poolable rounds for each model–task pair in the first round's catalogue, except for watched pairs. A
- * round in which a pair or a measure was closed adds neither sums nor noise to it.
+ * round in which a pair or a measure was closed adds neither sums nor noise to it. A round carries only closed values,
+ * so the total counts no request twice.
  * @param getGroup Pairs with the same group are also added to each other.
  */
 export function addRounds(

@@ -12,11 +12,12 @@ import { addRounds, selectPoolable, type StoredRound } from './pool-rounds';
 import { addBounds } from './result-bounds';
 import { addScoreCounts } from './score-counts';
 import { serveHistograms } from './serve-histograms';
+import { addSpans } from './served-spans';
 
 /**
- * Applies {@link addScoreCounts}, {@link serveHistograms} and {@link markClippedMeans}, withholds the values that are mostly noise, and moves the
- * pairs without a measured latency out of the signal.
- * @param sources the rounds from which the result was decoded. Without their sums, the first three steps are skipped.
+ * Applies {@link addScoreCounts}, {@link serveHistograms}, {@link markClippedMeans} and {@link addSpans}, withholds the
+ * values that are mostly noise, and moves the pairs without a measured latency out of the signal.
+ * @param sources the rounds from which the result was decoded. Without their sums, the first four steps are skipped.
  */
 export function presentResult<Result extends DecodedSums & { readonly privacy: { readonly unit: string } }>(
   result: Result,
@@ -28,5 +29,5 @@ export function presentResult<Result extends DecodedSums & { readonly privacy: {
   const totals = addRounds(rounds);
   const counted = addScoreCounts(addBounds(result, { fields: layout.fields }), layout, totals);
   const served = markClippedMeans(serveHistograms(counted, layout, totals), layout, totals);
-  return selectMeasuredEntries(withholdNoisyValues(served));
+  return selectMeasuredEntries(withholdNoisyValues(addSpans(served, rounds)));
 }

@@ -36,12 +36,41 @@ export interface RoundSpans {
   readonly period?: { readonly startMs: number; readonly endMs: number } | undefined;
   /** By model–task pair. Each span ends with `period`. Absent if the round carried nothing. */
   readonly spans?: Readonly<Record<string, SpanStarts>> | undefined;
+  /** The rounds that the longest span includes, oldest first. Present together with `spans`. */
+  readonly carriedRounds?: readonly CarriedRound[] | undefined;
+}
+
+export interface CarriedRound {
+  readonly round: number;
+  readonly startMs: number;
 }
 
 export function readRoundSpans(config: SpannedRound & Pick<RoundConfig, 'start_ms' | 'round_time_ms'>): RoundSpans {
   const { start_ms: startMs, round_time_ms: endMs } = config;
   const spans = listSpanStarts(config);
-  return { ...(startMs !== undefined && { period: { startMs, endMs } }), ...(spans && { spans }) };
+  const carriedRounds = config.carried?.rounds.map(({ round, start_ms }) => ({ round, startMs: start_ms }));
+  return { ...(startMs !== undefined && { period: { startMs, endMs } }), ...(spans && { spans, carriedRounds }) };
+}
+
+/** Returns the earlier rounds whose totals a round adds to one value, oldest first. */
+export function listCarriedRounds(
+  { spans, carriedRounds = [] }: RoundSpans,
+  key: string,
+  value: CarriedValue,
+): readonly CarriedRound[] {
+  const fromMs = spans?.[key]?.[value];
+  return fromMs === undefined ? [] : carriedRounds.filter(({ startMs }) => startMs >= fromMs);
+}
+
+/** Returns the rounds whose data is not in one value, given those among them that decrypted it. */
+export function listMissingRounds<Round extends RoundSpans & { readonly round: number }>(
+  rounds: readonly Round[],
+  opened: readonly Round[],
+  key: string,
+  value: CarriedValue,
+): Round[] {
+  const carried = new Set(opened.flatMap((entry) => listCarriedRounds(entry, key, value)).map(({ round }) => round));
+  return rounds.filter((entry) => !opened.includes(entry) && !carried.has(entry.round));
 }
 
 /** Returns whether a value of the key at index `k` stayed encrypted in a round with these published sums. */

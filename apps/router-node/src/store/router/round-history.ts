@@ -24,6 +24,7 @@ interface Stored {
   readonly absence?: KnownRound['absence'];
   readonly period?: KnownRound['period'];
   readonly spans?: KnownRound['spans'];
+  readonly carriedRounds?: KnownRound['carriedRounds'];
   readonly epsilon?: number;
   readonly drawnEpsilon?: number;
   readonly layout: SummedRound['layout'];
@@ -47,6 +48,7 @@ export class RoundHistory {
       absence,
       period,
       spans,
+      carriedRounds: round.carriedRounds,
       layout,
       epsilon,
       drawnEpsilon,

@@ -4,18 +4,25 @@
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { SecaggError } from '@secagg/schema';
-import { type DisplayedQuantity, QUANTITIES, QUANTITY_BY_NAME, selectPoolable } from '@secagg/schema/internal';
+import {
+  type CarriedValue,
+  type DisplayedQuantity,
+  QUANTITIES,
+  QUANTITY_BY_NAME,
+  selectPoolable,
+} from '@secagg/schema/internal';
 import {
   decodePair,
   type HistorySource,
   isPoolable,
+  markSpans,
   type Measurement,
   measuresOnlySuccesses,
   type PairValues,
   readPair,
 } from './pair-rounds';
 import { type HistoryPoint, type MeasureHistory, type PairHistory } from './schema';
-import { countPeriods, groupByTime, type Step, type TimeGroup } from './time-groups';
+import { countPeriods, groupByTime, type Step, type Timed, type TimeGroup } from './time-groups';
 
 /** A chart cannot separate more single rounds than this. */
 const MAX_SINGLE_ROUNDS = 150;
@@ -27,7 +34,7 @@ const PRECISE_SHARE = 0.8;
 /** Days are mostly noise if they have no value or only a lower bound, or if the margin of a rate exceeds ten points. */
 const USABLE_RATE_MARGIN = 0.1;
 
-type DecodedGroup = TimeGroup<HistorySource> & PairValues;
+type DecodedGroup = TimeGroup<HistorySource & Timed> & PairValues;
 type Groups = Readonly<Partial<Record<Step, readonly DecodedGroup[]>>>;
 
 const isRate = (quantity: DisplayedQuantity): boolean => QUANTITY_BY_NAME[quantity].isRate;
@@ -64,19 +71,15 @@ export async function buildPairHistory(
     await pause();
   }
 
-  const groups: Partial<Record<Step, DecodedGroup[]>> = {};
-  for (const step of listSteps(rounds)) {
-    const decoded: DecodedGroup[] = (groups[step] = []);
-    for (const group of groupByTime(rounds, step)) {
-      decoded.push({ ...group, ...decodePair(group.sources, pair) });
-      await pause();
-    }
-  }
+  const requests = await decodeGroups(rounds, pair, 'requests', pause);
+  // A pair's quality can have other spans than its other values.
+  const isCarried = rounds.some((round) => isPoolable(round) && round.spans?.[pair]);
+  const scores = isCarried ? await decodeGroups(rounds, pair, 'scores', pause) : requests;
   // A new definition of latency would look like a change in the model.
   const redefined = rounds.find((round) => measuresOnlySuccesses(round) !== measuresOnlySuccesses(latest));
   const measures = QUANTITIES.flatMap(({ name: quantity, measure }) => {
     const afterMs = redefined && measure === 'latency' ? redefined.timeMs : -Infinity;
-    const history = buildMeasure(groups, quantity, afterMs);
+    const history = buildMeasure(measure === 'quality' ? scores : requests, quantity, afterMs);
     return history.points.some(({ estimate }) => estimate) ? [[quantity, history] as const] : [];
   });
   return {
@@ -85,6 +88,24 @@ export async function buildPairHistory(
     ...(different && { other_settings_until: toTime(different.timeMs) }),
     measures: Object.fromEntries(measures),
   };
+}
+
+async function decodeGroups(
+  rounds: readonly HistorySource[],
+  pair: string,
+  value: CarriedValue,
+  pause: () => Promise<void>,
+): Promise<Groups> {
+  const marked = markSpans(rounds, pair, value);
+  const groups: Partial<Record<Step, DecodedGroup[]>> = {};
+  for (const step of listSteps(rounds)) {
+    const decoded: DecodedGroup[] = (groups[step] = []);
+    for (const group of groupByTime(marked, step)) {
+      decoded.push({ ...group, ...decodePair(group.sources, pair, value) });
+      await pause();
+    }
+  }
+  return groups;
 }
 
 /** Lists the steps that yield a readable line, shortest first. Rounds without sums cannot be combined. */
@@ -149,23 +170,26 @@ function hasPreciseRounds(
 /** @param afterMs Points whose values come only from rounds at or before this time are gaps. */
 function buildMeasure(groups: Groups, quantity: DisplayedQuantity, afterMs: number): MeasureHistory {
   const step = selectStep(groups, quantity);
-  const points = (groups[step] ?? []).map(({ fromMs, toMs, rounds, latestMs = fromMs, values }): HistoryPoint => {
-    const measured = latestMs > afterMs ? values[quantity] : undefined;
-    const point = { from: toTime(fromMs), to: toTime(toMs), rounds };
-    if (!measured) return point;
-    const { shown, error } = measured;
-    // A total would fall in every day that lacks a round.
-    const divisor = quantity === 'total_samples' ? rounds : 1;
-    const estimate = {
-      value: shown.value / divisor,
-      low: shown.low / divisor,
-      high: shown.high === Infinity ? null : shown.high / divisor,
-      ...(shown.error !== undefined && { error: shown.error / divisor }),
-      ...(error !== undefined && { total_error: error / divisor }),
-      ...(shown.unlimited !== undefined && { unlimited: shown.unlimited }),
-      ...(shown.is_range && { is_range: true }),
-    };
-    return { ...point, estimate };
-  });
+  const points = (groups[step] ?? []).map(
+    ({ fromMs, toMs, rounds, latestMs = fromMs, values, sources }): HistoryPoint => {
+      const measured = latestMs > afterMs ? values[quantity] : undefined;
+      const isCarried = sources.some(({ carriedFromMs }) => carriedFromMs !== undefined);
+      const point = { from: toTime(fromMs), to: toTime(toMs), rounds, ...(isCarried && { is_carried: true as const }) };
+      if (!measured) return point;
+      const { shown, error } = measured;
+      // A total would fall in every day that lacks a round.
+      const divisor = quantity === 'total_samples' ? rounds : 1;
+      const estimate = {
+        value: shown.value / divisor,
+        low: shown.low / divisor,
+        high: shown.high === Infinity ? null : shown.high / divisor,
+        ...(shown.error !== undefined && { error: shown.error / divisor }),
+        ...(error !== undefined && { total_error: error / divisor }),
+        ...(shown.unlimited !== undefined && { unlimited: shown.unlimited }),
+        ...(shown.is_range && { is_range: true }),
+      };
+      return { ...point, estimate };
+    },
+  );
   return { step, points };
 }

@@ -2,11 +2,14 @@
 import { type DecodedSums } from '@secagg/schema';
 import {
   addRounds,
+  type CarriedValue,
   computeTotalErrors,
   decodeTotals,
   type DisplayedQuantity,
   type DisplayedValue,
   isClosed,
+  isValueClosed,
+  listCarriedRounds,
   omitsFailedLatencies,
   type PoolableRound,
   presentResult,
@@ -15,6 +18,7 @@ import {
   selectPoolable,
 } from '@secagg/schema/internal';
 import { buildHeader } from '../serve-signal';
+import { type Timed } from './time-groups';
 
 /** A round whose sums cannot be combined, because it is robust or because the service did not store them. */
 interface DecodedRound {
@@ -33,7 +37,7 @@ export interface Measurement {
 }
 
 export interface PairValues {
-  /** The number of rounds behind the values. */
+  /** The number of rounds behind the values, including carried ones. */
   readonly rounds: number;
   /** The time of the latest of those rounds, whose settings the others share. */
   readonly latestMs?: number;
@@ -68,23 +72,45 @@ function selectPair(round: HistorySource, key: string): HistorySource {
   };
 }
 
+const isTime = (ms: number | undefined): boolean => !Number.isNaN(new Date(ms ?? NaN).getTime());
+
 /** Like {@link selectPair}, but returns undefined if the stored round is damaged. */
 export function readPair(round: HistorySource, key: string): HistorySource | undefined {
   try {
     const selected = selectPair(round, key);
     if (!isPoolable(selected)) decodePair([selected], key);
     else if (!hasValidSums(selected)) return undefined;
-    return Number.isNaN(new Date(selected.timeMs ?? NaN).getTime()) ? undefined : selected;
+    return isTime(selected.timeMs) ? selected : undefined;
   } catch {
     return undefined;
   }
 }
 
-const hasValidSums = ({ layout, source }: PoolableRound): boolean =>
+const hasValidSums = ({ layout, source, period, carriedRounds = [] }: PoolableRound): boolean =>
+  [period?.startMs ?? 0, period?.endMs ?? 0, ...carriedRounds.map(({ startMs }) => startMs)].every(isTime) &&
   layout.fields.length > 0 &&
   layout.fields.every(({ name, scale }) => typeof name === 'string' && scale > 0) &&
   Array.from(source.sums).every((sum) => Math.abs(sum) <= Number.MAX_SAFE_INTEGER) &&
   source.noiseVariance >= 0;
+
+/**
+ * Sets `carriedFromMs` on the rounds that opened a carried value of the pair.
+ * @param rounds results of {@link selectPair}
+ */
+export function markSpans(
+  rounds: readonly HistorySource[],
+  key: string,
+  value: CarriedValue,
+): (HistorySource & Timed)[] {
+  const times = new Map(rounds.filter(isPoolable).map(({ round, timeMs }) => [round, timeMs]));
+  return rounds.map((round) => {
+    if (!isPoolable(round) || round.layout.keys.length === 0) return round;
+    const carried = listCarriedRounds(round, key, value);
+    if (carried.length === 0 || isValueClosed(round.layout, round.source.sums, 0, value)) return round;
+    // If the service lacks the first round, that round took place when the next period began.
+    return { ...round, carriedFromMs: times.get(carried[0].round) ?? (carried.at(1) ?? round.period)?.startMs };
+  });
+}
 
 /** With the unit `router`, a noisy latency would remove the whole pair, which only consumers of a signal need. */
 const privacy = { unit: 'request' };
@@ -92,8 +118,13 @@ const privacy = { unit: 'request' };
 /**
  * Combines the rounds that have the settings of the latest one with the pair. If that one has no sums, it stands alone.
  * @param rounds results of {@link selectPair}, latest first
+ * @param value the value whose carried rounds are counted
  */
-export function decodePair(rounds: readonly HistorySource[], key: string): PairValues {
+export function decodePair(
+  rounds: readonly HistorySource[],
+  key: string,
+  value: CarriedValue = 'requests',
+): PairValues {
   const open = rounds.filter((round) =>
     isPoolable(round) ? round.layout.keys.length > 0 : Object.hasOwn(round.result.details, key),
   );
@@ -107,7 +138,9 @@ export function decodePair(rounds: readonly HistorySource[], key: string): PairV
   const totals = addRounds(pooled);
   const result = presentResult({ ...decodeTotals(latest.layout, totals, buildHeader('', pooled)), privacy }, pooled);
   const errors = computeTotalErrors(result, latest.layout, totals).get(key);
-  return { rounds: pooled.length, latestMs: latest.timeMs, values: readValues(result, key, errors) };
+  const opened = pooled.filter(({ layout, source }) => !isValueClosed(layout, source.sums, 0, value));
+  const carried = opened.flatMap((round) => listCarriedRounds(round, key, value));
+  return { rounds: pooled.length + carried.length, latestMs: latest.timeMs, values: readValues(result, key, errors) };
 }
 
 function readValues(

@@ -7,7 +7,11 @@ const time = z.iso.datetime();
 const pointSchema = z.object({
   from: time.describe("The time of the point's first round."),
   to: time.describe('The time of its last round.'),
-  rounds: z.int().describe('The number of combined rounds that decrypted the pair.'),
+  rounds: z.int().describe('The number of rounds in the values, including carried ones.'),
+  is_carried: z
+    .literal(true)
+    .optional()
+    .describe('Present if the point includes a carried value, which covers all the rounds of its span.'),
   estimate: z
     .object({
       value: z.number(),
@@ -29,7 +33,9 @@ const pointSchema = z.object({
 });
 
 const measureSchema = z.object({
-  step: z.enum(['round', 'day', 'week']).describe('Days and weeks are counted back from the latest round.'),
+  step: z
+    .enum(['round', 'day', 'week'])
+    .describe('Days and weeks are counted back from the latest round. A carried value can make a point longer.'),
   points: z.array(pointSchema).describe('Oldest first. A pause between rounds is a point without rounds.'),
 });
 
@@ -49,7 +55,7 @@ export const pairHistorySchema = z.object({
   members: memberHistorySchema.optional().describe('When members began or stopped contributing, for every pair alike.'),
   measures: z
     .partialRecord(z.enum(QUANTITY_NAMES), measureSchema)
-    .describe('The measures that have a value. total_samples is the mean of the rounds that decrypted the pair.'),
+    .describe("The measures that have a value. total_samples is the mean of the point's rounds."),
 });
 
 export type HistoryPoint = z.infer<typeof pointSchema>;

@@ -12,8 +12,10 @@ export interface TimeGroup<Round> {
   readonly sources: readonly Round[];
 }
 
-interface Timed {
+export interface Timed {
   readonly timeMs: number;
+  /** Present if the round opened a carried value. It is the time of the first round of that value's span. */
+  readonly carriedFromMs?: number;
 }
 
 /** Without this allowance, a day would sometimes include two daily rounds. The table of models has the same one. */
@@ -43,25 +45,29 @@ export const countPeriods = (rounds: readonly Timed[], step: 'day' | 'week'): nu
   new Set(rounds.map((round) => findAge(round, rounds[0], step))).size;
 
 /**
- * Counts days and weeks back from the latest round, so that the latest one has as many peak hours as the others.
+ * Counts days and weeks back from the latest round, so that the latest one has as many peak hours as the others. A
+ * carried value replaces the rounds of its span. It has a group of its own if that span is at least half of the step.
  * @param rounds latest first
  * @returns the groups, oldest first
  */
 export function groupByTime<Round extends Timed>(rounds: readonly Round[], step: Step): TimeGroup<Round>[] {
   const getAge = (round: Timed): number => findAge(round, rounds[0], step);
+  const isLong = ({ timeMs, carriedFromMs = timeMs }: Timed): boolean => timeMs - carriedFromMs >= LENGTHS_MS[step] / 2;
   const groups: { fromMs: number; toMs: number; sources: Round[] }[] = [];
   for (const [index, round] of rounds.entries()) {
-    const { timeMs } = round;
+    const { timeMs, carriedFromMs: fromMs = timeMs } = round;
     const later = groups.at(-1);
+    if (later && timeMs >= (later.sources[later.sources.length - 1].carriedFromMs ?? Infinity)) continue;
     const ageDifference = later && step !== 'round' ? getAge(round) - getAge(later.sources[0]) : undefined;
-    if (later && ageDifference === 0 && later.sources.length < MAX_POOLED_ROUNDS) {
+    const isAlone = isLong(round) || (later && isLong(later.sources[0]));
+    if (later && ageDifference === 0 && !isAlone && later.sources.length < MAX_POOLED_ROUNDS) {
       later.sources.push(round);
-      later.fromMs = timeMs;
+      later.fromMs = fromMs;
       continue;
     }
     const pauseMs = Math.max(LENGTHS_MS[step], PAUSE_INTERVALS * findUsualInterval(rounds, index));
     if (later && later.fromMs - timeMs > pauseMs) groups.push({ fromMs: timeMs, toMs: later.fromMs, sources: [] });
-    groups.push({ fromMs: timeMs, toMs: timeMs, sources: [round] });
+    groups.push({ fromMs, toMs: timeMs, sources: [round] });
   }
   return groups.reverse();
 }

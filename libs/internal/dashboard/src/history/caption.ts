@@ -11,7 +11,7 @@ import {
 import { formatDate } from '../parts/format';
 import { COLUMNS, type ColumnName } from '../models/rows';
 import { findLevels, type Level, type Levels, type Scale, type Unconfirmed } from './levels';
-import { listSamples, type MeasureSeries } from './series';
+import { describeStep, listSamples, type MeasureSeries } from './series';
 
 export interface Alarm extends Regression {
   /** Absent while the alarm is open. */
@@ -82,8 +82,13 @@ function formatValue({ column, factor }: MeasureSeries, value: number): string {
   return shown.toLocaleString('en', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
 }
 
+const isCarried = ({ points }: MeasureSeries, { fromMs, toMs }: Level['last']): boolean =>
+  points.some((point) => point.isCarried && point.fromMs >= fromMs && point.toMs <= toMs);
+
 function describeChange(series: MeasureSeries, { before, after }: Change): string {
-  const [fromMs, toMs] = [before.last.toMs, after.first.fromMs];
+  // The change can lie anywhere in a span.
+  const fromMs = isCarried(series, before.last) ? before.last.fromMs : before.last.toMs;
+  const toMs = isCarried(series, after.first) ? after.first.toMs : after.first.fromMs;
   const when =
     toMs - fromMs > SAME_EVENT_MS ? `between ${formatDay(fromMs)} and ${formatDay(toMs)}` : `around ${formatDay(toMs)}`;
   const verb = after.value < before.value ? 'Fell' : 'Rose';
@@ -133,7 +138,8 @@ function describeSteadyLevel(series: MeasureSeries, level: Level, detectable: nu
     if (detectable >= 1) return `${value}. There is too little data to find a change.`;
     size = `of about ${series.column === 'quality_score' ? detectable.toFixed(2) : `${round(100 * detectable)} points`}`;
   } else if (detectable > Math.LN2) size = `by a factor of about ${round(Math.exp(detectable))}`;
-  return `${value}, with no clear change. A change ${size} would show within a week.`;
+  const when = isCarried(series, level.last) ? 'once a whole span has it' : 'within a week';
+  return `${value}, with no clear change. A change ${size} would show ${when}.`;
 }
 
 /** Returns undefined if rounding hides the difference. */
@@ -220,7 +226,10 @@ function describeRanges(series: MeasureSeries, context: CaptionContext): string 
 
 /** Returns the conclusion of a chart. The number of requests has none, because it does not describe the model. */
 export function writeCaption(series: MeasureSeries, context: CaptionContext): string {
-  if (series.column === 'total_samples') return series.step === 'day' ? "The mean of each day's rounds." : '';
+  if (series.column === 'total_samples') {
+    const step = describeStep(series);
+    return step === 'round' || step === 'week' ? '' : `The mean of each ${step}'s rounds.`;
+  }
   const ranges = describeRanges(series, context);
   if (ranges) return ranges;
   const bounds = series.points.flatMap(({ shown }) => (shown?.high === Infinity ? shown.low : []));

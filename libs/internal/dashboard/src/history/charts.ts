@@ -37,13 +37,13 @@ export function findTimeRange(series: readonly MeasureSeries[]): [number, number
   return [Math.min(...points.map(({ fromMs }) => fromMs)) / 1000, Math.max(...points.map(({ toMs }) => toMs)) / 1000];
 }
 
-/** A week has a position at each end, so that its line is level. A slope would suggest a gradual change. */
+/** A week or a span has a position at each end, so that its line is level. A slope would suggest a gradual change. */
 function listPositions({ step, points }: MeasureSeries): { point: Point; position: number }[] {
-  if (step !== 'week') return points.map((point) => ({ point, position: getMiddle(point) }));
-  // Each round covers the time since the previous one. The extra millisecond keeps the positions ascending.
-  return points.flatMap((point, i) =>
-    [i === 0 ? point.fromMs : points[i - 1].toMs + 1, point.toMs].map((ms) => ({ point, position: ms / 1000 })),
-  );
+  return points.flatMap((point, i) => {
+    if (step !== 'week' && !point.isCarried) return { point, position: getMiddle(point) };
+    // Each round covers the time since the previous one. The extra millisecond keeps the positions ascending.
+    return [i === 0 ? point.fromMs : points[i - 1].toMs + 1, point.toMs].map((ms) => ({ point, position: ms / 1000 }));
+  });
 }
 
 function describeTime({ step }: MeasureSeries, { fromMs, toMs }: Point): string {
@@ -117,6 +117,8 @@ export function describeReach(history: PairHistory, series: readonly MeasureSeri
     `The history reaches back to ${formatDate(retained.from)}, and covers ${countRounds(retained.rounds)}.`,
     damage,
     'Bands are 95% intervals, and gaps have too little data or no round.',
+    series.some(({ points }) => points.some(({ isCarried }) => isCarried)) &&
+      'A span combines rounds that had too little data on their own.',
     'Values also change if the model receives other prompts.',
     series.some(({ points }) => points.some(({ shown }) => shown?.high === Infinity)) &&
       'Dashed lines and hollow points mean "at least".',

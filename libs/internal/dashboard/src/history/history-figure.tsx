@@ -6,7 +6,7 @@ import { formatDate } from '../parts/format';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
 import { type CaptionContext, selectAlarms, writeCaption } from './caption';
 import { buildChart } from './charts';
-import { type MeasureSeries } from './series';
+import { describeStep, type MeasureSeries } from './series';
 
 const CHART_HEIGHT = 150;
 
@@ -30,7 +30,7 @@ export function HistoryFigure({ series, context, range }: Props): JSX.Element {
     <figure>
       <figcaption>
         {title}
-        {step === 'period' ? null : <span class="chart-step">, by {step}</span>}
+        {step === 'period' ? null : <span class="chart-step">, by {describeStep(series)}</span>}
         {worseSince ? <span class="worse">, worse since {formatDate(worseSince, 'short')}</span> : null}
       </figcaption>
       <Chart

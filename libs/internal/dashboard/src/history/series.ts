@@ -10,6 +10,8 @@ export interface Point extends Pick<Sample, 'fromMs' | 'toMs'> {
   readonly shown?: DisplayedValue;
   /** One standard error from noise and sampling, if the service states it. */
   readonly error?: number | undefined;
+  /** Whether the point includes a carried value, which can make it longer than the step. */
+  readonly isCarried?: boolean;
 }
 
 export interface MeasureSeries {
@@ -48,9 +50,10 @@ function readHistory(column: DisplayedQuantity, { step, points }: MeasureHistory
     title: column === 'total_samples' ? `${title} per round` : title,
     factor,
     step,
-    points: points.map(({ from, to, estimate }) => ({
+    points: points.map(({ from, to, estimate, is_carried: isCarried }) => ({
       fromMs: Date.parse(from),
       toMs: Date.parse(to),
+      ...(isCarried && { isCarried }),
       ...(estimate && { shown: { ...estimate, high: estimate.high ?? Infinity }, error: estimate.total_error }),
     })),
   };
@@ -77,6 +80,13 @@ export function listSeries(history: PairHistory | undefined, reported: readonly 
 /** Returns true if a point has a value within a two-sided interval, rather than only a lower bound or a range. */
 export const hasValue = (shown: Point['shown']): shown is DisplayedValue =>
   shown !== undefined && shown.high < Infinity && !shown.is_range;
+
+/** Names the time that each point covers, such as "week". */
+export function describeStep({ step, points }: MeasureSeries): string {
+  const shown = points.filter((point) => point.shown);
+  if (!shown.some(({ isCarried }) => isCarried)) return step;
+  return shown.every(({ isCarried }) => isCarried) ? 'span' : `${step} or span`;
+}
 
 /** Returns the points that can show a change. */
 export const listSamples = ({ points }: MeasureSeries): Sample[] =>

@@ -15,6 +15,7 @@ import {
 } from '@secagg/schema/internal';
 import { formatCount } from '../parts/format';
 import { addMarks } from './leaders';
+import { describeDates, findOlderValue, listTotalErrors } from './older-values';
 import {
   buildRow,
   type Cell,
@@ -34,8 +35,10 @@ export interface FleetRow extends TaskRow {
   readonly regressions: readonly Regression[];
   /** The comparisons of the row's model over time, and the pair's measures if its rounds cannot be pooled. */
   readonly series: readonly PairSeries[];
-  /** A text such as "7 of 28 rounds", if the pair lacks some rounds of the period. */
+  /** A text such as "7 of 28 rounds", if the pair lacks some rounds of the period, or has `dates`. */
   readonly coverage: string | undefined;
+  /** The days that the row covers, if its values are carried, or older than the period. */
+  readonly dates?: string | undefined;
 }
 
 type Findings = Pick<RegressionReport, 'models' | 'pairs' | 'regressions'>;
@@ -58,7 +61,7 @@ export function listFleetRows(loaded: Omit<Sources, 'report'> & { report: Findin
   const pairs = listPairRows(sources);
   // A total that consists of one pair replaces that pair's empty row.
   const byKey = new Map([...pairs, ...listTotalRows(sources, pairs)].map((row) => [getRowKey(row), row]));
-  const measured = addMarks([...byKey.values()], sources.result?.pooled?.pairs ?? {});
+  const measured = addMarks([...byKey.values()], listTotalErrors(sources.result));
   const rows = [...measured, ...listUnmeasuredRows(sources.report, measured)];
   const isGrouped = needsGroups(rows);
   return rows.map((row) => completeRow(row, sources, isGrouped));
@@ -83,6 +86,8 @@ const toTotalRow = (profile: ModelProfile): Row =>
 
 function readResult(result: PublishedSignal | undefined, key: string, column: ColumnName): Cell | undefined {
   if (!result || !isQuantity(column)) return undefined;
+  const older = findOlderValue(result, key, column);
+  if (older) return toComparedCell(column, readProfileValue(older, column));
   const round = result.pooled?.pairs?.[key]?.single_rounds?.[column];
   if (round !== undefined) return { text: '–', detail: ` round ${round} has a value` };
   const interval = readDisplayedValue(result, key, column);
@@ -95,7 +100,7 @@ function listPairRows({ report, result }: Sources): TaskRow[] {
   const pooled = result?.pooled?.pairs;
   const regressed = report.regressions.flatMap(({ model, task }) => (task === null ? [] : `${model}:${task}`));
   const reported = pooled ? [] : (report.pairs ?? []).map(({ model, task }) => `${model}:${task}`);
-  const keys = pooled ? Object.keys(pooled) : result && listPublishedKeys(result);
+  const keys = pooled ? Object.keys({ ...pooled, ...result.pooled?.older }) : result && listPublishedKeys(result);
   const published = (keys ?? []).filter((key) => !WATCH_KEY.test(key));
   return [...new Set([...reported, ...published, ...regressed])].flatMap((key) => {
     const { model, task } = splitKey(key);
@@ -152,16 +157,21 @@ function completeRow(row: TaskRow, { report, result, own }: Sources, isGrouped: 
   const winRate = toReportCell(comparisons.at(0));
   const pooledRounds = result?.pooled?.rounds.length ?? 0;
   const rounds = result?.pooled?.pairs?.[getRowKey(row)]?.rounds ?? pooledRounds;
+  const dates = describeDates(result, getRowKey(row));
+  const { quality_score: quality } = row.cells;
+  const partial = rounds < pooledRounds ? `${rounds} of ${pooledRounds} rounds` : undefined;
   return {
     ...row,
     cells: {
       ...row.cells,
+      quality_score: quality && dates.scores ? { ...quality, dates: dates.scores } : quality,
       comparison: winRate && isGrouped ? { ...winRate, detail: `${winRate.detail}, all tasks` } : winRate,
       own_success: readOwnSuccess(row, own),
     },
     regressions: report.regressions.filter((entry) => entry.model === name && (entry.task ?? task) === task),
     series: [...comparisons, ...(result?.pooled?.pairs ? [] : findPairSeries(report, name, task))],
-    coverage: rounds < pooledRounds ? `${rounds} of ${pooledRounds} rounds` : undefined,
+    coverage: dates.requests ?? partial,
+    dates: dates.requests,
   };
 }
 

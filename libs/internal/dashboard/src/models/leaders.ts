@@ -1,5 +1,4 @@
 /** Marks the highest or lowest values among the rows of each task (docs/design/adr/0260). */
-import { type PublishedSignal } from '@secagg/coordinator-api';
 import {
   computeBonferroniLimit,
   type DisplayedQuantity,
@@ -29,10 +28,12 @@ export interface Contender {
 }
 
 type TestedContender = Contender & { readonly error: number };
-type PairProfiles = NonNullable<NonNullable<PublishedSignal['pooled']>['pairs']>;
+
+/** The standard errors by model–task pair and quantity. */
+export type TotalErrors = Readonly<Record<string, Readonly<Record<string, number>> | undefined>>;
 
 /** Returns the rows with their marks. Rows for all tasks have different mixes of tasks, so they are never compared. */
-export function addMarks(rows: readonly TaskRow[], profiles: PairProfiles): TaskRow[] {
+export function addMarks(rows: readonly TaskRow[], errors: TotalErrors): TaskRow[] {
   const marked = rows.map((row) => ({ ...row, cells: { ...row.cells } }));
   const byTask = new Map<string, typeof marked>();
   for (const row of marked) if (row.task !== undefined) byTask.set(row.task, [...(byTask.get(row.task) ?? []), row]);
@@ -41,7 +42,7 @@ export function addMarks(rows: readonly TaskRow[], profiles: PairProfiles): Task
       const contenders = group.flatMap((row) => {
         const key = getRowKey(row);
         const shown = row.cells[quantity]?.interval;
-        return shown ? { key, shown, error: profiles[key]?.total_errors?.[quantity] } : [];
+        return shown ? { key, shown, error: errors[key]?.[quantity] } : [];
       });
       const marks = markColumn(contenders, QUANTITY_BY_NAME[quantity].isLowerBetter);
       for (const row of group) {

@@ -12,6 +12,7 @@ import { changeView, useView } from '../view/current-view';
 import { type FleetRow, listFleetRows } from './fleet-rows';
 import { LinkedModel } from './linked-model';
 import { ModelDetails } from './model-details';
+import { addOlderValues } from './older-values';
 import { type LowerModel, OWN_POLL_MS, type OwnValuesView, type SlowerPair } from './own-values';
 import { countRounds } from './periods';
 import { buildTaskPlot } from './plot-points';
@@ -65,7 +66,8 @@ export function ModelsTable({ report, signalPath, round, onRows, ...findings }: 
   const shown = isPart ? part : all;
   const ownPath = findings.ownValues && available?.models ? `/v1/own-values/success?rounds=${count}` : undefined;
   const { data: own, problem: ownProblem } = usePolled<OwnSuccess>(ownPath, OWN_POLL_MS, version);
-  const result = shown.data;
+  const older = period === 'week' && isPart ? available.older : undefined;
+  const result = useMemo(() => shown.data && addOlderValues(shown.data, older), [shown.data, older]);
   const isLoaded = result !== undefined || signalPath === undefined;
   // The page renders every second, to update its clocks.
   const rows = useMemo(() => (isLoaded ? listFleetRows({ report, result, own }) : []), [isLoaded, report, result, own]);

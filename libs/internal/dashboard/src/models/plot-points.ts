@@ -18,7 +18,7 @@ export interface PlotPoint {
   /** Whether only the two ends of the cost are known. */
   readonly isRange: boolean;
   readonly outcome: Interval;
-  /** Whether the pair lacks some rounds of the period. */
+  /** Whether the point lacks some rounds of the period, or has other dates. */
   readonly isPartial: boolean;
   /** The row's values as text. */
   readonly description: string;
@@ -70,7 +70,7 @@ export function buildTaskPlot(rows: readonly FleetRow[]): TaskPlot | undefined {
     isRange: row.cells.cost_efficiency?.isRange === true,
     cost: readInterval(row, 'cost_efficiency'),
     outcome: readInterval(row, outcome),
-    isPartial: row.coverage !== undefined,
+    isPartial: (row.coverage ?? row.cells[outcome]?.dates) !== undefined,
     description: [
       row.name,
       ...(['cost_efficiency', outcome] as const).map(

@@ -73,6 +73,8 @@ export interface Cell {
   readonly detail?: string;
   /** Accompanies a mean latency that the cap lowers. */
   readonly plainMean?: string;
+  /** The days that the value covers, if they differ from those of its row. */
+  readonly dates?: string;
   /** Whether the text has only the two ends of a cost. */
   readonly isRange?: boolean;
   /** Absent if the cell only explains why it has no value. */
@@ -129,7 +131,7 @@ export const explainLimits = (cells: readonly (Cell | undefined)[], isCapped: bo
 
 /** Writes a cell on one line, with the plain mean after a capped one. */
 export const describeCell = (cell: Cell | undefined): string =>
-  [cell?.text, cell?.plainMean].filter(Boolean).join(', ');
+  [cell?.text, cell?.plainMean, cell?.dates].filter(Boolean).join(', ');
 
 export function toReportCell(series: PairSeries | undefined): Cell | undefined {
   if (!series) return undefined;

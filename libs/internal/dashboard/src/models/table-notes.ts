@@ -37,7 +37,7 @@ export function describeGaps(
     report && sparse.length > 0 && describeSparseModels(sparse, report),
     withheld > 0 && `Model–task pairs with too little data for a row: ${formatCount(withheld)}.`,
     // Each row states its own number of rounds.
-    result && describeClosedPairs({ ...result, pooled: undefined }),
+    result && describeClosedPairs({ ...result, pooled: { rounds: [], older: result.pooled?.older } }),
     ...(result ? listMeasureNotes(result) : []),
   ]
     .filter(Boolean)
@@ -62,7 +62,9 @@ export const explainComparison = (rows: readonly FleetRow[], hasPlot: boolean): 
       'Marks show the highest or lowest value in a task, and ≈ means that the lead is shared or uncertain.',
     rows.some(({ cells }) => Object.values(cells).some((cell) => cell?.note)) &&
       `A value that is "${NOT_RULED_OUT}" is behind, but too uncertain to exclude from the lead.`,
-    rows.some(({ coverage }) => coverage) &&
+    rows.some(({ dates, cells }) => dates ?? cells.quality_score?.dates) &&
+      'A value with dates needed several rounds, or is the latest one before this period. It can miss a recent change.',
+    rows.some(({ coverage, dates }) => coverage && !dates) &&
       'A row that lacks rounds may have missed an outage, or may cover only peak hours.',
     (rows.some(hasMark) || hasPlot) &&
       'Members send different prompts to different models, so the order can differ on your own prompts.',

@@ -113,7 +113,9 @@ export function TaskPlots({ plots, isGrouped }: { plots: readonly TaskPlot[]; is
         The bars are the table's 95% intervals. The cost is the price of a token, so a model that writes more can cost
         more per request.
         {plot.points.some(({ isRange }) => isRange) ? ` A bar without a point is a range. ${RANGE_NOTE}` : ''}
-        {plot.points.some(({ isPartial }) => isPartial) ? ' A hollow point lacks some rounds of the period.' : ''}{' '}
+        {plot.points.some(({ isPartial }) => isPartial)
+          ? ' A hollow point lacks some rounds of the period, or has other dates.'
+          : ''}{' '}
         {plot.omissions.join(' ')}
       </p>
     </figure>

@@ -12,6 +12,7 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
       {/^[a-z]/.test(value) ? <span class="phrase">{value}</span> : value}
       <small class={cell.sortValue === undefined ? 'hint' : undefined}>{cell.detail ?? interval}</small>
       {cell.plainMean ? <small class="hint"> {cell.plainMean}</small> : null}
+      {cell.dates ? <small class="hint"> {cell.dates}</small> : null}
     </>
   );
   if (cell.note)

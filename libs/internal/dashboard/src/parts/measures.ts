@@ -34,8 +34,11 @@ export function getBounds(measure: Quantity, estimates: readonly (Estimate | nul
 
 export const SUCCESS_BOUNDS = getBounds('success_rate', []);
 
-/** Lists each model–task pair with its estimate in every round, or null if the round has none. */
-export const listSeries = ({ measure, keys, requests, limited, ranges }: Trends) =>
+/**
+ * Lists each model–task pair with its estimate in every round, or null if the round has none. A carried
+ * estimate stands for every round of its span.
+ */
+export const listSeries = ({ measure, rounds, keys, requests, limited, ranges, carried_from: carriedFrom }: Trends) =>
   Object.entries(keys).map(([key, points]) => {
     const limitFlag = limited?.includes(key) && { isLimited: true };
     const series = points.map((point, i): Estimate | null => {
@@ -43,6 +46,8 @@ export const listSeries = ({ measure, keys, requests, limited, ranges }: Trends)
       if (range) return toRange(...range);
       return point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...limitFlag };
     });
+    for (const [last, first] of (carriedFrom?.[key] ?? []).entries())
+      for (let i = last - 1; first !== null && i >= 0 && rounds[i].round >= first; i--) series[i] = series[last];
     return { ...splitKey(key), series };
   });
 
