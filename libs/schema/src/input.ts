@@ -24,9 +24,13 @@ export function withoutNulls(value: unknown, depth = 1): unknown {
 
 function hasNullMember(value: unknown, depth: number): value is object {
   if (depth === 0 || typeof value !== 'object' || value === null) return false;
-  return Object.values(value).some((member) =>
-    member === null ? !Array.isArray(value) : hasNullMember(member, depth - 1),
-  );
+  if (Array.isArray(value)) return value.some((element) => hasNullMember(element, depth - 1));
+  // This runs for every observation, and a loop is several times faster than `Object.values`.
+  for (const name in value) {
+    const member: unknown = value[name as keyof object];
+    if (member === null || hasNullMember(member, depth - 1)) return true;
+  }
+  return false;
 }
 
 const MAX_PATH_LENGTH = 200;

@@ -16,23 +16,51 @@ export interface TimeRange {
   readonly stray?: { readonly calls: number; readonly timeMs: number };
 }
 
+/** The calls of one minute. */
+interface Minute {
+  firstMs: number;
+  lastMs: number;
+  calls: number;
+}
+
+type Times = Pick<CallTable, 'length' | 'getTime'>;
+
 /** Returns undefined if no call has a time. */
-export function findTimeRange(calls: Pick<CallTable, 'length' | 'getTime'>): TimeRange | undefined {
-  const all = new Float64Array(calls.length);
-  let count = 0;
-  for (let row = 0; row < calls.length; row++) if (!Number.isNaN(calls.getTime(row))) all[count++] = calls.getTime(row);
+export function findTimeRange(calls: Times): TimeRange | undefined {
+  const minutes = listMinutes(calls);
+  const count = countCalls(minutes);
   if (count === 0) return undefined;
-  const times = all.subarray(0, count).sort();
-
   const margin = count > MIN_PAUSE_INTERVALS ? Math.ceil(MAX_STRAY_SHARE * count) : 0;
-  let [first, last] = [margin, count - 1 - margin];
-  const spanMs = times[last] - times[first];
+  const findMinute = (rank: number): number => {
+    let seen = 0;
+    return minutes.findIndex((minute) => (seen += minute.calls) > rank);
+  };
+  let [first, last] = [findMinute(margin), findMinute(count - 1 - margin)];
+  const spanMs = minutes[last].lastMs - minutes[first].firstMs;
   const pauseMs = Math.max(clamp(PAUSE_SHARE * spanMs, MINUTE_MS, DAY_MS), (MIN_PAUSE_INTERVALS * spanMs) / count);
-  while (first > 0 && times[first] - times[first - 1] <= pauseMs) first--;
-  while (last < count - 1 && times[last + 1] - times[last] <= pauseMs) last++;
+  const joinsNext = (index: number): boolean => minutes[index + 1].firstMs - minutes[index].lastMs <= pauseMs;
+  while (first > 0 && joinsNext(first - 1)) first--;
+  while (last < minutes.length - 1 && joinsNext(last)) last++;
 
-  const range = { firstMs: times[first], lastMs: times[last] };
-  const strayCalls = count - (last + 1 - first);
-  if (strayCalls === 0) return range;
-  return { ...range, stray: { calls: strayCalls, timeMs: times[last < count - 1 ? count - 1 : 0] } };
+  const range = { firstMs: minutes[first].firstMs, lastMs: minutes[last].lastMs };
+  const stray = [...minutes.slice(0, first), ...minutes.slice(last + 1)];
+  return stray.length === 0 ? range : { ...range, stray: { calls: countCalls(stray), timeMs: stray.at(-1)!.lastMs } };
+}
+
+const countCalls = (minutes: readonly Minute[]): number => minutes.reduce((sum, { calls }) => sum + calls, 0);
+
+/** Returns the minutes that have calls, in their order. */
+function listMinutes(calls: Times): Minute[] {
+  const minutes = new Map<number, Minute>();
+  for (let row = 0; row < calls.length; row++) {
+    const timeMs = calls.getTime(row);
+    if (Number.isNaN(timeMs)) continue;
+    const number = Math.floor(timeMs / MINUTE_MS) | 0;
+    let minute = minutes.get(number);
+    if (!minute) minutes.set(number, (minute = { firstMs: timeMs, lastMs: timeMs, calls: 0 }));
+    minute.firstMs = Math.min(minute.firstMs, timeMs);
+    minute.lastMs = Math.max(minute.lastMs, timeMs);
+    minute.calls++;
+  }
+  return [...minutes.values()].sort((a, b) => a.firstMs - b.firstMs);
 }

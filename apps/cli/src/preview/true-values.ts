@@ -66,7 +66,11 @@ function readSamples({ calls, routers }: SimulatedWeek['sources'][number], pair:
 }
 
 const computeMean = (samples: readonly Sample[], cap: number): number =>
-  sumSamples(samples, (values) => values.reduce((sum, value) => sum + Math.min(value, cap), 0)) / countValues(samples);
+  sumSamples(samples, (values) => {
+    let sum = 0;
+    for (let i = 0; i < values.length; i++) sum += Math.min(values[i], cap);
+    return sum;
+  }) / countValues(samples);
 
 /** Returns the lowest value that at least the share `rank` of the sorted samples does not exceed. */
 function findQuantile(samples: readonly Sample[], rank: number): number {

@@ -27,9 +27,14 @@ interface Shape {
   readonly problem: string | undefined;
 }
 
+function hasObject(cells: Cells): boolean {
+  for (const name in cells) if (typeof cells[name] === 'object' && asObject(cells[name])) return true;
+  return false;
+}
+
 /** Names the members of nested objects by their paths, as in `usage.prompt_tokens`. */
 function flatten(cells: Cells): Cells {
-  if (!Object.values(cells).some(asObject)) return cells;
+  if (!hasObject(cells)) return cells;
   const entries = Object.entries(cells).flatMap(([name, value]): [string, unknown][] => {
     const nested = asObject(value);
     if (!nested) return [[name, value]];

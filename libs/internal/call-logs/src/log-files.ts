@@ -1,5 +1,5 @@
 /** Lists and opens the files of one router's log, which is a file or a directory. */
-import { createReadStream, readdirSync, type ReadStream, statSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { InvalidValueError } from '@secagg/host';
 import { EmptyFileError, type FileRow, readRowBatches, type RowOptions, streamText } from '@secagg/row-files';
@@ -7,6 +7,7 @@ import { quote } from './cell-errors';
 
 /** Hidden files, documents, checksums, and the markers that batch jobs and Bedrock write next to their logs. */
 const NOT_A_LOG = /^\.|^_SUCCESS$|^readme\b|\.(?:md|crc|md5|sha256)$|permission-check|^(?:thumbs\.db|desktop\.ini)$/i;
+const CHUNK_BYTES = 16 * 1024;
 /** Orders `day-9` before `day-10`. */
 const NAME_ORDER = new Intl.Collator('en', { numeric: true });
 
@@ -32,8 +33,8 @@ export type Locate = (place: string) => string;
 export class LogFiles {
   private files: LogFile[] | undefined;
   private readonly ignored: string[] = [];
-  /** A reader that stops early leaves its stream open. */
-  private readonly streams = new Set<ReadStream>();
+  /** A reader that stops early leaves its file open. */
+  private readonly descriptors = new Set<number>();
 
   constructor(private readonly path: string) {}
 
@@ -68,8 +69,8 @@ export class LogFiles {
   }
 
   close(): void {
-    for (const stream of this.streams) stream.destroy();
-    this.streams.clear();
+    for (const descriptor of this.descriptors) closeSync(descriptor);
+    this.descriptors.clear();
   }
 
   private async *readEach<T>(
@@ -122,14 +123,17 @@ export class LogFiles {
 
   private async *open({ name, bytes }: LogFile, onChunk: (length: number) => void): AsyncGenerator<Buffer> {
     const path = name === '' ? this.path : join(this.path, name);
-    if (statSync(path).size < bytes) throw new InvalidValueError('has become shorter; copy it, and pass the copy');
-    if (bytes === 0) return;
-    const stream = createReadStream(path, { end: bytes - 1 });
-    this.streams.add(stream);
-    for await (const chunk of stream as AsyncIterable<Buffer>) {
-      onChunk(chunk.length);
-      yield chunk;
+    const descriptor = openSync(path, 'r');
+    this.descriptors.add(descriptor);
+    // A stream would spend more time on switching threads than on reading, above all for thousands of small files.
+    for (let position = 0; position < bytes && this.descriptors.has(descriptor);) {
+      const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, bytes - position));
+      const length = readSync(descriptor, chunk, { position });
+      if (length === 0) throw new InvalidValueError('has become shorter; copy it, and pass the copy');
+      position += length;
+      onChunk(length);
+      yield chunk.subarray(0, length);
     }
-    this.streams.delete(stream);
+    if (this.descriptors.delete(descriptor)) closeSync(descriptor);
   }
 }

@@ -3,6 +3,8 @@ import { AmbiguousCellError, InvalidCellError, quote } from './cell-errors';
 
 type Mark = '.' | ',';
 
+const ZERO = '0'.charCodeAt(0);
+const MAX_EXACT_DIGITS = 15;
 const INTEGER = /^\d+$/;
 const DECIMAL = /^\d+(?:\.\d+)?$/;
 /** The mark in `1.234` and `1,234` can separate decimals or thousands. */
@@ -37,6 +39,25 @@ export class NumberReader {
     if (ungrouped) this.setMark(ungrouped[1] as Mark | undefined, text);
     if (grouped) this.setMark((grouped[2] as Mark | undefined) ?? getOtherMark(grouped[1]), text);
     return ungrouped !== null || grouped !== null;
+  }
+
+  /**
+   * Returns the value of at most 15 digits, which may include a point if the file has decimal points. Both the digits and
+   * the power of ten are then exact, so the result is that of `Number`, which is several times slower.
+   */
+  readPlain(text: string, isCount: boolean): number | undefined {
+    if (text.length === 0 || text.length > MAX_EXACT_DIGITS) return undefined;
+    let digits = 0;
+    let divisor = 0;
+    for (let at = 0; at < text.length; at++) {
+      const digit = text.charCodeAt(at) - ZERO;
+      if (digit >= 0 && digit <= 9) {
+        digits = 10 * digits + digit;
+        divisor *= 10;
+      } else if (text[at] === '.' && at > 0 && divisor === 0 && !isCount && this.mark === '.') divisor = 1;
+      else return undefined;
+    }
+    return divisor === 0 ? digits : digits / divisor;
   }
 
   /** Reads `1.234` as a fraction, in a format whose numbers have a decimal point unless they show otherwise. */

@@ -1,5 +1,4 @@
 /** Reads a table of observations, in CSV or JSON. */
-import { toIncomingRow } from '@secagg/gateway-formats/observations';
 import { InvalidValueError } from '@secagg/host';
 import { type CsvHeader, type FileRow, type HeaderCandidate, type LogRules } from '@secagg/row-files';
 import { SecaggError } from '@secagg/schema';
@@ -122,9 +121,9 @@ export class TableReader {
 function countCall(parsed: LoggedCall, ids: RecentIds, account: AccountBuilder): void {
   const call = repairId(parsed);
   if (call !== parsed && call.observation.id === undefined) account.notes.add(ROUNDED_IDS_NOTE);
-  const { id, model, task, ranking_id: rankingId } = toIncomingRow(call.observation).observation;
+  const { id, task, ranking_id: rankingId, fallback_of: fallbackOf } = call.observation;
   if (id !== undefined && !ids.add(id)) account.skip('duplicate');
-  else if (isWatchKey(joinKey(model, task))) account.skip('reserved_name');
-  else if (rankingId !== undefined) account.skip('routed');
+  else if (isWatchKey(joinKey('', task))) account.skip('reserved_name');
+  else if (rankingId !== undefined || fallbackOf !== undefined) account.skip('routed');
   else account.count(call);
 }

@@ -78,6 +78,12 @@ function expandCompactTime(text: string): string {
   return `${year}-${month}-${day}${hours === undefined ? '' : ` ${hours}:${minutes}:${seconds}${fraction}${zone}`}`;
 }
 
+function readDigits(text: string, start: number, end: number): number {
+  let number = 0;
+  for (let at = start; at < end; at++) number = 10 * number + text.charCodeAt(at) - ZERO;
+  return number;
+}
+
 const removeMatch = (text: string, match: RegExpExecArray | null): string =>
   match ? `${text.slice(0, match.index)} ${text.slice(match.index + match[0].length)}` : text;
 
@@ -90,6 +96,8 @@ export class TimeReader {
   readonly notes = new Set<string>();
   private orders: readonly DateOrder[];
   private readonly days = new Map<string, Readings>();
+  /** The days of valid dates such as 20260131. */
+  private readonly isoDays = new Map<number, number>();
 
   constructor(order: DateOrder | undefined) {
     this.orders = order ? [order] : ['dmy', 'mdy', 'ymd'];
@@ -136,14 +144,15 @@ export class TimeReader {
   }
 
   private readIsoTime(text: string): number | undefined {
-    const day = this.findDays(text.slice(0, 10)).at(0);
+    const date = 10_000 * readDigits(text, 0, 4) + 100 * readDigits(text, 5, 7) + readDigits(text, 8, 10);
+    const day = this.isoDays.get(date) ?? this.findDays(text.slice(0, 10)).at(0);
     if (day === undefined) return undefined;
-    const hasZone = text.endsWith('Z');
+    if (!this.isoDays.has(date)) this.isoDays.set(date, day);
+    const hasZone = text[text.length - 1] === 'Z';
     if (!hasZone) this.notes.add(NO_ZONE_NOTE);
-    const readPair = (at: number): number => 10 * (text.charCodeAt(at) - ZERO) + text.charCodeAt(at + 1) - ZERO;
-    const fraction = text.slice(20, hasZone ? -1 : undefined);
-    const wholeSeconds = 60 * (60 * readPair(11) + readPair(14)) + readPair(17);
-    return day + 1000 * wholeSeconds + (1000 * Number(fraction)) / 10 ** fraction.length;
+    const end = text.length - Number(hasZone);
+    const wholeSeconds = 60 * (60 * readDigits(text, 11, 13) + readDigits(text, 14, 16)) + readDigits(text, 17, 19);
+    return day + 1000 * wholeSeconds + (end > 20 ? (1000 * readDigits(text, 20, end)) / 10 ** (end - 20) : 0);
   }
 
   private readNumber(text: string): number {

@@ -85,6 +85,8 @@ export class RecordSplitter implements RowParser<CsvRecord> {
     const parser: Papa.Parser = new Papa.Parser({
       delimiter: this.dialect.delimiter,
       newline: '\n',
+      // The general mode is faster, because it does not call `split`.
+      fastMode: false,
       step: ({ data, errors, meta: { cursor } }: Papa.ParseStepResult<string[][]>) => {
         hasError = errors.length > 0 || cursor - length > MAX_ROW_BYTES;
         if (hasError) return parser.abort();

@@ -6,6 +6,7 @@ import { type FileRow, type LogRules, type RowParser } from './row';
 
 /** The parser needs a delimiter even for a file with one column, in which a comma is part of the cell. */
 const NO_DELIMITER = '\0';
+const SPACE = 0x20;
 
 export interface CsvOptions {
   /** Chooses the header by its names, and throws an `InvalidValueError` if the file has none. */
@@ -24,8 +25,11 @@ interface ColumnNames {
   readonly template: Readonly<Record<string, string>>;
 }
 
-const isBlank = (cell: string): boolean => cell.trim() === '';
+const isBlank = (cell: string): boolean => trim(cell) === '';
 const startsWithDigit = (text: string): boolean => text[0] >= '0' && text[0] <= '9';
+/** Looking at both ends is much faster than calling the method. */
+const trim = (cell: string): string =>
+  cell !== '' && (cell.charCodeAt(0) <= SPACE || cell.charCodeAt(cell.length - 1) <= SPACE) ? cell.trim() : cell;
 /** A table that was copied from Markdown ends with this line, which would otherwise be a row of a single column. */
 const isCodeFence = (cells: readonly string[]): boolean => cells.length === 1 && cells[0] === '```';
 
@@ -98,7 +102,7 @@ export class CsvRowParser implements RowParser {
       return this.reject(line, count, `in line ${line}; ${fix}`);
     }
     const value = { ...template };
-    for (let i = 0; i < Math.min(keys.length, cells.length); i++) value[keys[i]] = log ? cells[i].trim() : cells[i];
+    for (let i = 0; i < Math.min(keys.length, cells.length); i++) value[keys[i]] = log ? trim(cells[i]) : cells[i];
     return { number: ++this.number, place: `line ${line}`, value };
   }
 

@@ -59,28 +59,24 @@ export function getRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
 }
 
 function createRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
-  const steps: {
-    read: MeasureSpec['read'];
-    omitsFailures: boolean;
-    add: (value: number, sum: Float64Array) => void;
-  }[] = [];
-  for (let next = 0; next < fields.length;) {
-    const [f, field] = [next, fields[next]];
+  const steps = fields.flatMap((field, f) => {
     const { measure, read, isCount, isDerived, knots } = findSource(field);
-    const addStep = (add: (typeof steps)[number]['add']): number =>
-      steps.push({ read, omitsFailures: Boolean(field.successes_only), add });
-    if (knots) {
-      const histogram = { offset: f, scale: field.scale, knots };
-      addStep((value, sum) => addKnots(histogram, value, sum));
-    } else if (!isDerived) addStep((value, sum) => (sum[f] += encodeValue(field, isCount ? 1 : value)));
-    else if (field.name.endsWith('_clipped'))
-      addStep((value, sum) => (sum[f] += isClipped(fields, measure, value) ? field.scale : 0));
-    next += knots?.length ?? 1;
-  }
+    const isLaterKnot =
+      knots !== undefined && (f - fields.findIndex(({ name }) => name === field.name)) % knots.length > 0;
+    if (isLaterKnot || (!knots && isDerived && !field.name.endsWith('_clipped'))) return [];
+    const histogram = knots && { offset: f, scale: field.scale, knots };
+    const omitsFailures = Boolean(field.successes_only);
+    return { f, field, measure, read, omitsFailures, histogram, isDerived, isCount, countUnits: encodeValue(field, 1) };
+  });
   return (observation, sum) => {
-    for (const { read, omitsFailures, add } of steps) {
-      const value = omitsFailures && !observation.success ? undefined : read(observation);
-      if (value !== undefined) add(value, sum);
+    let latestRead: MeasureSpec['read'] | undefined;
+    let value: number | undefined;
+    for (const { f, field, measure, read, omitsFailures, histogram, isDerived, isCount, countUnits } of steps) {
+      if (read !== latestRead) value = (latestRead = read)(observation);
+      if (value === undefined || (omitsFailures && !observation.success)) continue;
+      if (histogram) addKnots(histogram, value, sum);
+      else if (isDerived) sum[f] += isClipped(fields, measure, value) ? field.scale : 0;
+      else sum[f] += isCount ? countUnits : encodeValue(field, value);
     }
   };
 }
