@@ -1,7 +1,6 @@
 /** Declares the exports of tracing tools, by restoring the spans that the tools have received. */
 import { asList, asObject, type JsonObject } from '@secagg/gateway-formats/json-values';
 import { namesOtherWork } from '@secagg/gateway-formats/operations';
-import { SCOPE_ATTRIBUTE } from '@secagg/gateway-formats/otlp/conventions';
 import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { type SpanExport } from './declaration';
 import { type ExportRow } from './export-row';
@@ -65,11 +64,6 @@ export const LANGFUSE: SpanExport = {
   toSpan: toLangfuseSpan,
 };
 
-/** Phoenix discards a span's scope. The rules of this instrumentation detect its stopped and broken streams. */
-const PHOENIX_SCOPES: ReadonlyMap<unknown, string> = new Map([
-  ['ChatCompletion', 'openinference.instrumentation.openai'],
-]);
-
 function toPhoenixSpan(row: ExportRow, task: unknown): JsonObject {
   const toEvent = ({ name, timestamp, attributes }: JsonObject = {}): JsonObject => ({
     name,
@@ -85,7 +79,6 @@ function toPhoenixSpan(row: ExportRow, task: unknown): JsonObject {
     endTimeUnixNano: toNanoseconds(row.get('end_time')),
     status: { code: `STATUS_CODE_${String(row.get('status_code'))}`, message: row.get('status_message') },
     attributes: toAttributes({
-      [SCOPE_ATTRIBUTE]: PHOENIX_SCOPES.get(row.get('name')),
       // Phoenix moves the kind out of the attributes.
       'openinference.span.kind': row.get('span_kind') === 'UNKNOWN' ? undefined : row.get('span_kind'),
       ...asObject(row.getStructure('attributes')),

@@ -38,6 +38,13 @@ function isUnfinishedChatStream({ attributes }: CallSpan): boolean {
   return asObject(response)?.object === 'chat.completion.chunk' && !listFinishReasons(response).some(Boolean);
 }
 
+const ASSEMBLED_STREAM_RULES: Instrumentation = {
+  // OpenInference sets the status only if the caller reads the stream to its end.
+  isStopped: (call) => !hasStatusOk(call) && isUnfinishedChatStream(call),
+  isBroken: (call, finishReasons) => finishReasons.length === 0 && isUnfinishedChatStream(call),
+  mayHaveResponded: (attributes) => attributes.has('output.value'),
+};
+
 /** The count of an answer that was cut off can be lower than the limit, so this allows a wide margin. */
 function mayHaveReachedLimit({ attributes, usage }: CallSpan): boolean {
   const limit = asNumber(attributes.get('gen_ai.request.max_tokens')) ?? Infinity;
@@ -156,10 +163,7 @@ export const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
   'OpenInference for OpenAI in Python': {
     isTested: true,
     scopes: ['openinference.instrumentation.openai'],
-    // It sets the status only if the caller reads the stream to its end.
-    isStopped: (call) => !hasStatusOk(call) && isUnfinishedChatStream(call),
-    isBroken: (call, finishReasons) => finishReasons.length === 0 && isUnfinishedChatStream(call),
-    mayHaveResponded: (attributes) => attributes.has('output.value'),
+    ...ASSEMBLED_STREAM_RULES,
   },
   Langfuse: {
     isTested: true,
@@ -192,6 +196,14 @@ export const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
   ...AGENT_FRAMEWORKS,
   // LiteLLM also writes its attributes to the spans of other tracers, whose own rules take precedence.
   ...LITELLM,
+  // Phoenix discards the scope of the spans that it exports.
+  "OpenInference's streams without a scope": {
+    matches: (attributes) =>
+      asText(attributes.get(SCOPE_ATTRIBUTE)) === undefined &&
+      attributes.get('llm.system') === 'openai' &&
+      asText(attributes.get('output.value'))?.includes('"chat.completion.chunk"') === true,
+    ...ASSEMBLED_STREAM_RULES,
+  },
 };
 
 /** The rules for a span of any other source, and for whatever an entry leaves undefined. */

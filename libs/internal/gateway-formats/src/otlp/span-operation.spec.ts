@@ -23,6 +23,7 @@ const UNSCOPED_SOURCES: Readonly<Record<string, Values>> = {
   Bifrost: { 'bifrost.retries': 0 },
   Mastra: { 'mastra.span.type': 'model_inference' },
   LiteLLM: { 'litellm.call_id': 'call' },
+  "OpenInference's streams without a scope": { 'llm.system': 'openai', 'output.value': '"chat.completion.chunk"' },
 };
 
 const SOURCES = Object.entries(INSTRUMENTATIONS).flatMap(
