@@ -34,7 +34,7 @@ const SHARED_COLUMNS = [
 ];
 const MAX_GROUPS = 10_000;
 const ADVICE = "use LiteLLM's log instead, which has every attempt";
-const LACKS_ATTEMPTS = `rows lack attempted_retries or attempted_fallbacks in their metadata; ${ADVICE}`;
+const LACKS_ATTEMPTS = `the spend logs lack attempted_retries or attempted_fallbacks in their metadata; ${ADVICE}`;
 const HAS_FALLBACKS = `a fallback's row does not show whether the first model or the caller failed; ${ADVICE}`;
 const HAS_UNNAMED_FAILURES = `the row of a retry or a failure does not show which model of its group failed; ${ADVICE}`;
 
