@@ -19,7 +19,7 @@ const joinRows = (source: RowSource, rows: readonly string[]): string =>
 
 export class NodeReplay {
   private readonly worker: Worker;
-  private readonly messages: AsyncIterator<unknown[]>;
+  private readonly messages: AsyncIterator<unknown[], unknown>;
   private readonly parts: BodyPart[] = [];
   /** The payloads or spans that will form the next body, and their places. */
   private readonly rows: string[] = [];
