@@ -1,6 +1,6 @@
 /** Stores the calls of one log in memory, in 32 bytes each, so that each simulation can read them again. */
 import { type RewardObservation } from '@secagg/schema';
-import { countOutputTokens, joinKey, MEASURES, type MeasureSpec } from '@secagg/schema/internal';
+import { joinKey, MEASURES, type RequestAdder, writeMeasures } from '@secagg/schema/internal';
 import { CommandError } from '../base/output';
 
 /** Bounds the memory of a log whose model or task is different in every row. */
@@ -9,9 +9,11 @@ const CHUNK_BITS = 14;
 const CHUNK_ROWS = 2 ** CHUNK_BITS;
 const POSITION_MASK = CHUNK_ROWS - 1;
 
-/** The position of each value in a row. The first has twice the index of the call's names, plus 1 for a success. */
-const [OUTCOME, LATENCY, QUALITY, COST, TOKENS, OUTPUT_TOKENS] = [0, 1, 2, 3, 4, 5];
-const WIDTH = 6;
+/** A row has the value of each measure, followed by the index of the call's names. */
+const WIDTH = MEASURES.length + 1;
+
+export const locateMeasure = (measure: (typeof MEASURES)[number]['name']): number =>
+  MEASURES.findIndex(({ name }) => name === measure);
 
 /** A model and a task as the log spells them. */
 export interface LoggedNames {
@@ -20,8 +22,6 @@ export interface LoggedNames {
   readonly key: string;
   calls: number;
 }
-
-const omitNaN = (value: number): number | undefined => (Number.isNaN(value) ? undefined : value);
 
 export class CallTable {
   readonly names: LoggedNames[] = [];
@@ -43,12 +43,8 @@ export class CallTable {
     }
     const values = this.values[chunk];
     const start = position * WIDTH;
-    values[start + OUTCOME] = 2 * this.countNames(observation) + Number(observation.success);
-    values[start + LATENCY] = observation.latency_s ?? NaN;
-    values[start + QUALITY] = observation.quality ?? NaN;
-    values[start + COST] = observation.cost_usd ?? NaN;
-    values[start + TOKENS] = observation.tokens ?? NaN;
-    values[start + OUTPUT_TOKENS] = countOutputTokens(observation) ?? NaN;
+    writeMeasures(observation, values, start);
+    values[start + WIDTH - 1] = this.countNames(observation);
     this.times[chunk][position] = timeMs ?? NaN;
     this.length++;
   }
@@ -59,40 +55,25 @@ export class CallTable {
 
   /** Returns the position of a call's model and task in `names`. */
   getNameIndex(row: number): number {
-    return this.getValue(row, OUTCOME) >>> 1;
+    return this.getValue(row, WIDTH - 1);
   }
 
-  getQuality(row: number): number | undefined {
-    return omitNaN(this.getValue(row, QUALITY));
+  /** Returns a call's value of the measure at this position in `MEASURES`, or NaN if the call lacks it. */
+  getValue(row: number, position: number): number {
+    return this.values[row >>> CHUNK_BITS][(row & POSITION_MASK) * WIDTH + position];
   }
 
-  /** Returns the values of a call, under the given names. */
-  read(row: number, model: string, task: string): RewardObservation {
-    const values = this.values[row >>> CHUNK_BITS];
-    const start = (row & POSITION_MASK) * WIDTH;
-    return {
-      model,
-      task,
-      success: values[start + OUTCOME] % 2 === 1,
-      latency_s: omitNaN(values[start + LATENCY]),
-      quality: omitNaN(values[start + QUALITY]),
-      cost_usd: omitNaN(values[start + COST]),
-      tokens: omitNaN(values[start + TOKENS]),
-      output_tokens: omitNaN(values[start + OUTPUT_TOKENS]),
-    };
+  addTo(sum: Float64Array, row: number, addRequest: RequestAdder): void {
+    addRequest(this.values[row >>> CHUNK_BITS], (row & POSITION_MASK) * WIDTH, sum);
   }
 
   /** Returns the policy's names of the measures that any call has. */
   listMeasures(): string[] {
-    const hasMeasure = ({ read }: MeasureSpec): boolean => {
-      for (let row = 0; row < this.length; row++) if (read(this.read(row, '', '')) !== undefined) return true;
+    const hasMeasure = (_: unknown, position: number): boolean => {
+      for (let row = 0; row < this.length; row++) if (!Number.isNaN(this.getValue(row, position))) return true;
       return false;
     };
     return MEASURES.filter(hasMeasure).map(({ policyName }) => policyName);
-  }
-
-  private getValue(row: number, field: number): number {
-    return this.values[row >>> CHUNK_BITS][(row & POSITION_MASK) * WIDTH + field];
   }
 
   private countNames({ model, task }: RewardObservation): number {

@@ -13,12 +13,12 @@ import {
   shareRows,
   type SignedPairs,
 } from '@secagg/schema/internal';
-import { type CallTable } from './call-table';
+import { type CallTable, locateMeasure } from './call-table';
 import { drawNumber, findCutoffs } from './draws';
 
 /** A pair's sums do not depend on its name. */
-const [MODEL, TASK] = ['m', 't'];
-const KEY = joinKey(MODEL, TASK);
+const KEY = joinKey('m', 't');
+const QUALITY = locateMeasure('quality');
 
 export interface PairLimits {
   /** The number of calls that a round counts. */
@@ -67,10 +67,10 @@ export function sumPair(layout: RoundLayout, calls: PairCalls, limits: PairLimit
   for (let id = 0; id < count; id++) {
     const draw = drawNumber(id, stream);
     if (draw > highestStored) continue;
-    const row = rows[Math.floor((id * rows.length) / count)];
-    if (draw <= highestCounted) addRequest(table.read(row, MODEL, TASK), vector);
-    const quality = table.getQuality(row);
-    if (quality !== undefined)
+    const row = rows[count === rows.length ? id : Math.floor((id * rows.length) / count)];
+    if (draw <= highestCounted) table.addTo(vector, row, addRequest);
+    const quality = table.getValue(row, QUALITY);
+    if (!Number.isNaN(quality))
       (draw <= highestCounted ? countedScores : uncountedScores).push({ id, key: KEY, draw, quality });
   }
   const excess = removeExcessScores(pairLayout, vector, KEY, countedScores);

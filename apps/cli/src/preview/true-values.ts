@@ -1,5 +1,6 @@
 /** Computes a pair's values from all of the week's calls, without limits, minimums or noise. */
 import { type DisplayedQuantity, MEASURES, type MeasureSpec } from '@secagg/schema/internal';
+import { locateMeasure } from './call-table';
 import { type SimulatedWeek } from './simulate-week';
 
 export interface PairTruth {
@@ -19,6 +20,8 @@ interface Sample {
 
 /** Enough to narrow any range of values down to single precision. */
 const BISECTIONS = 64;
+const SUCCESS = locateMeasure('successes');
+const OMITS_FAILURES = MEASURES.map(({ histogram }: MeasureSpec) => histogram?.omitsFailures === true);
 
 const sumSamples = (samples: readonly Sample[], read: (values: Float32Array) => number): number =>
   samples.reduce((sum, { values, routers }) => sum + routers * read(values), 0);
@@ -55,11 +58,10 @@ function readSamples({ calls, routers }: SimulatedWeek['sources'][number], pair:
   const buffers = MEASURES.map(() => new Float32Array(rows.length));
   const lengths = MEASURES.map(() => 0);
   for (const row of rows) {
-    const call = calls.log.calls.read(row, '', '');
+    const isFailure = calls.log.calls.getValue(row, SUCCESS) === 0;
     for (let index = 0; index < MEASURES.length; index++) {
-      const measure: MeasureSpec = MEASURES[index];
-      const value = measure.histogram?.omitsFailures && !call.success ? undefined : measure.read(call);
-      if (value !== undefined) buffers[index][lengths[index]++] = value;
+      const value = calls.log.calls.getValue(row, index);
+      if (!Number.isNaN(value) && !(isFailure && OMITS_FAILURES[index])) buffers[index][lengths[index]++] = value;
     }
   }
   return buffers.map((buffer, index) => ({ values: buffer.subarray(0, lengths[index]), routers }));

@@ -20,9 +20,10 @@ import { getPairLimit, getScoreLimit } from './signed-pairs';
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
   const measure = getFieldMeasure(field);
-  const { read, mean } = MEASURES.find(({ name }) => name === measure) as MeasureSpec;
+  const position = MEASURES.findIndex(({ name }) => name === measure);
+  const { mean }: MeasureSpec = MEASURES[position];
   const [isCount, isDerived] = [measure !== field, isMeasureCount({ name: field })];
-  return { field, measure, read, mean, isCount, isDerived, knots: getKnots(field) };
+  return { measure, position, mean, isCount, isDerived, knots: getKnots(field) };
 }
 
 /** Converts a non-negative value to units: rounds it (halves up), clamps it to the bound, and subtracts the centre. */
@@ -42,12 +43,27 @@ export function encodeObservation(layout: RoundLayout, observation: RewardObserv
   const { fields } = layout;
   if (isWatchKey(layout.keys[index]) && separatesComparisons(fields))
     encodeComparison(fields, observation.quality, out);
-  else getRequestAdder(fields)(observation, out.fill(0, 0, fields.length));
+  else {
+    writeMeasures(observation, latestValues, 0);
+    getRequestAdder(fields)(latestValues, 0, out.fill(0, 0, fields.length));
+  }
   return index;
 }
 
-/** Adds the units of one request to a pair's sum, which has one element per field. */
-type RequestAdder = (observation: RewardObservation, sum: Float64Array) => void;
+const latestValues = /* @__PURE__ */ new Float64Array(MEASURES.length);
+const SUCCESS_POSITION = /* @__PURE__ */ MEASURES.findIndex(({ name }) => name === 'successes');
+
+/** Writes a request's value of each of `MEASURES`, or NaN if it lacks that measure. */
+export function writeMeasures(
+  observation: RewardObservation,
+  values: Float32Array | Float64Array,
+  start: number,
+): void {
+  for (let i = 0; i < MEASURES.length; i++) values[start + i] = (MEASURES[i] as MeasureSpec).read(observation) ?? NaN;
+}
+
+/** Adds the units of one request, as {@link writeMeasures} has stored it, to a sum that has one element per field. */
+export type RequestAdder = (values: Float32Array | Float64Array, start: number, sum: Float64Array) => void;
 
 const adders = new WeakMap<readonly FieldSpec[], RequestAdder>();
 
@@ -60,20 +76,28 @@ export function getRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
 
 function createRequestAdder(fields: readonly FieldSpec[]): RequestAdder {
   const steps = fields.flatMap((field, f) => {
-    const { measure, read, isCount, isDerived, knots } = findSource(field);
+    const { measure, position, isCount, isDerived, knots } = findSource(field);
     const isLaterKnot =
       knots !== undefined && (f - fields.findIndex(({ name }) => name === field.name)) % knots.length > 0;
     if (isLaterKnot || (!knots && isDerived && !field.name.endsWith('_clipped'))) return [];
     const histogram = knots && { offset: f, scale: field.scale, knots };
     const omitsFailures = Boolean(field.successes_only);
-    return { f, field, measure, read, omitsFailures, histogram, isDerived, isCount, countUnits: encodeValue(field, 1) };
+    return {
+      f,
+      field,
+      measure,
+      position,
+      omitsFailures,
+      histogram,
+      isDerived,
+      isCount,
+      countUnits: encodeValue(field, 1),
+    };
   });
-  return (observation, sum) => {
-    let latestRead: MeasureSpec['read'] | undefined;
-    let value: number | undefined;
-    for (const { f, field, measure, read, omitsFailures, histogram, isDerived, isCount, countUnits } of steps) {
-      if (read !== latestRead) value = (latestRead = read)(observation);
-      if (value === undefined || (omitsFailures && !observation.success)) continue;
+  return (values, start, sum) => {
+    for (const { f, field, measure, position, omitsFailures, histogram, isDerived, isCount, countUnits } of steps) {
+      const value = values[start + position];
+      if (Number.isNaN(value) || (omitsFailures && values[start + SUCCESS_POSITION] === 0)) continue;
       if (histogram) addKnots(histogram, value, sum);
       else if (isDerived) sum[f] += isClipped(fields, measure, value) ? field.scale : 0;
       else sum[f] += isCount ? countUnits : encodeValue(field, value);
