@@ -100,10 +100,11 @@ export class LogReplay {
     outcome.skipped.push(...Object.entries(skipped));
     for (const { message, index } of rejected) reject(message, 1, index);
     if (notListed) reject('further invalid rows', notListed);
-    if (!result.problem) return;
-    const { code, message } = result.problem;
-    if (code === 'malformed') reject('the rest of the export is cut off, or is not valid JSON', 1);
-    else outcome.problem = { message, place };
+    const { problem } = result;
+    if (!problem) return;
+    if (problem.kind === 'problem' && problem.code === 'malformed')
+      reject('the rest of the export is cut off, or is not valid JSON', 1);
+    else outcome.problem = { message: problem.message, place };
     if (!endsBody) this.body = 'broken';
   }
 
