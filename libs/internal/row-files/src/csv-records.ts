@@ -29,7 +29,8 @@ function createQuoteRepair({ delimiter, isFreeText }: CsvDialect): (text: string
   const quotedCell = new RegExp(`(?<=${start})${space}*"([^"]*(?:""[^"]*)*)(?:"([^${delimiter}\\n]*)|$)`, 'g');
   const repair = (cell: string, quoted: string, rest = ''): string =>
     isFreeText && rest.trim() !== '' ? `"""${quoted}""${rest.replaceAll('"', '""')}"` : cell.trimStart();
-  return (text) => (isFreeText || indentedCell.test(text) ? text.replace(quotedCell, repair) : text);
+  return (text) =>
+    text.includes('"') && (isFreeText || indentedCell.test(text)) ? text.replace(quotedCell, repair) : text;
 }
 
 export class RecordSplitter implements RowParser<CsvRecord> {
@@ -80,13 +81,18 @@ export class RecordSplitter implements RowParser<CsvRecord> {
 
   /** Adds the records up to the first that is invalid or unfinished, and returns their length. */
   private parse(text: string): { length: number; hasError: boolean } {
+    // The library's `fastMode` is slower, because it calls `split`.
+    const options = { delimiter: this.dialect.delimiter, newline: '\n', fastMode: false } as const;
+    if (text.length <= MAX_ROW_BYTES && !text.includes('"')) {
+      // Each line is a valid record, so the library need not report their positions.
+      const { data } = new Papa.Parser(options).parse(text, 0, true) as Papa.ParseResult<string[]>;
+      for (const cells of data) this.records.push({ line: this.line++, cells });
+      return { length: text.length, hasError: false };
+    }
     let length = 0;
     let hasError = false;
     const parser: Papa.Parser = new Papa.Parser({
-      delimiter: this.dialect.delimiter,
-      newline: '\n',
-      // The general mode is faster, because it does not call `split`.
-      fastMode: false,
+      ...options,
       step: ({ data, errors, meta: { cursor } }: Papa.ParseStepResult<string[][]>) => {
         hasError = errors.length > 0 || cursor - length > MAX_ROW_BYTES;
         if (hasError) return parser.abort();

@@ -10,7 +10,8 @@ const GZIP_SIGNATURE = Buffer.from('1f8b', 'hex');
 export const CUT_MARK = '\0';
 
 /** On Windows, writing CRLF to a file in text mode produces CR CR LF, which is still one line break. */
-const normalise = (text: string): string => text.replace(/\r\r?\n|\r/g, '\n').replaceAll('\uFEFF', '');
+const normalise = (text: string): string =>
+  (text.includes('\r') ? text.replace(/\r\r?\n|\r/g, '\n') : text).replaceAll('\uFEFF', '');
 
 export interface TextOptions {
   /** Receives the number of bytes that have been decompressed so far, and throws if they are too many. */
