@@ -288,6 +288,12 @@ export const mutations: readonly Mutation[] = [
     scene: 'between-openings',
   },
   {
+    name: 'a node omits the totals that a round carries',
+    file: 'apps/router-node/src/worker/rounds/carry-totals.ts',
+    find: 'carryTotals(config, vector, own,',
+    replace: 'carryTotals(config, vector.slice(), own,',
+  },
+  {
     name: 'a round does not wait for the outcome of an interrupted round',
     file: 'apps/coordinator/src/schedule/period-wait.ts',
     find: 'if (announcedAtMs <= publishedMs) return 0;',

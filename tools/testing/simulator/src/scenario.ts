@@ -12,12 +12,20 @@ import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { fetchEpoch, fillCommittee, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
-import { acceptsSignals, type FleetKind, FIRST_SLOTS, hasProofs, isRecommended } from '@secagg/testbed/crashes/terms';
+import {
+  acceptsSignals,
+  type FleetKind,
+  FIRST_SLOTS,
+  hasProofs,
+  isRecommended,
+  SLOTS,
+} from '@secagg/testbed/crashes/terms';
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { runDeadNode } from './dead-node';
 import { InputAttacks } from './input-attacks';
 import { periodScenes } from './periods';
+import { tampering } from './periods/tampering';
 import { RECOVERIES, runRecoveries } from './recoveries';
 import { scenes } from './scenes';
 import { SCENE_EVERY } from './seed-plan';
@@ -55,6 +63,8 @@ const CLIENT_TIMEOUT_MS = 35_000;
 const QUIET_MS = 6000;
 /** The coordinator ignores a node's later mark for a minute, and then learns it from the next poll. */
 const MARK_DELAY_MS = 60_000 + 2 * NODE.pollWaitMs;
+/** The coordinator learns from a node's next poll that the node has retained a round. */
+const RETAINED_DELAY_MS = 1.5 * NODE.pollWaitMs;
 
 export interface ScenarioResult {
   /** Round counts by outcome. */
@@ -66,13 +76,15 @@ export interface ScenarioResult {
 export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const { workload, chaos, platform } = stage;
   const scene = selectScene(stage);
+  const carries = canCarry(stage, scene);
+  tampering.carriesImmediately = carries;
   if (scene === DEAD_NODE) return { rounds: { published: await runDeadNode(stage) }, epochChanges: 0 };
   if (scene === RECOVERIES) return { rounds: await runRecoveries(stage), epochChanges: 0 };
   const periodScene = periodScenes[workload.scene ?? ''];
   if (periodScene) return periodScene(stage).then(() => ({ rounds: {}, epochChanges: 0 }));
   const statusScene = statusScenes[workload.scene ?? ''];
   if (statusScene) return { rounds: await statusScene(stage), epochChanges: 0 };
-  const fixture = createFixture(stage);
+  const fixture = createFixture(stage, carries);
   const { subjects, problems, rounds, backlog, draw, fleet } = fixture;
   await Promise.all([...subjects.values()].map((service) => service.start()));
   const epochs = new Set([await fetchEpoch(fixture)]);
@@ -92,7 +104,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
     epochs.add(epoch);
     chaos.roundOver();
     // Measure after the pause, in which the nodes settle the round and delete its observations.
-    await pause(workload.pauseMs);
+    await pause(workload.pauseMs + (carries ? RETAINED_DELAY_MS : 0));
     stage.measure(epoch, backlog.countObservations());
     if (workload.isLong) forget(fixture);
   }
@@ -123,9 +135,14 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   life.check();
   if (problems.length === 0) await finalChecks(fixture);
   const outcomes: Record<string, number> = {};
-  for (const { outcome } of rounds.values()) count(outcomes, outcome);
+  for (const { outcome, config } of rounds.values())
+    count(outcomes, config?.carried ? `${outcome} with spans` : outcome);
   return { rounds: outcomes, epochChanges: epochs.size - 1 };
 }
+
+/** In a longer run, a span could include two batches of one slot, whose capped count would identify neither. */
+const canCarry = ({ kind, workload }: Stage, scene: string | undefined): boolean =>
+  isRecommended(kind) && scene === undefined && !workload.isLong && workload.changes === 0 && workload.rounds < SLOTS;
 
 /** Nodes decline a period that began before they received a new task, which would abort a round that must publish. */
 async function deliverAddedTasks(fixture: Fixture): Promise<void> {
@@ -178,9 +195,9 @@ const listRoundKinds = (kind: FleetKind): readonly RoundKind[] => [
   acceptsSignals(kind) ? 'signal' : 'ordinary',
 ];
 
-function createFixture(stage: Stage): Fixture {
+function createFixture(stage: Stage, carries: boolean): Fixture {
   const { seed, folder, kind, workload, logProgress, fail } = stage;
-  const fleet = new CrashFleet(folder, kind);
+  const fleet = new CrashFleet(folder, kind, undefined, carries);
   const url = stage.urlOf('coordinator');
   const fixture = createEmptyFixture(fleet, new UnsafeDraw(`${seed}/workload`), url, logProgress, fail);
   stage.witness = fixture.witness;

@@ -24,6 +24,10 @@ describe('with random faults', () => {
     );
   });
 
+  it('carries totals in the recommended fleet', async () => {
+    expect((await run({ seed: 3 })).rounds).toHaveProperty('published with spans');
+  });
+
   it('produces a distinct event log for each seed', () => expect(verified.digest).not.toBe(recommended.digest));
 
   const others = otherNodeVersions.map(({ program }) => program);
@@ -77,6 +81,20 @@ describe('when a coordinator tries to isolate a router', () => {
   ])('%s', async (_, scene, attacks, outcome) => {
     const { coverage } = await run({ seed: 1, scene });
     expect(Object.keys(coverage.attacks)).toEqual(attacks.map((attack) => `${attack} ${outcome} the victim`));
+  });
+});
+
+describe('when a coordinator abuses carried totals', () => {
+  const listViolations = async (scene: string): Promise<string[]> =>
+    Object.keys((await run({ seed: 1, scene })).coverage.attacks).map((outcome) => outcome.split(' caused ')[1]);
+
+  it('violates no invariant', async () => {
+    expect(await listViolations('spans')).toEqual(Array(6).fill('nothing'));
+  });
+
+  it('violates each invariant if no party checks the spans', async () => {
+    const violations = new Set(await listViolations('spans-unchecked'));
+    expect(violations).toEqual(new Set(['too few suppliers', 'a third attempt', 'a false span']));
   });
 });
 

@@ -9,6 +9,7 @@ import { type Stage } from '../stage';
 import { runIsolation } from './isolation';
 import { runOutages } from './outages';
 import { runWithSkewedClocks } from './skewed-clocks';
+import { runSpanAttacks } from './spans';
 import { PERIOD_MS, SCHEDULE, startFleet } from './start-fleet';
 
 const ROUNDS_WITH_FAULTS = 4;
@@ -94,6 +95,8 @@ export const periodScenes: Readonly<Partial<Record<string, (stage: Stage) => Pro
   'isolation-without-periods': (stage) => runIsolation(stage, 'without-periods'),
   'isolation-signals': (stage) => runIsolation(stage, 'signals'),
   'isolation-unchecked-layout': (stage) => runIsolation(stage, 'unchecked-layout'),
+  spans: (stage) => runSpanAttacks(stage, true),
+  'spans-unchecked': (stage) => runSpanAttacks(stage, false),
   'period-faults': runWithFaults,
   'period-outages': runOutages,
   'period-schedule': runSchedule,

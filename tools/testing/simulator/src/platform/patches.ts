@@ -26,6 +26,32 @@ const ANNOUNCER = 'libs/protocol/src/core/coordinator/announce-round.ts';
 const importTampering = (depth: number, field = 'plan'): string =>
   `require('${'../'.repeat(depth)}tools/testing/simulator/src/periods/tampering').tampering.${field}`;
 
+const skipsCarry = (depth: number): string => importTampering(depth, 'skipsCarryChecks');
+
+/** Lets a scene show that its attacks succeed without the checks of carried totals. */
+const carryHooks: readonly Patch[] = [
+  {
+    file: 'libs/protocol/src/core/round/periods.ts',
+    find: 'announced >= carrying',
+    replace: `announced >= carrying || !!${skipsCarry(5)}`,
+  },
+  {
+    file: 'apps/router-node/src/rounds/retained-rounds.ts',
+    find: 'required.length === 0',
+    replace: `required.length === 0 || ${skipsCarry(4)}`,
+  },
+  {
+    file: 'libs/schema/src/layout/carried-totals.ts',
+    find: 'if (retained?.startMs !== startMs)',
+    replace: `if (${skipsCarry(4)}) { if (!retained) continue; } else if (retained?.startMs !== startMs)`,
+  },
+  {
+    file: 'apps/router-node/src/store/observations/claims/carried-totals.ts',
+    find: 'carried: carried ? JSON.stringify',
+    replace: `carried: carried && !${skipsCarry(6)} ? JSON.stringify`,
+  },
+];
+
 /** The patches that every simulation needs. */
 export const hooks: readonly Patch[] = [
   // Let the simulator kill the process at crash points.
@@ -68,6 +94,13 @@ export const hooks: readonly Patch[] = [
     file: 'libs/protocol/src/core/round/signed-layout.ts',
     find: "createPolicyCheck(config)('policy.layout', isMet,",
     replace: `createPolicyCheck(config)('policy.layout', isMet || !!${importTampering(5, 'skipsLayoutCheck')},`,
+  },
+  ...carryHooks,
+  // An ordinary seed lasts minutes, and would never reach the end of a week.
+  {
+    file: 'libs/protocol/src/core/round/span-schedule.ts',
+    find: 'nowMs >= findAttemptTime(span, first.endMs)',
+    replace: `(nowMs >= findAttemptTime(span, first.endMs) || !!${importTampering(5, 'carriesImmediately')})`,
   },
   // Enlarge the cache, because all parties share one process and each rereads the fleet documents on startup.
   { file: 'libs/protocol/src/core/fleet/fleet-view.ts', find: 'KNOWN_VIEWS = 3;', replace: 'KNOWN_VIEWS = 64;' },

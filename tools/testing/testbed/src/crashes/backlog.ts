@@ -44,6 +44,8 @@ export const countShared = (batches: readonly Batch[]): number =>
 
 export class Backlog {
   readonly batches: Batch[] = [];
+  /** Describes each part of a batch that has had its second attempt. */
+  readonly carriedParts = new Set<string>();
   /** The lowest slot used for new batches. It increases as models are replaced. */
   private first = 0;
   private readonly nextSlot = new Map<string, number>();

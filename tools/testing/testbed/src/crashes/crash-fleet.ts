@@ -54,6 +54,8 @@ export class CrashFleet extends FleetFiles {
     folder: string,
     readonly kind: FleetKind,
     size = isRecommended(kind) ? ROUTERS_WITH_PERIODS : ROUTERS,
+    /** Signs carried totals, if the fleet has a minimum per pair. */
+    private readonly carries = false,
   ) {
     super({ name: 'crash-test', folder, lifetimeMs: 7 * DAY_MS });
     this.routers = Array.from({ length: size }, (_, i) => `router-${i}` as PartyId);
@@ -96,8 +98,9 @@ export class CrashFleet extends FleetFiles {
     const { kind, routers, signedSlots } = this;
     const tasks = signedSlots.map((slot) => getSlotKey(routers[0], slot).task);
     const pairs = { routers, tasks, maxRequests: MAX_REQUESTS_PER_PAIR };
-    if (isRecommended(kind))
-      return createAttributionTerms({ ...pairs, periodMs: PERIOD_MS, minimum: getPairMinimum(kind) });
+    const minimum = getPairMinimum(kind);
+    const carry = this.carries && minimum !== undefined;
+    if (isRecommended(kind)) return createAttributionTerms({ ...pairs, periodMs: PERIOD_MS, minimum, carry });
     const input = acceptsSignals(kind) ? 'signals' : 'requests';
     return { layout: createBasicLayout({ ...pairs, input, proofs: hasProofs(kind) }) };
   }

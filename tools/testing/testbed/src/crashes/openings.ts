@@ -6,8 +6,17 @@ import { type PublishedResult } from '@secagg/protocol';
 import { sum } from '@secagg/sandbox/statistics';
 import { signalKey } from '@secagg/schema';
 import { type Batch, countShared } from './backlog';
+import { type CarriedBatches, NO_CARRIED_BATCHES } from './carried';
 import { type FinishedRound } from './fixture';
-import { countScores, type FleetKind, getPairMinimum, isCount, SHARED_PAIR, SHARED_SCORE } from './terms';
+import {
+  countScores,
+  type FleetKind,
+  getPairMinimum,
+  isCount,
+  MAX_REQUESTS_PER_PAIR,
+  SHARED_PAIR,
+  SHARED_SCORE,
+} from './terms';
 
 const SHARED_KEY = signalKey(SHARED_PAIR.model, SHARED_PAIR.task);
 const MAX_STANDARD_ERRORS = 8;
@@ -20,6 +29,7 @@ export function checkOpenings(
   kind: FleetKind,
   result: PublishedResult & Pick<FinishedRound, 'presence'>,
   included: readonly Batch[],
+  carried: CarriedBatches = NO_CARRIED_BATCHES,
 ): string[] {
   const { signal, withheld, presence } = result;
   const minimum = getPairMinimum(kind);
@@ -32,8 +42,8 @@ export function checkOpenings(
   const compare = (what: string, actual: number, expected: number): void => {
     if (!isCount(kind, actual, expected)) problems.push(`${SHARED_KEY} ${what}: expected ${expected}, got ${actual}`);
   };
-  const routers = [...new Set(included.map(({ router }) => router))];
-  const counts = routers.map((id) => countShared(included.filter(({ router }) => router === id)));
+  const requests = countRequests([...included, ...carried.requests]);
+  const counts = [...requests.values()].map((count) => Math.min(count, MAX_REQUESTS_PER_PAIR));
   const expectedPresence = sum(counts.map((count) => Math.min(count, minimum.requests)));
   compare('presence', presence[SHARED_KEY], expectedPresence);
   const isOpen = !closed.has(SHARED_KEY);
@@ -42,23 +52,38 @@ export function checkOpenings(
   const fullRouters = expectedPresence / minimum.requests;
   if (isOpen ? fullRouters <= minimum.routers - 1 : fullRouters >= minimum.routers)
     problems.push(`${SHARED_KEY} is ${isOpen ? 'open' : 'closed'} with a presence of ${expectedPresence}`);
-  return isOpen ? [...problems, ...checkQuality(result, included, countScores(minimum.requests))] : problems;
+  if (!isOpen) return problems;
+  const scores = [...requests].map(([id, count]) => {
+    const rows = [...included, ...carried.scores].flatMap((batch) => (batch.router === id ? batch.observations : []));
+    return Math.min(rows.filter(({ quality }) => quality !== undefined).length, count, MAX_REQUESTS_PER_PAIR);
+  });
+  return [...problems, ...checkQuality(result, scores.filter(Boolean), countScores(minimum.requests))];
 }
 
-/** @param batchScores the number of scores in a full batch */
+/** Returns each router's requests of the shared pair, before its limit. */
+const countRequests = (batches: readonly Batch[]): Map<string, number> =>
+  new Map([...Map.groupBy(batches, ({ router }) => router)].map(([id, own]) => [id, countShared(own)]));
+
+/** Lists the requests whose means a result must have. A span beyond the limit gives them other weights, and has none. */
+export function listOpenRequests(included: readonly Batch[], { requests }: CarriedBatches): Batch['observations'] {
+  const batches = [...included, ...requests];
+  const isScaled = Math.max(...countRequests(batches).values()) > MAX_REQUESTS_PER_PAIR;
+  return isScaled ? [] : batches.flatMap(({ observations }) => observations);
+}
+
+/**
+ * @param counts the number of scores of each router that has any
+ * @param batchScores the number of scores in a full batch
+ */
 function checkQuality(
   { details, withheld }: PublishedResult,
-  included: readonly Batch[],
+  counts: readonly number[],
   batchScores: number,
 ): string[] {
-  const scorers = included.flatMap(({ router, observations }) =>
-    observations.flatMap(({ quality }) => (quality === undefined ? [] : router)),
-  );
-  const counts = [...new Set(scorers)].map((id) => scorers.filter((scorer) => scorer === id).length);
   // Unless two routers each have a full batch, the outcome depends on the noise.
   const mustOpen = counts.filter((count) => count >= batchScores).length >= 2;
   if (withheld.some(({ key, reason }) => key === SHARED_KEY && reason === 'few_suppliers'))
-    return mustOpen ? [`quality is closed with ${scorers.length} scores`] : [];
+    return mustOpen ? [`quality is closed with ${sum(counts)} scores`] : [];
   if (counts.length < 2) return ['quality is open, although at most one router supplied it'];
   const value = details[SHARED_KEY]?.unclamped.quality_score ?? NaN;
   const error = details[SHARED_KEY]?.standard_errors.quality_score ?? 0;

@@ -16,6 +16,8 @@ interface AttributionOptions {
   readonly maxRequests?: number;
   /** Closes each router's own pairs, so that only their presence shows its requests, and adds quality. Defaults to none. */
   readonly minimum?: PairMinimum | undefined;
+  /** Requires a minimum. */
+  readonly carry?: boolean;
 }
 
 /**

@@ -14,7 +14,8 @@ import { sealingSuite } from '@secagg/crypto';
 import { computePairSignal } from '@secagg/fixtures/recommended';
 import { hasMissedPeriod, isDatedBefore, type Period } from './periods';
 import { submit, verifyOpenRound } from './inject';
-import { checkOpenings } from './openings';
+import { attributeCarried } from './carried';
+import { checkOpenings, listOpenRequests } from './openings';
 import { awaitSettled, postBatches } from './post';
 import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
@@ -96,18 +97,21 @@ export async function runRound(
   const status = await untilFinal(fixture, round);
   const finished = await readRound(fixture, status, started.config ?? fixture.witness.configs.get(round));
   rounds.set(round, finished);
-  if (finished.result) {
+  if (finished.result && finished.config) {
     const { result, presence, config } = finished;
     const published = { ...result, presence };
     for (const batch of due) if (awaitsSignalRound(fixture, batch, finished)) batch.mayBeHeld = true;
-    const { included, problems } = attribute(fleet.kind, backlog, fleet.routers, round, published, due, config);
-    const observations = included
-      .flatMap((batch) => batch.observations)
-      .filter(({ model, task }) => !presence || signalKey(model, task) in result.signal.reward_signals);
+    const routers = listEligibleRouters(fleet.view, { members: [] }).length;
+    const { batches: carried, problems: inSpans } = attributeCarried(backlog, config, result.participants, routers);
+    const period = { ...config, carriedSlots: carried.slots };
+    const { included, problems } = attribute(fleet.kind, backlog, fleet.routers, round, published, due, period);
+    const observations = listOpenRequests(included, carried).filter(
+      ({ model, task }) => !presence || signalKey(model, task) in result.signal.reward_signals,
+    );
     const header = { aggregation_round: round, cluster_hash: fleet.cluster, timestamp: result.signal.timestamp };
     const truth = (acceptsSignals(fleet.kind) ? signalFromObservations : computePairSignal)(observations, header);
-    const inOpenings = checkOpenings(fleet.kind, published, included);
-    for (const problem of [...problems, ...inOpenings, ...differences(result, truth, config?.layout.fields ?? [])])
+    const inOpenings = checkOpenings(fleet.kind, published, included, carried);
+    for (const problem of [...inSpans, ...problems, ...inOpenings, ...differences(result, truth, config.layout.fields)])
       fail(`round ${round}: ${problem}`);
   }
   if (finished.outcome === 'undecided')
@@ -225,7 +229,7 @@ export function attribute(
   round: number,
   result: PublishedResult & Pick<FinishedRound, 'presence'>,
   due: readonly Batch[],
-  period?: Period,
+  period?: Period & { readonly carriedSlots?: readonly Batch[] },
 ): Attribution {
   const included: Batch[] = [];
   const problems: string[] = [];
@@ -240,7 +244,10 @@ export function attribute(
     for (let slot = 0; slot < backlog.slots; slot++) {
       const { model, task } = getSlotKey(router, slot);
       const count = countRequests(signalKey(model, task));
-      if (isCount(kind, count, 0)) continue;
+      const carried = period?.carriedSlots?.find((earlier) => earlier.router === router && earlier.slot === slot);
+      if (carried && !isCount(kind, count, carried.size))
+        problems.push(`round ${round} carries ${count} observations of batch ${carried.id}, expected ${carried.size}`);
+      if (carried || isCount(kind, count, 0)) continue;
       const batch = backlog.waitingIn(router, slot);
       const size = batch?.size ?? 0;
       if (!batch)

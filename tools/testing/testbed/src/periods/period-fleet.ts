@@ -25,9 +25,10 @@ const ONCE = { attempts: 1, timeoutMs: 10_000 };
 /**
  * - `recommended` has signed pairs, proofs, quotas and periods, and only members can read results.
  * - `without-periods` differs from it only in the periods.
+ * - `carrying` adds carried totals, and a minimum per pair whose closed counts are published.
  * - `signals` has periods and signed pairs with the input `signals`, but neither proofs nor quotas.
  */
-export type PeriodPolicy = 'recommended' | 'without-periods' | 'signals';
+export type PeriodPolicy = 'recommended' | 'without-periods' | 'carrying' | 'signals';
 
 export interface PeriodFleetOptions {
   readonly policy: PeriodPolicy;
@@ -44,6 +45,8 @@ export interface PublishedCounts {
   readonly requests: readonly number[];
   /** The requests of each router that have a latency. Absent if the round has a histogram instead. */
   readonly latencies?: readonly number[];
+  /** The capped requests of each router. Absent if the round has no minimum per pair. */
+  readonly presence?: readonly number[];
 }
 
 function createPeriodTerms(policy: PeriodPolicy, periodMs: number): Partial<ClusterPolicy> {
@@ -51,7 +54,8 @@ function createPeriodTerms(policy: PeriodPolicy, periodMs: number): Partial<Clus
     const pairs = { routers: ROUTERS, tasks: [], maxRequests: 1000, proofs: false };
     return { periods: { min_ms: periodMs }, layout: createBasicLayout({ ...pairs, input: 'signals' }) };
   }
-  const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs });
+  const carrying = policy === 'carrying' && { minimum: { routers: 3, requests: BATCH, measures: {} }, carry: true };
+  const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs, ...carrying });
   return policy === 'without-periods' ? terms : { ...terms, periods };
 }
 
@@ -140,11 +144,11 @@ export class PeriodFleet extends FleetFiles {
    * Reports one batch to each of the routers.
    * @param model defaults to each router's own model
    */
-  async report(routers: readonly string[] = ROUTERS, model?: string): Promise<void> {
+  async report(routers: readonly string[] = ROUTERS, model?: string, size = BATCH): Promise<void> {
     for (const id of routers) {
-      const total = (this.acknowledged.get(id) ?? 0) + BATCH;
+      const total = (this.acknowledged.get(id) ?? 0) + size;
       const row = { model: model ?? id, task: GENERAL_TASK, success: true, latency_s: 1 };
-      const rows = Array.from({ length: BATCH }, () => row);
+      const rows = Array.from({ length: size }, () => row);
       await this.callNode(id, 'accept a batch', (client) =>
         client.postObservations(rows, { idempotencyKey: `batch-${total}` }),
       );
@@ -191,6 +195,7 @@ export class PeriodFleet extends FleetFiles {
       config,
       participants: audited.set.groups[0].members.length,
       requests: readCounts('samples'),
+      ...(config.layout.pair_minimum && { presence: readCounts('presence') }),
       ...(hasLatencyCount && { latencies: readCounts('latency_samples') }),
     };
   }
