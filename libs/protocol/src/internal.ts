@@ -384,6 +384,7 @@ export { toEncryptedContribution } from './local/contribution-json';
 export { signRequest } from './local/signed-requests';
 export { LocalFleet, type LocalFleetOptions } from './local/local-fleet';
 export { type CommitteeDesk, LocalMember, runCommittee } from './local/local-member';
+export { type ModelledOutcome, type ModelledVector, RoundSeries } from './local/carry-model';
 export { LocalRouter } from './local/local-router';
 export {
   addFleetNoise,

@@ -12,7 +12,7 @@ export class GroupedCalls {
   readonly unlisted = new Map<string, number>();
   /** The tasks that count as `general`, because the policy does not list them. */
   readonly unlistedTasks: readonly string[];
-  /** The number of calls before or after the week. */
+  /** The number of calls before or after the logged rounds. */
   outside = 0;
   private readonly rows: Uint32Array;
   /** The position in `rows` at which each group starts, and the end of the last group. */
@@ -32,13 +32,14 @@ export class GroupedCalls {
       foldName(task) !== GENERAL_TASK;
     this.unlistedTasks = calls.names.filter(isMerged).map(({ task }) => task);
 
-    const starts = new Uint32Array(layout.keys.length * week.rounds + 1);
+    const starts = new Uint32Array(layout.keys.length * week.loggedRounds + 1);
     for (let row = 0; row < calls.length; row++) {
       const round = findRound(week, log, row);
       const name = calls.getNameIndex(row);
       if (round < 0) this.outside++;
-      else if (pairOfName[name] >= 0) starts[pairOfName[name] * week.rounds + round + 1]++;
-      else this.unlisted.set(calls.names[name].model, (this.unlisted.get(calls.names[name].model) ?? 0) + 1);
+      else if (pairOfName[name] >= 0) starts[pairOfName[name] * week.loggedRounds + round + 1]++;
+      else if (round < week.rounds)
+        this.unlisted.set(calls.names[name].model, (this.unlisted.get(calls.names[name].model) ?? 0) + 1);
     }
     for (let group = 1; group < starts.length; group++) starts[group] += starts[group - 1];
 
@@ -48,13 +49,13 @@ export class GroupedCalls {
     for (let row = 0; row < calls.length; row++) {
       const round = findRound(week, log, row);
       const pair = pairOfName[calls.getNameIndex(row)];
-      if (round >= 0 && pair >= 0) this.rows[next[pair * week.rounds + round]++] = row;
+      if (round >= 0 && pair >= 0) this.rows[next[pair * week.loggedRounds + round]++] = row;
     }
   }
 
-  /** Returns the rows of a pair in one round, or in the whole week. */
-  list(pair: number, round?: number): Uint32Array {
-    const first = pair * this.week.rounds + (round ?? 0);
-    return this.rows.subarray(this.starts[first], this.starts[first + (round === undefined ? this.week.rounds : 1)]);
+  /** Returns the rows of a pair in the rounds from `from` to before `to`, or in the whole week. */
+  list(pair: number, from = 0, to: number = this.week.rounds): Uint32Array {
+    const first = pair * this.week.loggedRounds;
+    return this.rows.subarray(this.starts[first + from], this.starts[first + to]);
   }
 }

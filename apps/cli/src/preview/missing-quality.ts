@@ -1,6 +1,6 @@
 /** Determines how many scores would publish the quality that a simulated week lacks. */
 import { getFleetVariance } from '@secagg/protocol/internal';
-import { countScoresToPublish } from '@secagg/schema/internal';
+import { countScoresToPublish, MAX_CARRY_MS } from '@secagg/schema/internal';
 import { listThresholds } from './missing';
 import { type SimulatedWeek } from './simulate-week';
 import { type PairTruth } from './true-values';
@@ -8,8 +8,8 @@ import { type PairTruth } from './true-values';
 export interface MissingQuality {
   /** The number of published pairs without a quality. */
   readonly pairs: number;
-  /** A minimum per measure applies to each round. Without one, only the noise of the pooled rounds matters. */
-  readonly per: 'round' | 'week';
+  /** A minimum per measure applies to each round or carried span. Without one, only the pooled rounds' noise matters. */
+  readonly per: 'round' | 'four_weeks' | 'week';
   /** The number of a pair's scores, from all routers together, that publish its quality whatever their mean. */
   readonly scores_needed: number;
   /** The pair without a quality that has the most scores. Absent if none has a score. */
@@ -25,8 +25,10 @@ export function describeMissingQuality(
   unscored: readonly (PairTruth['supply'][string] & { readonly key: string })[],
 ): MissingQuality | undefined {
   const { plan, week } = simulated;
-  const per = listThresholds(simulated).quality ? 'round' : 'week';
-  const pooled = per === 'round' ? 1 : week.rounds;
+  const attempt = plan.pairs.carry ? 'four_weeks' : 'round';
+  const per = listThresholds(simulated).quality ? attempt : 'week';
+  const pooled = per === 'week' ? week.rounds : 1;
+  const collected = per === 'four_weeks' ? MAX_CARRY_MS / week.periodMs : pooled;
   const needed = countScoresToPublish(plan.rounds.layout.fields, pooled * getFleetVariance(plan.rounds));
   if (needed === undefined || unscored.length === 0) return undefined;
   const { key, requests, routers } = unscored.reduce((best, pair) => (pair.requests > best.requests ? pair : best));
@@ -35,6 +37,6 @@ export function describeMissingQuality(
     per,
     // Without noise, one score is enough.
     scores_needed: Math.max(1, needed),
-    ...(requests > 0 && { closest: { key, scores: Math.round((requests * pooled) / week.rounds), routers } }),
+    ...(requests > 0 && { closest: { key, scores: Math.round((requests * collected) / week.rounds), routers } }),
   };
 }

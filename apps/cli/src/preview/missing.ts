@@ -45,7 +45,7 @@ export function explainMissing(
   if (!findEntry(result, key)) {
     if (requests === 0) return [{ reason: 'no_requests', detail: 'no requests' }];
     const reason = withheld.find(({ measure }) => measure === undefined)?.reason ?? 'noise';
-    const progress = reason === 'few_routers' ? `, of which at most ${formatCount(presence)} count in one round` : '';
+    const progress = reason === 'few_routers' ? `, of which at most ${formatCount(presence)} count in one attempt` : '';
     return [{ reason, detail: `requests: ${describeSupply('success')}${progress}` }];
   }
 

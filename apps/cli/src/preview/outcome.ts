@@ -1,11 +1,12 @@
 /** Summarises a simulated week in a few numbers, by which the changes are compared. */
 import { findEntry, MEASURES, readDisplayedValue } from '@secagg/schema/internal';
-import { type PairTraffic, type SimulatedWeek } from './simulate-week';
+import { type PairTraffic } from './pair-traffic';
+import { type SimulatedWeek } from './simulate-week';
 
 /** The whole fleet's requests, by their outcome. `reached`, `encrypted`, `withheld` and `unlisted` add up to `total`. */
 export interface RequestAccount {
   readonly total: number;
-  /** The requests of published pairs, in the rounds that decrypt them. */
+  /** The requests of published pairs, if their own round or a second attempt decrypts them. */
   readonly reached: number;
   /** The part of `reached` that is within the routers' limits. It is a random sample of the rest. */
   readonly counted: number;
@@ -23,7 +24,7 @@ export interface Outcome {
   /** The number of listed pairs that have requests. */
   readonly used_pairs: number;
   readonly published_pairs: number;
-  /** For each measure of the policy, the share of all requests whose result has that measure, from their own round. */
+  /** For each measure of the policy, the share of all requests whose result has that measure. */
   readonly measure_shares: Readonly<Record<string, number>>;
   /** The median of the success rates' 95% margins. Absent if no pair is published. */
   readonly success_margin?: number;

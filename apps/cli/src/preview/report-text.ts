@@ -71,13 +71,26 @@ function formatTrueValue({ values }: PreviewedPair, { name, factor, measure }: Q
   return String(measure ? Number((factor * value).toPrecision(TRUE_DIGITS)) : value);
 }
 
-function formatTable({ pairs, rounds }: Preview, { result, plan }: SimulatedWeek): string[] {
+/** States what a pair's values cover, unless that is exactly the pooled rounds. */
+function describeCoverage({ open_rounds: open, spans }: PreviewedPair, { rounds, period_s: periodS }: Preview): string {
+  const [requests, scores] = [spans.requests, spans.scores].map(
+    (span) => span && `${formatDuration(1000 * periodS * span.rounds, 'nearest')}${span.is_extrapolated ? '*' : ''}`,
+  );
+  const parts = [
+    requests ?? (open < rounds && `${open} of ${rounds} rounds open`),
+    scores !== undefined && scores !== requests && `quality ${scores}`,
+  ].filter(Boolean);
+  return parts.length > 0 ? ` (${parts.join(', ')})` : '';
+}
+
+function formatTable(report: Preview, { result, plan }: SimulatedWeek): string[] {
+  const { pairs, rounds } = report;
   const { keys, columns, cells, heading, rows } = tabulateResult(result, plan.rounds.layout);
   if (keys.length === 0) return [];
   const byKey = new Map(pairs.map((pair) => [pair.key, pair]));
   const lines = keys.flatMap((key, index) => {
     const pair = byKey.get(key) as PreviewedPair;
-    const label = pair.open_rounds < rounds ? `  true (${pair.open_rounds} of ${rounds} rounds open)` : '  true';
+    const label = `  true${describeCoverage(pair, report)}`;
     const row = rows[index].map((cell, i) => (i > 0 && isUnknown(pair.missing, columns[i - 1].name) ? '-' : cell));
     return [row, [label, ...columns.map((column) => formatTrueValue(pair, column))]];
   });
@@ -88,13 +101,23 @@ function formatTable({ pairs, rounds }: Preview, { result, plan }: SimulatedWeek
   );
   const gaps = partial.length > 0 ? [`Only some rounds decrypt the ${formatShortList(partial, MAX_LISTED)}.`] : [];
   const truth = 'A true value describes all calls in these rounds, including those that a limit or a minimum excludes.';
+  const spans = pairs.flatMap((pair) => Object.values(pair.spans));
+  const carried =
+    'A value with a longer span stayed encrypted in its own rounds, and appears once per span.' +
+    (spans.some((span) => span.is_extrapolated) ? ' A span with * is extrapolated.' : '');
   return [
     ...alignColumns([heading, ...lines]),
-    ...wrapAll([truth, ...gaps, ...explainCells(result, plan.rounds.layout, { columns, cells })]),
+    ...wrapAll([
+      truth,
+      ...(spans.length > 0 ? [carried] : []),
+      ...gaps,
+      ...explainCells(result, plan.rounds.layout, { columns, cells }),
+    ]),
   ];
 }
 
-function explainReason({ measure, reason }: Missing, { minimums }: Preview): string {
+function explainReason({ measure, reason }: Missing, { minimums, carries }: Preview): string {
+  const attempt = carries ? 'even a span of four weeks' : 'a round';
   const subject = measure === undefined ? 'The pair' : `The measure ${measure}`;
   // The layout counts a latency only if the call succeeded.
   if (reason === 'not_logged' && measure === 'latency') return `${subject} has no successful call with a latency`;
@@ -106,9 +129,9 @@ function explainReason({ measure, reason }: Missing, { minimums }: Preview): str
   if (!threshold || (reason !== 'few_routers' && reason !== 'few_suppliers'))
     return `${subject} is withheld (${reason})`;
   // The conclusion states how many scores publish a quality.
-  if (measure === 'quality') return `${subject} stays encrypted, because a round has too few scores or suppliers`;
+  if (measure === 'quality') return `${subject} stays encrypted, because ${attempt} has too few scores or suppliers`;
   return (
-    `${subject} stays encrypted, because a round needs more than about ${formatCount(threshold.needed)} ` +
+    `${subject} stays encrypted, because ${measure ? 'a round' : attempt} needs more than about ${formatCount(threshold.needed)} ` +
     `${measure ? 'values' : 'requests'}, of which a router supplies at most ${formatCount(threshold.per_router)}`
   );
 }
@@ -176,7 +199,8 @@ function describeQuality({
 }: Preview): string[] {
   if (!missing) return [];
   const { pairs, per, scores_needed: needed, closest } = missing;
-  const span = per === 'round' || rounds === 1 ? 'per round' : `in these ${rounds} rounds`;
+  const pooled = per === 'round' || rounds === 1 ? 'per round' : `in these ${rounds} rounds`;
+  const span = per === 'four_weeks' ? 'within four weeks' : pooled;
   const limit = minimums.quality
     ? `, of which one router supplies at most ${formatCount(minimums.quality.per_router)}`
     : '';

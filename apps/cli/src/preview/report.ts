@@ -2,6 +2,7 @@
 import { type LogAccount } from '@secagg/call-logs';
 import { type DecodedSums } from '@secagg/schema';
 import {
+  type CarriedValue,
   type DisplayedQuantity,
   type DisplayedValue,
   findEntry,
@@ -41,6 +42,8 @@ interface FleetDescription {
   readonly rounds: number;
   /** The number of rounds in a week, which exceeds `rounds` if the logs are too short. */
   readonly rounds_per_week: number;
+  /** True if the fleet tries again what stayed encrypted. */
+  readonly carries: boolean;
   /** True if some routers have no log, so that they are assumed to resemble the others. */
   readonly best_case: boolean;
   /** The number of times that each call counts. It exceeds 1 if the logs are shorter than one period. */
@@ -59,10 +62,12 @@ export interface PreviewedPair {
   readonly model: string;
   readonly task: string;
   readonly is_published: boolean;
-  /** The number of rounds that decrypt the pair. */
+  /** The number of the week's rounds whose requests are decrypted, by themselves or in a second attempt. */
   readonly open_rounds: number;
   /** For each measure that some of those rounds leave encrypted, the number of rounds that decrypt it. */
   readonly measure_open_rounds: Readonly<Record<string, number>>;
+  /** The values that include carried totals from before the pooled rounds, with the number of rounds that they cover. */
+  readonly spans: Partial<Record<CarriedValue, { readonly rounds: number; readonly is_extrapolated: boolean }>>;
   readonly values: Partial<Record<DisplayedQuantity, PreviewedValue>>;
   readonly missing: readonly Missing[];
 }
@@ -92,12 +97,13 @@ export interface Preview extends FleetDescription, Outcome {
   readonly one_owner: (FleetDescription & Outcome & { readonly gives_up: readonly string[] }) | undefined;
 }
 
-const describeFleet = ({ options, rounds, epsilon }: FleetPlan, week: Week, logs: number): FleetDescription => ({
+const describeFleet = ({ options, rounds, epsilon, pairs }: FleetPlan, week: Week, logs: number): FleetDescription => ({
   routers: rounds.routers,
   epsilon,
   period_s: week.periodMs / 1000,
   rounds: week.rounds,
   rounds_per_week: week.fullRounds,
+  carries: pairs.carry === true,
   best_case: logs < rounds.routers,
   extrapolated_by: week.repeats,
   command: formatCommand(getExecutable(), ['fleet', 'init', FLEET_NAME], {
@@ -163,6 +169,27 @@ function readPublished(result: DecodedSums, key: string, quantity: DisplayedQuan
   return { value: shown.value, low: shown.low, high: shown.high === Infinity ? null : shown.high };
 }
 
+function describeSpans({ traffic, week, result }: SimulatedWeek, pair: number): PreviewedPair['spans'] {
+  const { key, spanRounds } = traffic[pair];
+  const entry = findEntry(result, key);
+  const spans = Object.entries(spanRounds)
+    .filter(
+      ([value, rounds]) =>
+        rounds > week.rounds && entry?.[value === 'scores' ? 'quality_score' : 'total_samples'] !== undefined,
+    )
+    .map(([value, rounds]) => [value, { rounds, is_extrapolated: rounds > week.loggedRounds }] as const);
+  return Object.fromEntries(spans);
+}
+
+function warnAboutSpans(pairs: readonly PreviewedPair[], { loggedRounds, periodMs }: Week): string[] {
+  const count = pairs.filter(({ spans }) => Object.values(spans).some((span) => span.is_extrapolated)).length;
+  if (count === 0) return [];
+  return [
+    `Extrapolated: the carried values of ${pluralise(count, 'pair')} need more than ${formatDuration(loggedRounds * periodMs, 'nearest')} ` +
+      'of logs, so the preview repeats those calls. Four weeks of logs avoid this.',
+  ];
+}
+
 function describePair(simulated: SimulatedWeek, pair: number, truth: PairTruth): PreviewedPair {
   const { plan, result, traffic } = simulated;
   const { key, openRounds, closedMeasures } = traffic[pair];
@@ -185,6 +212,7 @@ function describePair(simulated: SimulatedWeek, pair: number, truth: PairTruth):
     is_published: findEntry(result, key) !== undefined,
     open_rounds: openRounds,
     measure_open_rounds: Object.fromEntries(closed.map(([measure, { length }]) => [measure, openRounds - length])),
+    spans: describeSpans(simulated, pair),
     values: Object.fromEntries(values),
     missing,
   };
@@ -203,7 +231,13 @@ export function buildReport(
     missing.some(({ measure }) => measure === 'quality') ? { key, ...truths[pair].supply.quality } : [],
   );
   return {
-    notices: [PRIVATE_NOTICE, ...listAssumptions(simulated), ...warnAboutQuietFleet(outcome, changes), NAMES_NOTICE],
+    notices: [
+      PRIVATE_NOTICE,
+      ...listAssumptions(simulated),
+      ...warnAboutSpans(pairs, week),
+      ...warnAboutQuietFleet(outcome, changes),
+      NAMES_NOTICE,
+    ],
     ...describeFleet(plan, week, sources.length),
     end: week.endMs === undefined ? undefined : new Date(week.endMs).toISOString(),
     minimums: listThresholds(simulated),

@@ -1,28 +1,17 @@
-/** Passes the logs through the rounds of one week, and records what becomes of each pair's requests. */
-import { addFleetNoise, openSums, serveRounds } from '@secagg/protocol/internal';
+/** Passes the logs through the rounds of one week, and through the earlier rounds whose totals those carry. */
+import { type ModelledOutcome, type ModelledVector, RoundSeries, serveRounds } from '@secagg/protocol/internal';
 import { type DecodedSums } from '@secagg/schema';
-import { isClosed, layoutDimension, listClosedMeasures, type PoolableRound } from '@secagg/schema/internal';
+import { DAY_MS, layoutDimension } from '@secagg/schema/internal';
 import { createFixedRandom } from './draws';
 import { type FleetPlan } from './fleet-plan';
 import { GroupedCalls } from './group-calls';
+import { followPair, type LoggedRound, type PairTraffic } from './pair-traffic';
 import { divideEvenly, type RouterLog } from './read-logs';
 import { findLimits, sumPair } from './sum-pair';
-import { planWeek, type Timeline, type Week } from './timeline';
+import { planWeek, startAtCarryingRound, type Timeline, type Week } from './timeline';
 
-/** The requests of the whole fleet for one listed pair. */
-export interface PairTraffic {
-  readonly key: string;
-  requests: number;
-  /** The requests of the rounds that decrypt the pair. */
-  decrypted: number;
-  /** The part of `decrypted` that is within the routers' limits. */
-  counted: number;
-  openRounds: number;
-  /** One entry for each measure that an open round leaves encrypted, with that round's requests. */
-  readonly closedMeasures: { readonly measure: string; readonly requests: number }[];
-  /** The most requests that count towards the minimum per pair in any round. */
-  presence: number;
-}
+/** The simulated time of the latest round. It is the first round of a week, so every value has just been tried again. */
+const LAST_ROUND_MS = 100 * 7 * DAY_MS;
 
 export interface SimulatedWeek {
   readonly plan: FleetPlan;
@@ -51,66 +40,56 @@ export function simulateWeek(
   { maxSamples, onRound }: SimulationOptions,
 ): SimulatedWeek {
   const { rounds: terms } = plan;
-  const week = planWeek(timeline, terms.intervalMs);
+  const week = planWeek(timeline, terms.intervalMs, plan.pairs.carry === true);
   const sources = divideEvenly(terms.routers, logs.length).map((routers, file) => ({
     calls: new GroupedCalls(logs[file], plan, week),
     routers,
   }));
-  const traffic = terms.layout.keys.map((key): PairTraffic => ({
-    key,
-    requests: 0,
-    decrypted: 0,
-    counted: 0,
-    openRounds: 0,
-    closedMeasures: [],
-    presence: 0,
-  }));
-  const random = createFixedRandom();
-  const opened: PoolableRound[] = [];
-  for (let round = 0; round < week.rounds; round++) {
-    onRound(round, week.rounds);
-    const { sums, totals } = sumRound({ plan, week, sources }, round, maxSamples);
-    const published = openSums(terms, addFleetNoise(terms, sums, random));
-    opened.push(published);
-    for (const [pair, { requests, counted, presence }] of totals.entries()) {
-      traffic[pair].requests += requests;
-      traffic[pair].presence = Math.max(traffic[pair].presence, presence);
-      if (isClosed(terms.layout, published.source.sums, pair)) continue;
-      traffic[pair].openRounds++;
-      traffic[pair].decrypted += requests;
-      traffic[pair].counted += counted;
-      for (const measure of listClosedMeasures(terms.layout, published.source.sums, pair))
-        traffic[pair].closedMeasures.push({ measure, requests });
-    }
+  const summed = Array.from({ length: week.loggedRounds }, (_, round) => {
+    onRound(round, week.loggedRounds);
+    return sumRound({ plan, week, sources }, round, maxSamples);
+  });
+  const logged = startAtCarryingRound(summed, week);
+
+  const series = new RoundSeries(terms, createFixedRandom());
+  const outcomes: ModelledOutcome[] = [];
+  for (let round = week.simulatedRounds - 1; round >= 0; round--) {
+    const endMs = LAST_ROUND_MS - round * week.periodMs;
+    const outcome = series.run(endMs - week.periodMs, endMs, logged[round % logged.length].vectors);
+    if (round < week.rounds) outcomes.unshift(outcome);
   }
-  return { plan, week, sources, traffic, result: serveRounds(terms, opened) };
+  const traffic = terms.layout.keys.map((_, pair) => followPair(terms.layout, pair, outcomes, logged));
+  const published = outcomes.map((outcome) => outcome.published);
+  return { plan, week, sources, traffic, result: serveRounds(terms, published) };
 }
 
-/** Returns the exact sums of a round, and the numbers of each pair's requests. */
+/** Returns the routers' vectors of a round, and the numbers of each pair's requests. */
 function sumRound(
   { plan, week, sources }: Pick<SimulatedWeek, 'plan' | 'week' | 'sources'>,
   round: number,
   maxSamples: number,
-): { sums: Float64Array; totals: Record<'requests' | 'counted' | 'presence', number>[] } {
+): LoggedRound & { readonly vectors: ModelledVector[] } {
   const { layout } = plan.rounds;
-  const sums = new Float64Array(layoutDimension(layout));
-  const totals = layout.keys.map(() => ({ requests: 0, counted: 0, presence: 0 }));
+  const totals = layout.keys.map(() => ({ requests: 0, counted: 0 }));
   let stream = round * layout.keys.length * plan.rounds.routers;
-  for (const { calls, routers } of sources) {
-    const counts = layout.keys.map((_, pair) => Math.round(week.repeats * calls.list(pair, round).length));
+  const vectors = sources.flatMap(({ calls, routers }) => {
+    const samples = divideEvenly(routers, Math.min(routers, maxSamples)).map((weight) => ({
+      vector: new Float64Array(layoutDimension(layout)),
+      routers: weight,
+    }));
+    const counts = layout.keys.map((_, pair) => Math.round(week.repeats * calls.list(pair, round, round + 1).length));
     for (const [pair, limits] of findLimits(plan.pairs, counts).entries()) {
       if (counts[pair] === 0) continue;
-      const pairCalls = { table: calls.log.calls, rows: calls.list(pair, round), count: counts[pair] };
+      const pairCalls = { table: calls.log.calls, rows: calls.list(pair, round, round + 1), count: counts[pair] };
       let sum = sumPair(layout, pairCalls, limits, stream++);
-      const weights = divideEvenly(routers, sum.isSample ? Math.min(routers, maxSamples) : 1);
-      for (const [sample, weight] of weights.entries()) {
-        if (sample > 0) sum = sumPair(layout, pairCalls, limits, stream++);
-        for (const [field, units] of sum.vector.entries()) sums[pair * layout.fields.length + field] += weight * units;
+      for (const [sample, { vector }] of samples.entries()) {
+        if (sample > 0 && sum.isSample) sum = sumPair(layout, pairCalls, limits, stream++);
+        vector.set(sum.vector, pair * layout.fields.length);
       }
       totals[pair].requests += routers * counts[pair];
       totals[pair].counted += routers * sum.counted;
-      totals[pair].presence += routers * Math.min(sum.counted, layout.pair_minimum?.requests ?? Infinity);
     }
-  }
-  return { sums, totals };
+    return samples;
+  });
+  return { vectors, totals };
 }

@@ -5,6 +5,8 @@ import { drawNumber } from './draws';
 import { type RouterLog } from './read-logs';
 
 const WEEK_DAYS = 7;
+/** The longest span of a carried value. One more week shows which values need it. */
+const CARRIED_WEEKS = 4;
 /** A log starts with its first call and ends with its last, so it is slightly shorter than the time that it covers. */
 const MISSING_SHARE = 0.1;
 const COVERS_HINT = 'state how long each log covers, such as --covers 7d';
@@ -22,6 +24,10 @@ export interface Week extends Timeline {
   readonly rounds: number;
   /** The number of rounds if the logs were long enough. */
   readonly fullRounds: number;
+  /** The number of rounds that the logs fill, as far as the week's result can include them. */
+  readonly loggedRounds: number;
+  /** The number of rounds that lead to the week's result. The earlier ones repeat the logs if necessary. */
+  readonly simulatedRounds: number;
   /** The number of times that each call counts. It exceeds 1 if the logs are shorter than one period. */
   readonly repeats: number;
 }
@@ -87,20 +93,38 @@ function rejectConsecutiveFiles(logs: readonly RouterLog[]): void {
 }
 
 /** Like the pages, a week includes every round that ends in it. It has fewer rounds if the logs are shorter. */
-export function planWeek(timeline: Timeline, periodMs: number): Week {
+export function planWeek(timeline: Timeline, periodMs: number, carries: boolean): Week {
   const covered = countPeriods(timeline.coveredMs, periodMs);
   let fullRounds = 1;
   while (fullRounds < MAX_POOLED_ROUNDS && isWithinDays(WEEK_DAYS, 0, fullRounds * periodMs)) fullRounds++;
   const repeats = covered === 0 ? periodMs / timeline.coveredMs : 1;
-  return { ...timeline, periodMs, rounds: clamp(covered, 1, fullRounds), fullRounds, repeats };
+  const rounds = clamp(covered, 1, fullRounds);
+  const countRounds = (weeks: number): number => Math.ceil((weeks * WEEK_DAYS * DAY_MS) / periodMs);
+  // Only whole weeks are repeated, so that weekends retain their share.
+  const weeks = Math.min(CARRIED_WEEKS, Math.floor(covered / countRounds(1)));
+  const loggedRounds = carries ? clamp(countRounds(weeks), rounds, Math.max(1, covered)) : rounds;
+  const simulatedRounds = carries ? countRounds(CARRIED_WEEKS + 1) : rounds;
+  return { ...timeline, periodMs, rounds, fullRounds, loggedRounds, simulatedRounds, repeats };
 }
 
-/** Returns a call's round, where 0 is the latest, or -1 if the call is outside the week. */
+/**
+ * Reorders the rounds within each week of the logs, so that the latest is the one that would really carry totals. It
+ * follows Wednesday, and a quality opens only if that round has enough requests to open its pair.
+ */
+export function startAtCarryingRound<Round>(logged: readonly Round[], week: Week): readonly Round[] {
+  const { endMs, periodMs, rounds, fullRounds, simulatedRounds } = week;
+  if (endMs === undefined || simulatedRounds === rounds || rounds < fullRounds || logged.length % rounds > 0)
+    return logged;
+  const offset = Math.floor((endMs % (WEEK_DAYS * DAY_MS)) / periodMs);
+  return logged.map((_, round) => logged[round - (round % rounds) + ((round + offset) % rounds)]);
+}
+
+/** Returns a call's round, where 0 is the latest, or -1 if the call is outside the logged rounds. */
 export function findRound(week: Week, { calls }: RouterLog, row: number): number {
   if (week.repeats > 1) return 0;
   // The order of rows is no substitute for their times, because a log can be sorted by model.
   const ageMs =
     week.endMs === undefined ? (drawNumber(row, -1) / 2 ** 32) * week.coveredMs : week.endMs - calls.getTime(row);
   const round = Math.floor(ageMs / week.periodMs);
-  return round >= 0 && round < week.rounds ? round : -1;
+  return round >= 0 && round < week.loggedRounds ? round : -1;
 }

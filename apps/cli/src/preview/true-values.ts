@@ -1,6 +1,7 @@
-/** Computes a pair's values from all of the week's calls, without limits, minimums or noise. */
+/** Computes a pair's values from all calls of the week or of a longer span, without limits, minimums or noise. */
 import { type DisplayedQuantity, MEASURES, type MeasureSpec } from '@secagg/schema/internal';
 import { locateMeasure } from './call-table';
+import { type GroupedCalls } from './group-calls';
 import { type SimulatedWeek } from './simulate-week';
 
 export interface PairTruth {
@@ -12,7 +13,7 @@ export interface PairTruth {
   readonly hasUnknownSuccess: boolean;
 }
 
-/** One log's values of a measure, and the number of routers for which the log stands. */
+/** One log's values of a measure, and the number of times that each of them counts. */
 interface Sample {
   readonly values: Float32Array;
   readonly routers: number;
@@ -27,16 +28,24 @@ const sumSamples = (samples: readonly Sample[], read: (values: Float32Array) => 
   samples.reduce((sum, { values, routers }) => sum + routers * read(values), 0);
 const countValues = (samples: readonly Sample[]): number => sumSamples(samples, ({ length }) => length);
 
-export function computeTruth({ sources, traffic, result, week }: SimulatedWeek, pair: number): PairTruth {
-  const { key, requests } = traffic[pair];
+export function computeTruth(simulated: SimulatedWeek, pair: number): PairTruth {
+  const { sources, traffic, result, week } = simulated;
+  const { key, requests, spanRounds } = traffic[pair];
   const values: PairTruth['values'] = { total_samples: requests };
   const supply: Record<string, PairTruth['supply'][string]> = {};
-  const samplesByMeasure = sources.map((source) => readSamples(source, pair));
+  const bySpan = new Map<number, Sample[][]>();
+  const getSamples = (rounds: number, measure: number): Sample[] => {
+    if (!bySpan.has(rounds)) bySpan.set(rounds, readSpan(simulated, pair, rounds));
+    return (bySpan.get(rounds) ?? []).map((part) => part[measure]).filter((sample) => sample.values.length > 0);
+  };
   for (const [index, measure] of MEASURES.entries()) {
-    const samples = samplesByMeasure.map((ofLog) => ofLog[index]).filter((sample) => sample.values.length > 0);
-    const routers = sumSamples(samples, () => 1);
-    supply[measure.policyName] = { requests: Math.round(week.repeats * countValues(samples)), routers };
-    if (routers === 0) continue;
+    const ofWeek = getSamples(week.rounds, index);
+    const routers = sumSamples(ofWeek, () => 1);
+    supply[measure.policyName] = { requests: Math.round(week.repeats * countValues(ofWeek)), routers };
+    const samples = getSamples(spanRounds[measure.name === 'quality' ? 'scores' : 'requests'], index);
+    if (samples.length === 0) continue;
+    if (measure.name === 'successes' && spanRounds.requests > week.rounds)
+      values.total_samples = Math.round(week.repeats * countValues(samples));
     if (measure.quantities.some((quantity) => 'rank' in quantity)) for (const sample of samples) sample.values.sort();
     // The table defines the mean latency with a cap.
     const cap =
@@ -52,9 +61,17 @@ export function computeTruth({ sources, traffic, result, week }: SimulatedWeek, 
   return { values, supply, hasUnknownSuccess };
 }
 
+/** Returns the samples of the latest rounds. A span that exceeds the logs repeats them, which raises their weights. */
+function readSpan({ sources, week: { loggedRounds } }: SimulatedWeek, pair: number, rounds: number): Sample[][] {
+  const [times, rest] = [Math.floor(rounds / loggedRounds), rounds % loggedRounds];
+  return sources.flatMap(({ calls, routers }) => [
+    readSamples(calls, calls.list(pair, 0, rest), (times + 1) * routers),
+    ...(times > 0 ? [readSamples(calls, calls.list(pair, rest, loggedRounds), times * routers)] : []),
+  ]);
+}
+
 /** Returns one sample for each of `MEASURES`. */
-function readSamples({ calls, routers }: SimulatedWeek['sources'][number], pair: number): Sample[] {
-  const rows = calls.list(pair);
+function readSamples(calls: GroupedCalls, rows: Uint32Array, routers: number): Sample[] {
   const buffers = MEASURES.map(() => new Float32Array(rows.length));
   const lengths = MEASURES.map(() => 0);
   for (const row of rows) {

@@ -1,0 +1,72 @@
+/**
+ * Extends the model of a round (round-model.ts) to consecutive rounds, in which routers carry totals. It uses the
+ * coordinator's schedule and a node's rules. Every router takes part in every round.
+ */
+import { type RandomBytes, type RoundNumber } from '@secagg/schema';
+import {
+  type Carried,
+  carryTotals,
+  layoutDimension,
+  listSpentValues,
+  omitSpentValues,
+  type PoolableRound,
+  type RetainedTotals,
+  splitTotals,
+} from '@secagg/schema/internal';
+import { advanceSchedule, planCarried, type SpanSchedule } from '../core/round/span-schedule';
+import { addFleetNoise, type ModelledRound, openSums } from './round-model';
+
+/** The vector of one or more routers that have the same requests. */
+export interface ModelledVector {
+  readonly vector: Float64Array;
+  readonly routers: number;
+}
+
+export interface ModelledOutcome {
+  /** The sums of what the routers sent, without noise. */
+  readonly exact: Float64Array;
+  readonly published: PoolableRound;
+  readonly carried: Carried | undefined;
+}
+
+const EVERY_ROUTER = { retained: new Map([['all', { has: () => true }]]), quorum: 1 };
+
+export class RoundSeries {
+  private round = 0;
+  private schedule: SpanSchedule | undefined;
+  /** For each round that can still be carried, the totals of each vector. */
+  private readonly retained = new Map<number, readonly RetainedTotals[]>();
+
+  constructor(
+    private readonly terms: ModelledRound,
+    private readonly random: RandomBytes,
+  ) {}
+
+  /** @param vectors the period's data, with the same routers at each position in every call */
+  run(startMs: number, endMs: number, vectors: readonly ModelledVector[]): ModelledOutcome {
+    const { terms } = this;
+    const { layout } = terms;
+    const carried = planCarried(this.schedule, { layout, startMs, nowMs: endMs }, EVERY_ROUTER);
+    const config = { ...terms, carried, round: ++this.round as RoundNumber, start_ms: startMs, round_time_ms: endMs };
+    const exact = new Float64Array(layoutDimension(layout));
+    for (const [index, { vector, routers }] of vectors.entries()) {
+      const sent = carried ? vector.slice() : vector;
+      const carrier = { router: 'all', getRetained: (round: number) => this.retained.get(round)?.[index] };
+      carryTotals(config, sent, { totals: vector, isRounded: false }, carrier);
+      for (let i = 0; i < exact.length; i++) exact[i] += routers * sent[i];
+    }
+    const published = openSums(terms, addFleetNoise(terms, exact, this.random));
+
+    const sums = Float64Array.from(published.source.sums);
+    this.schedule = advanceSchedule(this.schedule, config, terms.routers, sums);
+    if (this.schedule) {
+      // The schedule never names the values that a node would now delete from its earlier rounds.
+      const spent = listSpentValues(config, sums);
+      const split = ({ vector }: ModelledVector): RetainedTotals =>
+        omitSpentValues(splitTotals(layout, startMs, { totals: vector, isRounded: false }), spent);
+      this.retained.set(config.round, vectors.map(split));
+      for (const round of this.retained.keys()) if (round < this.schedule.rounds[0].round) this.retained.delete(round);
+    }
+    return { exact, published, carried };
+  }
+}
