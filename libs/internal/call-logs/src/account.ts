@@ -85,7 +85,7 @@ export class AccountBuilder {
     this.rejected.set(reason, { reason, rows: (earlier?.rows ?? 0) + rows, first: earlier?.first ?? place });
   }
 
-  /** Adds what is known about some rejected rows. Any other rejected row may have either outcome. */
+  /** Records the model and the outcome of some rejected rows. Any other rejected row may have either outcome. */
   describeRejected(call: RejectedCall): void {
     this.bias.reject(call);
   }

@@ -1,4 +1,4 @@
-/** Recognises the files that users mistake for text, so that an error can say what to export instead. */
+/** Recognises the files that users mistake for text, so that an error can name a format to export instead. */
 
 /** The number of bytes in which every signature lies. */
 export const SIGNATURE_BYTES = 512;

@@ -7,7 +7,7 @@ export interface CsvRecord {
   /** The line in which the record starts. A quoted cell can span several lines. */
   readonly line: number;
   readonly cells: readonly string[];
-  /** What the record has instead of readable cells. */
+  /** The reason why the record is unreadable. It continues "has". */
   readonly damage?: string;
 }
 

@@ -90,7 +90,10 @@ async function* skipLeadingZeros(chunks: AsyncIterable<Buffer>): AsyncGenerator<
 /** @param acceptCut is called if the compressed data ends early, and returns false if that is an error */
 async function* decompress(file: AsyncIterable<Buffer>, acceptCut: () => boolean): AsyncGenerator<Buffer> {
   const [head, chunks] = await peek(file, GZIP_SIGNATURE.length);
-  if (!GZIP_SIGNATURE.equals(Buffer.concat(head).subarray(0, GZIP_SIGNATURE.length))) return yield* chunks;
+  if (!GZIP_SIGNATURE.equals(Buffer.concat(head).subarray(0, GZIP_SIGNATURE.length))) {
+    yield* chunks;
+    return;
+  }
   const gunzip = createGunzip();
   try {
     // The iteration throws any error that the callback receives.

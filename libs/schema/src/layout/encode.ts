@@ -59,7 +59,7 @@ export function writeMeasures(
   values: Float32Array | Float64Array,
   start: number,
 ): void {
-  for (let i = 0; i < MEASURES.length; i++) values[start + i] = (MEASURES[i] as MeasureSpec).read(observation) ?? NaN;
+  for (let i = 0; i < MEASURES.length; i++) values[start + i] = MEASURES[i].read(observation) ?? NaN;
 }
 
 /** Adds the units of one request, as {@link writeMeasures} has stored it, to a sum that has one element per field. */
