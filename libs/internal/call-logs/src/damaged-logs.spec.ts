@@ -46,6 +46,16 @@ it('rejects a CSV file whose decimal commas split many rows', () =>
     '5 damaged rows of 10, starting at line 7',
   ));
 
+describe('an export that a spreadsheet has saved', () => {
+  it('does not silently lose a cost with a decimal comma', () =>
+    expect(readLog('request_id;startTime;spend\na;2026-01-31;0,004')).rejects.toThrow('spend must be a plain number'));
+
+  it('has no cost for a formatted zero', async () => {
+    const { calls } = await readLog('generation_id,model_permaslug,cost_total\na,m,$0.00\nb,m,$0.01');
+    expect(calls.map(({ observation }) => observation.cost_usd)).toEqual([undefined, 0.01]);
+  });
+});
+
 describe('ids', () => {
   const readIds = async (...rows: string[]): Promise<number> =>
     (await readLog([`id,latency_s,model,success`, ...rows.map((row) => `${row},m,1`)].join('\n'))).account.counted;

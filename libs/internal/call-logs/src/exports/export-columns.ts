@@ -21,6 +21,8 @@ interface Source {
 const OWN_COLUMNS: CallExport['columns'] = { task: 'task', quality: 'quality' };
 /** Exporters report 0 if they do not know the price or the usage. */
 const UNKNOWN_IF_ZERO: ReadonlySet<Field> = new Set(['cost_usd', 'cost_cents', 'tokens']);
+/** A spreadsheet also writes 0 as `$0.00` or `0,0`. */
+const isZero = (cell: unknown): boolean => cell === 0 || (typeof cell === 'string' && /^\D*0[0.,]*\D*$/.test(cell));
 
 export class ExportColumns {
   readonly notes = new Set<string>();
@@ -65,7 +67,7 @@ export class ExportColumns {
     for (const { field, column, paths, isMapped } of this.sources) {
       const isDerived = !isMapped && facts.values !== undefined && field in facts.values;
       const cell = isDerived ? facts.values?.[field] : row.get(...paths);
-      if (isDerived || !UNKNOWN_IF_ZERO.has(field) || Number(cell) !== 0) cells[column] = cell;
+      if (isDerived || !UNKNOWN_IF_ZERO.has(field) || !isZero(cell)) cells[column] = cell;
     }
     const isOtherWork = columns.model !== undefined && namesOtherWork(cells[columns.model]);
     return { cells, columns, facts: isOtherWork ? { skip: 'call_type' } : facts };

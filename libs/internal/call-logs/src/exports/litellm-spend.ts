@@ -32,6 +32,7 @@ const SHARED_COLUMNS = [
   'end_user',
   'litellm_call_id',
 ];
+const NUMBER_COLUMNS = ['spend', 'total_tokens', 'prompt_tokens', 'completion_tokens'];
 const MAX_GROUPS = 10_000;
 const ADVICE = "use LiteLLM's log instead, which has every attempt";
 const LACKS_ATTEMPTS = `the spend logs lack attempted_retries or attempted_fallbacks in their metadata; ${ADVICE}`;
@@ -117,6 +118,12 @@ function readFacts(row: ExportRow, groups: Groups): RowFacts {
   const metadata = asObject(row.getStructure('metadata')) ?? {};
   if (row.get('metadata') !== undefined && row.getStructure('metadata') === undefined)
     throw new InvalidCellError('metadata must be JSON');
+  // The node would omit a value that a spreadsheet has reformatted, such as 0,004, and count the rest of the row.
+  const reformatted = NUMBER_COLUMNS.find(
+    (column) => /\d/.test(String(row.get(column))) && Number.isNaN(row.getNumber(column)),
+  );
+  if (reformatted)
+    throw new InvalidCellError(`${reformatted} must be a plain number; export the table without a spreadsheet`);
   // LiteLLM adds such a row for a failed attempt that the provider has billed. The request also has its own row.
   if (metadata.billed_retry_attempt === true) return { skip: 'duplicate' };
   const { attempted_retries: retries, attempted_fallbacks: fallbacks } = metadata;
