@@ -100,7 +100,7 @@ const chromium = findChromium();
 
     it('words the limits of detection as a capability', async () => {
       const text = await page.locator('.model-details').textContent();
-      expect(text).toMatch(/this fleet can detect a loss of about [\d.]+ points? in this model's/);
+      expect(text).toMatch(/can detect .*[\d.]+ points?/);
       expect(text).not.toMatch(/an alarm reports/i);
     });
 

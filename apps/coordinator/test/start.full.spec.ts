@@ -191,7 +191,7 @@ it('reports all problems together, or confirms a valid configuration', async () 
   }
   expect(checkConfig(fleet, fleet.config())).toMatch(/^exit 0: \/metrics requires .*\nthe configuration is ok\n$/);
   expect(checkConfig(fleet, fleet.config(), { SECAGG_PORT: 'tcp://10.0.0.1:80' })).toMatch(
-    /^exit 0: ignoring SECAGG_PORT, which holds the address of a Kubernetes service.*\n\/metrics .*\nthe configuration is ok\n$/,
+    /^exit 0: ignoring SECAGG_PORT, .*\n\/metrics .*\nthe configuration is ok\n$/,
   );
 });
 

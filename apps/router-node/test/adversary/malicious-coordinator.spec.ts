@@ -164,7 +164,8 @@ async function releaseSlot(from: number): Promise<void> {
 }
 
 /** Returns the reasons for every rejected round since the node started. */
-const rejections = () => node.log.flatMap(({ msg, detail }) => (msg === 'round rejected' ? [detail] : []));
+/** Lists the check that has rejected each round, or the error's code if the node itself has rejected it. */
+const rejections = () => node.log.flatMap(({ msg, check, code }) => (msg === 'round rejected' ? [check ?? code] : []));
 
 /** Kills and restarts the node, checks that the persisted ledger is within the budget, and returns it. */
 async function ledger(overrides: Record<string, string> = {}) {
@@ -247,16 +248,16 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   await offer(announce({ ...numbered(9), epoch: 7 as RoundConfig['epoch'], epoch_hash: new Uint8Array(32).fill(1) }));
   expect(received.size).toBe(1);
   expect(rejections()).toEqual([
-    ...[1, 1, 2].map((round) =>
-      expect.stringContaining(`round ${round} is not above the highest round contributed to`),
-    ),
-    expect.stringContaining('privacy cost exceeds'),
-    expect.stringContaining('no noise'),
-    expect.stringContaining('exceeds the announced clip norm'),
-    'the round belongs to another cluster',
-    'the round belongs to another cluster',
-    expect.stringContaining('privacy unit'),
-    expect.stringContaining('a different epoch'),
+    'round.once',
+    'round.once',
+    'round.once',
+    'limits.round_cost',
+    'policy.noise',
+    'policy.clip_norm',
+    'wrong_config',
+    'wrong_config',
+    'policy.privacy_unit',
+    'round.epoch',
   ]);
   expect((await ledger()).spent_rho).toBe(afterHonest.spent_rho);
 
