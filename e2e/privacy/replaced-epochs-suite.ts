@@ -54,7 +54,8 @@ export function testReplacedEpochs(server?: TestPostgres): void {
 
   beforeAll(async () => {
     fleet = new Fleet(IDS);
-    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d' });
+    // The last release cannot read a policy with carried totals.
+    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d --carry off' });
     // A member that starts slowly must not leave an empty seat.
     fleet.configure({}, { epochSetupTimeoutMs: 600_000 });
     const databaseUrl = server?.createDatabase();
