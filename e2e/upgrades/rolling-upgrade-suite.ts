@@ -94,6 +94,8 @@ export function testRollingUpgrade(steps: readonly (readonly string[])[]): void 
       await fleet.operate('fleet upgrade');
       expect(fleet.directory.policy().clusters[0].layout?.pairs?.minimum?.hides_counts).toBe(true);
       await fleet.waitForPolicy(fleet.ids);
+      // The command also adds carried totals, which need each owner's consent.
+      await fleet.acceptPolicy();
       await expectRound();
     });
 }
