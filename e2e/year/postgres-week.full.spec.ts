@@ -1,4 +1,4 @@
-/** The gate's version of year.scheduled.spec.ts. It retains transcripts for three days, so that a week is enough. */
+/** A short version of year.scheduled.spec.ts. It retains transcripts for three days, so that a week is enough. */
 import { type Database, startPostgres } from './support/databases';
 import { LongRun } from './support/long-run';
 
