@@ -54,8 +54,8 @@ export function testReplacedEpochs(server?: TestPostgres): void {
 
   beforeAll(async () => {
     fleet = new Fleet(IDS);
-    // The last release cannot read a policy with carried totals.
-    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d --carry off' });
+    // The last release cannot read the terms that accompany a minimum per pair.
+    await fleet.initialise({ options: '--models m --tasks chat --candidates a,b,c,d --min-routers-per-pair 1' });
     // A member that starts slowly must not leave an empty seat.
     fleet.configure({}, { epochSetupTimeoutMs: 600_000 });
     const databaseUrl = server?.createDatabase();
