@@ -20,8 +20,10 @@ function save(calls: Iterable<GeneratedCall>): string {
 const generate = (shape: Partial<LogShape>): GeneratedCall[] => [
   ...generateCalls({ seed: 2, calls: 2000, days: 2, models: { m: 1 }, tasks: { t: 1 }, scoredShare: 0, ...shape }),
 ];
+/** These specs cover single rounds, and preview-carry.spec.ts the second attempts. */
+const SINGLE_ROUNDS = ['--carry', 'off'];
 const preview = async (...args: string[]): Promise<Preview> =>
-  (await json('preview', ...args, '--json')) as unknown as Preview;
+  (await json('preview', ...args, ...SINGLE_ROUNDS, '--json')) as unknown as Preview;
 
 describe('when quiet pairs stay encrypted', () => {
   let path: string;
@@ -30,7 +32,7 @@ describe('when quiet pairs stay encrypted', () => {
   beforeAll(async () => {
     path = save(generate({ models: { m: 0.76, n: 0.12, o: 0.12 }, tasks: { t: 0.9, u: 0.1 } }));
     report = await preview(path);
-    text = (await secagg('preview', path)).out;
+    text = (await secagg('preview', path, ...SINGLE_ROUNDS)).out;
   });
 
   it('lists a larger fleet last, even if it helps most', () => {

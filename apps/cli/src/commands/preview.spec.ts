@@ -36,8 +36,10 @@ const shift = (calls: readonly GeneratedCall[], days: number): GeneratedCall[] =
 const omitTimes = (calls: readonly GeneratedCall[]): GeneratedCall[] =>
   calls.map((call) => ({ ...call, timestamp: '' }));
 
+/** These specs cover single rounds, and preview-carry.spec.ts the second attempts. */
+const SINGLE_ROUNDS = ['--carry', 'off'];
 const preview = async (...args: string[]): Promise<Preview> =>
-  (await json('preview', ...args, '--json')) as unknown as Preview;
+  (await json('preview', ...args, ...SINGLE_ROUNDS, '--json')) as unknown as Preview;
 const findPair = ({ pairs }: Preview, key = 'm:t'): PreviewedPair =>
   pairs.find((pair) => pair.key === key) as PreviewedPair;
 const listKinds = ({ changes }: Preview): string[] => changes.map(({ kind }) => kind);
@@ -130,13 +132,13 @@ describe('with the shipped sample', () => {
   });
 
   it('prints the true values below the table of a result', async () => {
-    const { out } = await onTerminal('preview', SAMPLE);
+    const { out } = await onTerminal('preview', SAMPLE, ...SINGLE_ROUNDS);
     expect(out).toMatch(/^model:task +requests +success %.*\nlarge:chat +\d+ ±\d+ .*\n {2}true +9576 +97\.2 /m);
     expect(out).toMatch(/Preview \(best case\)[^]*not private[^]*Missing[^]*Merge all tasks[^]*All members see/);
   });
 
   it('exports every pair, and warns on standard error', async () => {
-    const { out, err } = await secagg('preview', SAMPLE, '--csv');
+    const { out, err } = await secagg('preview', SAMPLE, ...SINGLE_ROUNDS, '--csv');
     const [headings, ...rows] = out.split('\n').map((line) => line.split(','));
     const read = (row: number): object => Object.fromEntries(headings.map((heading, i) => [heading, rows[row][i]]));
     expect(rows.map(({ length }) => length)).toEqual(report.pairs.map(() => headings.length));
