@@ -1,7 +1,7 @@
 /**
  * A router's rules for retaining totals and adding them to a later round (docs/design/protocol.md, "Carried totals").
  * They bound one request's total effect on all rounds, which an individual Rényi filter turns into a guarantee (Feldman
- * and Zrnic, NeurIPS 2021, theorem 4.3; docs/design/privacy-analysis.md, "Carried totals").
+ * and Zrnic, NeurIPS 2021; docs/design/privacy-analysis.md, "Carried totals").
  */
 import { type RoundConfig } from '../messages/round';
 import { SecaggError } from '../problems';
