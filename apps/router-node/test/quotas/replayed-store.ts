@@ -32,7 +32,7 @@ export interface Report {
   readonly draw?: number;
 }
 
-/** What the committee opens of a pair. `requests` also opens the count that decides on quality. */
+/** The part of a pair that the committee opens. `requests` also opens the count that decides on quality. */
 export type Opening = 'presence' | 'requests' | 'all';
 
 interface Settlement {

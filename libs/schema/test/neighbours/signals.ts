@@ -75,7 +75,7 @@ function encode({ layout, norm }: Round, signals: readonly SignalTotals[], offse
   return encodeAndReport({ layout, privacy }, addTotals(signals), random).vector;
 }
 
-/** What a router would send of one period without carrying, and what it retains. */
+/** The totals of one period, and the vector that a router would send without carrying. */
 export interface Period extends PeriodTotals {
   readonly vector: Float64Array;
 }

@@ -12,7 +12,7 @@ import { chooseEqualRows, chooseRowNeighbours } from './rows';
 import { type Choices, createRound, getFactor, type Round, type Terms } from './search';
 import { chooseSignalPeriods, type Period, type SignalKind } from './signals';
 
-/** What the committee opens of the pair. `requests` also opens the count that decides on quality. */
+/** The part of the pair that the committee opens. `requests` also opens the count that decides on quality. */
 type Opening = 'presence' | 'requests' | 'all';
 
 /** One round, with the number of the latest rounds that each value carries. */

@@ -183,6 +183,10 @@ async function withoutMember(fixture: Fixture, absent: PartyId): Promise<void> {
   await subject(fixture, absent).kill();
   await Promise.all([...subjects].flatMap(([name, service]) => (name === absent ? [] : [service.start()])));
   await runRound(fixture, 'drain');
+  // An exemption raises the minimum, and only the abort shows the coordinator that the member is down.
+  const first = [...rounds.values()].at(-1);
+  if (first?.outcome === 'aborted' && first.config?.carried?.rounds.some(({ without }) => without))
+    await runRound(fixture, 'drain');
   const [round, finished] = [...rounds].at(-1) ?? [];
   if (finished?.outcome !== 'published')
     fail(`expected round ${round} to be published with one member down, got ${finished?.outcome}`);
