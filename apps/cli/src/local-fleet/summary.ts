@@ -53,7 +53,8 @@ export async function formatLocalFleet(
   const indent = (line: string): string => `  ${line}`;
   const steps = layout.declarations?.signalClusterHash
     ? [
-        "Next, send your router's signals to the nodes, with their token. Then run this in another terminal in this directory:",
+        "Next, in another terminal in this directory, send a file with your router's signals, and run a round:",
+        indent(formatCommand(directory, 'send FILE')),
         indent(startRound),
       ]
     : ['Next, in another terminal in this directory:', ...next.map(indent)];

@@ -27,7 +27,7 @@ export interface NodeChoice {
   readonly tokenFile?: string;
 }
 
-/** What a node accepts. */
+/** The times of the calls that a node accepts. */
 export interface Window {
   /** The time of the oldest call that the node accepts. Undefined if a call needs no time. */
   readonly earliestMs: number | undefined;

@@ -38,17 +38,22 @@ interface Situation {
   readonly nodes: readonly NodeReport[];
 }
 
+function adviseOnSchedule(periodMs: number, unit: Payload['unit']): string {
+  const period = formatDuration(periodMs);
+  const interval = formatDuration(periodMs / EXPORTS_PER_PERIOD, 'nearest').replace(/^1 /, '');
+  // Signals that each covered a whole period would count their requests several times.
+  const overlap = unit === 'call' ? `, and let each export cover the last ${period}` : '';
+  return `This fleet counts only the ${unit}s of the last ${period}. Send them at least every ${interval}${overlap}.`;
+}
+
 export function listNotices({ isTrial, isCopied, nodes }: Situation): string[] {
   const [{ period_s: periodS, unit }] = nodes;
-  const periodMs = 1000 * (periodS ?? 0);
   return [
     isCopied &&
       `This result is not private. Every node has received the same ${unit}s, so the sum shows this file's own values.`,
     isTrial &&
       `A trial counts ${unit}s of any age in its next round, whereas a production fleet counts only those of one period.`,
-    periodMs > 0 &&
-      `This fleet counts a ${unit} only if it is sent within ${formatDuration(periodMs)}. Send an export at least every ` +
-        `${formatDuration(periodMs / EXPORTS_PER_PERIOD, 'nearest')}, and let each cover the last ${formatDuration(periodMs)}.`,
+    periodS !== undefined && adviseOnSchedule(1000 * periodS, unit),
   ].filter((notice) => notice !== false);
 }
 
@@ -57,7 +62,7 @@ function explainSkip(reason: string, { earliest, period_s: periodS }: NodeReport
   if (reason === 'future') return "dated after the node's clock; check that the times state their zone, or are in UTC";
   if (reason !== 'too_old') return `as ${reason}`;
   const cause = periodS === undefined ? '' : 'they are older than one period, or ';
-  return `from before ${earliest ?? "the node's limit"}, because ${cause}the node cannot tell whether they have counted`;
+  return `from before ${earliest ?? "the node's limit"}, because ${cause}the node cannot check whether they have counted`;
 }
 
 function formatNode(report: NodeReport, { trial }: SendReport): string[] {

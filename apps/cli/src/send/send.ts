@@ -2,7 +2,6 @@
 import { type ColumnMap } from '@secagg/call-logs';
 import { SecaggError } from '@secagg/schema';
 import { UsageError } from '../base/output';
-import { readSample } from '../source-check/signals/read-sample';
 import { type Target } from '../target/target';
 import { Delivery, type Payload } from './delivery';
 import {
@@ -16,7 +15,7 @@ import {
 } from './destinations';
 import { LogPayload } from './log-payload';
 import { listNotices, type NodeReport, type SendReport } from './report';
-import { containsSignals, SignalPayload } from './signal-payload';
+import { containsSignals, readSignals } from './signal-payload';
 
 export interface SendOptions extends NodeChoice {
   readonly columns?: ColumnMap;
@@ -75,7 +74,7 @@ async function readFiles(
   for (const path of paths) kinds.add(await containsSignals(path));
   if (kinds.size > 1)
     throw new UsageError('some files contain signals and others calls, which could count twice; send only one kind');
-  if (kinds.has(true)) return { payload: new SignalPayload(await readSample(paths), earliestMs), files: [] };
+  if (kinds.has(true)) return { payload: await readSignals(paths, earliestMs), files: [] };
   const payload = new LogPayload(earliestMs);
   const files: SendReport['files'][number][] = [];
   for (const path of paths) files.push({ path, ...(await payload.read(path, columns)) });

@@ -3,7 +3,8 @@ import { createReadStream, statSync } from 'node:fs';
 import { InvalidValueError } from '@secagg/host';
 import { streamText } from '@secagg/row-files';
 import { SecaggError } from '@secagg/schema';
-import { isRereadable, type SampledSignal, STANDARD_INPUT } from '../source-check/signals/read-sample';
+import { CommandError } from '../base/output';
+import { isRereadable, readSample, type SampledSignal, STANDARD_INPUT } from '../source-check/signals/read-sample';
 import { type Delivery, type Payload } from './delivery';
 import { type ExportClient } from './export-client';
 
@@ -21,7 +22,7 @@ export async function containsSignals(path: string): Promise<boolean> {
     for await (const chunk of streamText(stream)) if ((head += chunk).length >= HEAD_LENGTH) break;
   } catch (error) {
     // The file's reader explains the problem.
-    if (!(error instanceof InvalidValueError)) throw error;
+    if (!(error instanceof InvalidValueError) && (error as NodeJS.ErrnoException).path !== path) throw error;
   } finally {
     stream.destroy();
   }
@@ -29,7 +30,17 @@ export async function containsSignals(path: string): Promise<boolean> {
   return /"reward_signals"\s*:/.test(head);
 }
 
-export class SignalPayload implements Payload {
+/** @throws CommandError if a file is unreadable, or if there is no valid signal */
+export async function readSignals(paths: readonly string[], earliestMs: number | undefined): Promise<Payload> {
+  try {
+    return new SignalPayload(await readSample(paths), earliestMs);
+  } catch (error) {
+    if (!(error instanceof CommandError) || paths.every(isRereadable)) throw error;
+    throw new CommandError(`${error.message}; a pipe can contain only signals, so save a log of calls to a file`);
+  }
+}
+
+class SignalPayload implements Payload {
   readonly unit = 'signal';
 
   /** @param earliestMs the time of the oldest signal that the node accepts, if it has such a limit */
