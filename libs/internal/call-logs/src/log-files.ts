@@ -7,6 +7,8 @@ import { quote } from './cell-errors';
 
 /** Hidden files, documents, checksums, and the markers that batch jobs and Bedrock write next to their logs. */
 const NOT_A_LOG = /^\.|^_SUCCESS$|^readme\b|\.(?:md|crc|md5|sha256)$|permission-check|^(?:thumbs\.db|desktop\.ini)$/i;
+const READ_BYTES = 256 * 1024;
+/** The rows of a small chunk are garbage before the engine's next collection, which keeps the heap small. */
 const CHUNK_BYTES = 16 * 1024;
 /** Orders `day-9` before `day-10`. */
 const NAME_ORDER = new Intl.Collator('en', { numeric: true });
@@ -127,12 +129,12 @@ export class LogFiles {
     this.descriptors.add(descriptor);
     // A stream would spend more time on switching threads than on reading, above all for thousands of small files.
     for (let position = 0; position < bytes && this.descriptors.has(descriptor);) {
-      const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, bytes - position));
+      const chunk = Buffer.allocUnsafe(Math.min(READ_BYTES, bytes - position));
       const length = readSync(descriptor, chunk, { position });
       if (length === 0) throw new InvalidValueError('has become shorter; copy it, and pass the copy');
       position += length;
       onChunk(length);
-      yield chunk.subarray(0, length);
+      for (let at = 0; at < length; at += CHUNK_BYTES) yield chunk.subarray(at, Math.min(at + CHUNK_BYTES, length));
     }
     if (this.descriptors.delete(descriptor)) closeSync(descriptor);
   }

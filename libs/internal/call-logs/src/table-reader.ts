@@ -2,7 +2,7 @@
 import { InvalidValueError } from '@secagg/host';
 import { type CsvHeader, type FileRow, type HeaderCandidate, type LogRules } from '@secagg/row-files';
 import { SecaggError } from '@secagg/schema';
-import { isWatchKey, joinKey } from '@secagg/schema/internal';
+import { isWatchTask } from '@secagg/schema/internal';
 import { type AccountBuilder, type LoggedCall } from './account';
 import { RecentIds, repairId, ROUNDED_IDS_NOTE } from './call-ids';
 import { AmbiguousCellError, InvalidCellError } from './cell-errors';
@@ -123,7 +123,7 @@ function countCall(parsed: LoggedCall, ids: RecentIds, account: AccountBuilder):
   if (call !== parsed && call.observation.id === undefined) account.notes.add(ROUNDED_IDS_NOTE);
   const { id, task, ranking_id: rankingId, fallback_of: fallbackOf } = call.observation;
   if (id !== undefined && !ids.add(id)) account.skip('duplicate');
-  else if (isWatchKey(joinKey('', task))) account.skip('reserved_name');
+  else if (isWatchTask(task)) account.skip('reserved_name');
   else if (rankingId !== undefined || fallbackOf !== undefined) account.skip('routed');
   else account.count(call);
 }

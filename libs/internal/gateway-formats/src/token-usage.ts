@@ -46,7 +46,9 @@ export function toTokenUsage(reported: ReportedTokens): TokenUsage {
  * @returns NaN if the stated total is not a count, or if the report has no total and a part is not a count
  */
 export function countTokens(usage: TokenUsage, { input, output, total }: ReportedTokens): number | undefined {
-  const stated = (asNumber(total) === undefined ? [input, output] : [total]).flatMap((count) => asNumber(count) ?? []);
+  const stated = (asNumber(total) === undefined ? [input, output] : [total])
+    .map(asNumber)
+    .filter((count) => count !== undefined);
   if (!stated.every((count) => Number.isInteger(count) && count === readCount(count))) return NaN;
   if (usage.input > 0 || readCount(total) > 0) return Math.max(readCount(total), usage.input + usage.output);
   return stated.length > 0 && usage.output === 0 ? 0 : undefined;

@@ -8,8 +8,10 @@
 import { SecaggError } from '../problems';
 import { compareKeys, joinKey, MAX_KEY_LENGTH, modelSchema } from './key';
 
-const PAIR_SUFFIX = joinKey('', 'secagg.watch');
-const JUDGE_SUFFIX = joinKey('', 'secagg.judge');
+const PAIR_TASK = 'secagg.watch';
+const JUDGE_TASK = 'secagg.judge';
+const PAIR_SUFFIX = joinKey('', PAIR_TASK);
+const JUDGE_SUFFIX = joinKey('', JUDGE_TASK);
 
 /** Every added model divides the same comparisons among more pairs. Eight models have 28 pairs. */
 const MAX_WATCHED_MODELS = 8;
@@ -33,6 +35,7 @@ export interface WatchList {
 
 /** Returns true if the key has a reserved task, even if the key is malformed. Such a key never describes traffic. */
 export const isWatchKey = (key: string): boolean => key.endsWith(PAIR_SUFFIX) || key.endsWith(JUDGE_SUFFIX);
+export const isWatchTask = (task: string): boolean => task === PAIR_TASK || task === JUDGE_TASK;
 
 function reject(message: string): never {
   throw new SecaggError('invalid', message, { path: 'watch' });
